@@ -15,6 +15,7 @@ enum class Allocator : int { kPooled, kStandard };
 enum class AppendFsync : int { kEverysec, kAlways, kNo };
 enum class LogCorrupt : int { kStop, kCut, kSkip };
 enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
+enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class ScriptKeys : int { kAll, kDeclared };
 enum class Access : int { kNo, kLocal, kYes };  // kLocal: connections of this machine
@@ -131,6 +132,29 @@ struct Options {
   std::string replica_announce_ip;    // empty: that of the connection
   int64_t replica_announce_port = 0;  // 0: `port`
   PropagationErrors propagation_error_behavior = PropagationErrors::kIgnore;
+
+  // cluster
+  bool cluster_enabled = false;
+  std::string cluster_config_file = "nodes.conf";
+  int64_t cluster_port = 0;                        // 0: `port` + 10,000
+  int64_t cluster_node_timeout = 15000;            // milliseconds
+  int64_t cluster_ping_interval = 0;               // milliseconds; 0: half of the node timeout
+  int64_t cluster_manual_failover_timeout = 5000;  // milliseconds
+  int64_t cluster_blacklist_ttl = 60;              // seconds
+  int64_t cluster_replica_validity_factor = 10;    // 0: a replica's data are never too old
+  bool cluster_replica_no_failover = false;
+  bool cluster_allow_replica_migration = true;
+  int64_t cluster_migration_barrier = 1;
+  bool cluster_require_full_coverage = true;
+  bool cluster_allow_reads_when_down = false;
+  bool cluster_allow_pubsubshard_when_down = true;
+  uint64_t cluster_link_sendbuf_limit = 0;  // bytes; 0: the built-in limit
+  std::string cluster_announce_ip;          // empty: the one that other nodes see
+  int64_t cluster_announce_port = 0;        // 0: `port`
+  int64_t cluster_announce_bus_port = 0;    // 0: the port of the bus
+  std::string cluster_announce_hostname, cluster_announce_human_nodename;
+  EndpointType cluster_preferred_endpoint_type = EndpointType::kIp;
+  bool cluster_slot_stats_enabled = false;
 
   std::string notify_keyspace_events;  // its letters; without K and E nothing is published
   int64_t tracking_table_max_keys = 1'000'000;

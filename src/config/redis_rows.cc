@@ -19,7 +19,7 @@ constexpr Bytes kSanitizesAlways = "payloads are always looked at in full";
 constexpr Bytes kRestsForDisk = "a replica takes no more changes than its disk does";
 constexpr Bytes kOneSync = "there is one way to sync, through a file";
 constexpr Bytes kFollowsMaster = "a replica removes a key only when its master does";
-constexpr Bytes kNoCluster = "there is no cluster mode yet";
+constexpr Bytes kOneAddress = "clients get the address that other nodes get, or the hostname";
 constexpr Bytes kNoTls = "there is no TLS yet";
 constexpr Bytes kNoUsers = "there are no ACL users yet";
 constexpr Bytes kNoSamples = "eviction draws no samples: it knows the age of every key";
@@ -50,7 +50,6 @@ constexpr Bytes kNoRdma = "there is no RDMA";
 
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
 constexpr std::array<Bytes, 3> kDisklessLoad = {"disabled", "on-empty-db", "swapdb"};
-constexpr std::array<Bytes, 3> kEndpoints = {"ip", "hostname", "unknown-endpoint"};
 constexpr std::array<Bytes, 3> kTlsAuth = {"no", "yes", "optional"};
 constexpr std::array<Bytes, 2> kPubsubDefault = {"allchannels", "resetchannels"};
 constexpr std::array<Bytes, 2> kLogFormats = {"legacy", "logfmt"};
@@ -140,32 +139,9 @@ const Option kTable[] = {
     yes_no("replica-ignore-maxmemory", "yes", kFollowsMaster, {.alias = "slave-ignore-maxmemory"}),
     yes_no("replica-lazy-flush", "no", kOneSync, {.alias = "slave-lazy-flush"}),
     // -- redis: cluster
-    yes_no("cluster-allow-pubsubshard-when-down", "yes", kNoCluster),
-    yes_no("cluster-allow-reads-when-down", "no", kNoCluster),
-    yes_no("cluster-allow-replica-migration", "yes", kNoCluster),
-    number("cluster-announce-bus-port", "0", 0, 65535, kNoCluster),
-    text("cluster-announce-client-ipv4", "", kNoCluster, {.check = check_ip4}),
-    text("cluster-announce-client-ipv6", "", kNoCluster, {.check = check_ip6}),
-    text("cluster-announce-hostname", "", kNoCluster, {.check = check_hostname}),
-    text("cluster-announce-human-nodename", "", kNoCluster, {.check = check_nodename}),
-    text("cluster-announce-ip", "", kNoCluster),
-    number("cluster-announce-port", "0", 0, 65535, kNoCluster),
-    number("cluster-announce-tls-port", "0", 0, 65535, kNoCluster),
-    number("cluster-blacklist-ttl", "60", 0, INT64_MAX, kNoCluster),
-    text("cluster-config-file", "nodes.conf", kNoCluster, {.start_only = true}),
-    refused(yes_no("cluster-enabled", "no", kNoCluster, {.start_only = true})),
-    memory("cluster-link-sendbuf-limit", "0", 0, UINT64_MAX, kNoCluster),
-    number("cluster-manual-failover-timeout", "5000", 1, INT_MAX, kNoCluster),
-    number("cluster-migration-barrier", "1", 0, INT_MAX, kNoCluster),
-    number("cluster-node-timeout", "15000", 0, INT64_MAX, kNoCluster),
-    number("cluster-ping-interval", "0", 0, INT64_MAX, kNoCluster, {.hidden = true}),
-    number("cluster-port", "0", 0, 65535, kNoCluster, {.start_only = true}),
-    name_of(kEndpoints, "cluster-preferred-endpoint-type", "ip", kNoCluster),
-    yes_no("cluster-replica-no-failover", "no", kNoCluster, {.alias = "cluster-slave-no-failover"}),
-    number("cluster-replica-validity-factor", "10", 0, INT_MAX, kNoCluster,
-           {.alias = "cluster-slave-validity-factor"}),
-    yes_no("cluster-require-full-coverage", "yes", kNoCluster),
-    yes_no("cluster-slot-stats-enabled", "no", kNoCluster),
+    text("cluster-announce-client-ipv4", "", kOneAddress, {.check = check_ip4}),
+    text("cluster-announce-client-ipv6", "", kOneAddress, {.check = check_ip6}),
+    number("cluster-announce-tls-port", "0", 0, 65535, kNoTls),
     // -- redis: TLS and users
     refused(name_of(kTlsAuth, "tls-auth-clients", "yes", kNoTls)),
     refused(text("tls-ca-cert-dir", "", kNoTls)),
