@@ -206,6 +206,7 @@ cobnut_folder(clients clients DEPS command config)
 cobnut_folder(executor executor DEPS clients)
 cobnut_folder(persist persist DEPS executor)
 cobnut_folder(replication replication DEPS loop persist)
+cobnut_folder(cluster cluster DEPS replication)
 find_library(LUA liblua5.1.a REQUIRED)
 cobnut_folder(script script DEPS executor ${LUA})
 find_library(LUA_CJSON liblua5.1-cjson.a REQUIRED)
@@ -225,6 +226,7 @@ if(SANITIZE MATCHES "undefined")
   target_compile_definitions(commands PRIVATE COBNUT_TABLES_UNCHECKED)
 endif()
 target_link_libraries(commands PUBLIC executor
+                      cluster
                       replication
                       script
                       types_bitmap

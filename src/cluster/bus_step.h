@@ -1,0 +1,168 @@
+// What goes into a step of BusState, and what comes out. All of it is plain data. Times are those
+// of the monotonic clock.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/log.h"
+#include "cluster/bus_message.h"
+#include "executor/cluster_view.h"
+
+namespace cobnut::cluster {
+
+using LinkId = uint64_t;  // never 0, and never used twice
+constexpr int64_t kForever = INT64_MAX;
+
+// The options named cluster-*, and the switches of DEBUG.
+struct BusSettings {
+  static constexpr int kDropNone = -1, kDropAll = -2;
+
+  std::string announced_ip;  // empty: the node learns its IP from its links
+  std::string hostname, name;
+  uint16_t port = 0, bus_port = 0;  // as they are announced
+  int64_t node_timeout_ms = 15'000;
+  int64_t ping_interval_ms = 0;  // 0: half of the node timeout
+  int64_t manual_failover_timeout_ms = 5'000;
+  int64_t forget_s = 60;  // cluster-blacklist-ttl
+  int64_t replica_validity_factor = 10;
+  int64_t replica_ping_period_s = 10;  // repl-ping-replica-period
+  int64_t migration_barrier = 1;
+  bool allows_replica_migration = true;
+  bool requires_full_coverage = true;
+  bool replica_no_failover = false;
+
+  int dropped_type = kDropNone;  // messages of this type are not read
+  bool closes_link_on_drop = false;
+  bool pings_at_random = true;
+};
+
+namespace input {
+// The first input, when the data are loaded.
+struct Start {
+  std::vector<uint16_t> slots_with_keys;
+};
+// It is due at BusState::next_tick_ms(), and may come earlier. It brings the facts of replication.
+struct Tick {
+  uint64_t offset = 0;  // a replica: what it has applied of its present master's stream, else 0
+  int64_t link_down_ms = 0;  // for how long; 0: it is up; kForever: it never was, to this master
+  bool has_keys = false;
+};
+// A link of Actions::connects is open now.
+struct Connected {
+  LinkId link;
+};
+// Another node has opened a link. Its id is from BusState::new_link_id().
+struct Accepted {
+  LinkId link;
+  std::string peer_ip, own_ip;
+};
+// A link broke, or could not be opened. Links of Actions::closes need no such input.
+struct Closed {
+  LinkId link;
+};
+struct Received {
+  LinkId link;
+  const BusMessage* message;  // nullptr: only a part of a long message has come
+};
+struct Order {
+  uint64_t ticket;  // its answer has the same
+  ClusterOrder order;
+};
+// PUBLISH or SPUBLISH of a client of this node.
+struct Publish {
+  bool is_sharded;
+  Publication publication;
+};
+// The pause of Actions::pause_writes_until_ms holds on all threads, so this offset is final.
+struct WritesPaused {
+  uint64_t offset;
+};
+// The outcome of Actions::saves. After a failure the node neither votes nor asks for votes, and
+// tries to save once a second.
+struct Saved {
+  bool ok;
+};
+}  // namespace input
+
+using Input = std::variant<input::Start, input::Tick, input::Connected, input::Accepted,
+                           input::Closed, input::Received, input::Order, input::Publish,
+                           input::WritesPaused, input::Saved, BusSettings>;
+
+enum class SlotRole : uint8_t { kElsewhere, kServed, kMigrating, kImporting, kOfMaster };
+
+namespace action {
+struct Log {
+  log::Level level;
+  std::string text;  // printable
+};
+struct Connect {
+  LinkId link;
+  std::string ip;  // in digits
+  uint16_t bus_port;
+};
+// A message for the subscribers of this node.
+struct Deliver {
+  bool is_sharded;
+  std::string channel, message;
+};
+struct SetSlot {
+  uint16_t slot;
+  SlotRole role;    // at the start, all slots are kElsewhere
+  bool drops_keys;  // another master has taken the slot
+};
+struct SetRole {
+  bool is_master;
+  std::string master_ip;  // empty: the master's address is not known yet
+  uint16_t master_port = 0;
+  bool drops_keys = false;  // all of them: a replica was reset
+};
+struct Serve {
+  bool is_down = true;
+  int64_t until_ms = kForever;  // from then on, commands with keys and their replies wait
+  // This master has come back empty. A full sync would wipe the replica that should take over.
+  bool refuses_replicas = false;
+  bool operator==(const Serve&) const = default;
+};
+struct Send {
+  LinkId link;  // it may have closed meanwhile
+  std::shared_ptr<const std::string> bytes;
+  bool is_publication;  // other messages may overtake it
+};
+struct Answer {
+  uint64_t ticket;
+  bool is_error;
+  std::string text;  // one line, such as "OK", "BUMPED 7" or "ERR Unknown node x"
+};
+}  // namespace action
+
+// Several steps may add to one Actions. Its stages are done in their order, and stages 2 to 4 only
+// after those of all earlier Actions.
+struct Actions {
+  // -- 1. At once.
+  std::vector<action::Log> logs;
+  std::vector<action::Connect> connects;
+  std::vector<LinkId> closes;
+  std::vector<action::Deliver> deliveries;
+  bool changes_view = false;  // in more than times, offsets and counters
+
+  // -- 2. The shards know first.
+  std::optional<action::SetRole> role;
+  std::vector<action::SetSlot> slots;  // of two entries for one slot, the later counts
+
+  // -- 3. nodes.conf is written and synced. If that fails, the links of `sends` are closed in place
+  // of sending, and the answers become errors.
+  bool saves = false;
+
+  // -- 4. Clients and other nodes learn of it.
+  std::optional<action::Serve> serve;
+  std::optional<int64_t> pause_writes_until_ms;  // 0: the pause ends
+  std::vector<action::Send> sends;
+  std::vector<action::Answer> answers;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,21 @@
+// The table of nodes as text: the reply of CLUSTER NODES, and nodes.conf. Any thread, no state.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "executor/cluster_view.h"
+
+namespace cobnut::cluster {
+
+// A line of CLUSTER NODES or CLUSTER REPLICAS, without its end.
+std::string node_line(const ClusterView& view, const NodeView& node);
+std::string nodes_reply(const ClusterView& view);
+
+std::string write_nodes_conf(const ClusterView& view);
+// Also reads the files of Redis and Valkey. An error names the line. A text without a line for this
+// node is an error, so the caller treats an empty file as no file.
+Result<ClusterView> read_nodes_conf(Bytes text);
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,139 @@
+// What a node knows of its cluster, and what an operator may order it to do. All of it is plain
+// data. The bus thread makes a view and never changes it afterwards, so any thread may read it.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/hash.h"
+
+namespace cobnut {
+
+// The flags of a node, with the values that they have on the bus.
+namespace node_flag {
+constexpr uint16_t kMaster = 1;
+constexpr uint16_t kReplica = 2;
+constexpr uint16_t kSuspected = 4;  // PFAIL: it does not answer this node
+constexpr uint16_t kFailed = 8;     // FAIL: it does not answer most masters
+constexpr uint16_t kMyself = 16;
+constexpr uint16_t kHandshake = 32;  // its real id is not known yet
+constexpr uint16_t kNoAddress = 64;
+constexpr uint16_t kToBeMet = 128;       // it gets MEET in place of PING
+constexpr uint16_t kGetsReplicas = 256;  // it may get a replica of another master
+constexpr uint16_t kNoFailover = 512;
+}  // namespace node_flag
+
+struct SlotRange {
+  uint16_t first, last;  // both are included
+  bool operator==(const SlotRange&) const = default;
+};
+
+struct NodeView {
+  std::string id;
+  std::string master_id;  // empty: it is a master, or its master is not known
+  std::string group_id;   // Redis calls it the shard id
+  std::string ip;         // empty: not known
+  std::string hostname, name;
+  uint16_t port = 0, bus_port = 0;
+  uint16_t flags = 0;
+  bool is_connected = false;
+  int64_t ping_sent_ms = 0, pong_received_ms = 0;  // Unix time; 0: none
+  uint64_t config_epoch = 0;                       // a replica shows its master's
+  uint64_t offset = 0;                             // in the replication stream
+  size_t failure_reports = 0;
+  std::vector<SlotRange> slots;  // ascending
+
+  bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
+};
+
+// A slot that moves between this node and another one.
+struct OpenSlot {
+  uint16_t slot;
+  bool is_importing;  // false: it is migrating
+  uint16_t node;      // the other one, as an index into ClusterView::nodes
+};
+
+// The names of the types of messages in CLUSTER INFO, by their number on the bus.
+constexpr std::array<Bytes, 11> kBusMessageNames = {"ping",    "pong",     "meet",        "fail",
+                                                    "publish", "auth-req", "auth-ack",    "update",
+                                                    "mfstart", "module",   "publishshard"};
+using BusMessageCounts = std::array<uint64_t, kBusMessageNames.size()>;
+
+struct ClusterView {
+  static constexpr uint16_t kNobody = UINT16_MAX;
+
+  std::vector<NodeView> nodes;                                            // the first is this node
+  std::vector<uint16_t> owners = std::vector<uint16_t>(kSlots, kNobody);  // indexes into `nodes`
+  std::vector<OpenSlot> open_slots;                                       // ascending
+  uint64_t current_epoch = 0, last_vote_epoch = 0;
+
+  // -- for CLUSTER INFO
+  bool is_down = true;
+  size_t size = 0;  // masters with slots
+  size_t slots_assigned = 0, slots_suspected = 0, slots_failed = 0;
+  BusMessageCounts sent{}, received{};
+
+  const NodeView& myself() const { return nodes.front(); }
+  const NodeView* owner_of(uint32_t slot) const {
+    return owners[slot] == kNobody ? nullptr : &nodes[owners[slot]];
+  }
+  const NodeView* find(Bytes id) const {
+    for (const NodeView& node : nodes)
+      if (node.id == id) return &node;
+    return nullptr;
+  }
+};
+
+// The subcommands of CLUSTER that change something. The command checks the syntax and the range of
+// numbers, and looks for keys. The bus checks all else, also addresses and ids.
+namespace cluster_order {
+struct Meet {
+  std::string ip;
+  int64_t port, bus_port;
+};
+struct Forget {
+  std::string id;
+};
+struct Replicate {
+  std::string id;
+  bool has_keys;
+};
+struct Failover {
+  enum class How : uint8_t { kAgreed, kForce, kTakeover } how;
+};
+struct Reset {
+  bool is_hard;
+  bool has_keys;
+};
+struct AddSlots {
+  std::vector<SlotRange> ranges;  // REQUIRES: first <= last < kSlots
+};
+struct DeleteSlots {
+  std::vector<SlotRange> ranges;  // REQUIRES: the same
+};
+struct FlushSlots {
+  bool has_keys;
+};
+struct SetSlot {
+  uint16_t slot;
+  enum class How : uint8_t { kMigrating, kImporting, kStable, kNode } how;
+  std::string id;
+  bool has_keys;  // in this slot
+};
+struct BumpEpoch {};
+struct SetConfigEpoch {
+  int64_t epoch;
+};
+struct SaveConfig {};
+
+using Any = std::variant<Meet, Forget, Replicate, Failover, Reset, AddSlots, DeleteSlots,
+                         FlushSlots, SetSlot, BumpEpoch, SetConfigEpoch, SaveConfig>;
+}  // namespace cluster_order
+using ClusterOrder = cluster_order::Any;
+
+}  // namespace cobnut
