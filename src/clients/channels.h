@@ -74,6 +74,8 @@ class Channels {
   void forget(Session& session);  // without a word: RESET, or the client has left
   // What it has subscribed to; nullptr: it never did. The loop may read it until the next call.
   Subscriber* find(const Session& session);
+  // The subscribers on this loop leave the shard channels that `is_gone` names, and are told so.
+  void end_shard_channels(LoopPort& loop, const std::function<bool(Bytes)>& is_gone);
 
   // -- any thread; may hold shards
   // How many clients get it. kShardChannel: SPUBLISH. A client that has subscribed to the channel

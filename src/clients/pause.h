@@ -55,7 +55,8 @@ class Pause {
   // While somebody can't keep up with what commands change: the disk of the data log, or the thread
   // that sends the changes to replicas. The caller of end_behind() wakes the clients that wait.
   // Or a replica is to have everything before this server hands over its role, or stops.
-  enum class Behind : uint8_t { kLog, kReplicas, kHandover };
+  // kFailover is the same for CLUSTER FAILOVER.
+  enum class Behind : uint8_t { kLog, kReplicas, kHandover, kFailover };
   void begin_behind(Behind who) { word_.fetch_or(bit_of(who)); }
   void end_behind(Behind who) { word_.fetch_and(~bit_of(who)); }
   bool is_behind(Behind who) const {
@@ -66,6 +67,12 @@ class Pause {
   void begin_full() { word_.fetch_or(kFull); }
   void end_full() { word_.fetch_and(~kFull); }
   bool is_full() const { return (word_.load(std::memory_order_relaxed) & kFull) != 0; }
+  // Some commands wait while MIGRATE has closed slots, and while a master's lease has run out.
+  // executor/slot_waits.h says which. Who ends one of both wakes the clients that wait.
+  void set_migrating(bool migrating) { set(kMigrating, migrating); }
+  bool is_migrating() const { return (word_.load() & kMigrating) != 0; }
+  void set_lapsed(bool lapsed) { set(kLapsed, lapsed); }
+  bool is_lapsed() const { return (word_.load() & kLapsed) != 0; }
 
   // Whether a command with these flags waits now. Forgets a pause whose time has come.
   bool stops(uint32_t flags, int64_t now_ms) {
@@ -81,7 +88,7 @@ class Pause {
   // When it ends; 0: there is none; INT64_MAX: nobody knows.
   int64_t until_ms() const {
     const uint64_t word = word_.load();
-    return !pauses(word) && (word & (kBehind | kFull)) != 0 ? INT64_MAX : until_of(word);
+    return !pauses(word) && (word & kOpenEnded) != 0 ? INT64_MAX : until_of(word);
   }
   // What waits now, and for how long still.
   struct State {
@@ -110,7 +117,7 @@ class Pause {
   void end() { word_.fetch_and(kOthers); }
 
  private:
-  static constexpr int64_t kForever = INT64_MAX >> 8;
+  static constexpr int64_t kForever = INT64_MAX >> 11;
   static constexpr uint64_t kBusy = uint64_t{1} << 63;
   static constexpr uint64_t kLogBehind = uint64_t{1} << 62;
   static constexpr uint64_t kFull = uint64_t{1} << 61;
@@ -118,12 +125,17 @@ class Pause {
   static constexpr uint64_t kReplacing = uint64_t{1} << 59;
   static constexpr uint64_t kStaleData = uint64_t{1} << 58;
   static constexpr uint64_t kHandsOver = uint64_t{1} << 57;
-  static constexpr uint64_t kBehind = kLogBehind | kReplicasBehind | kHandsOver;
-  static constexpr uint64_t kOthers = kBusy | kBehind | kFull | kReplacing | kStaleData;
+  static constexpr uint64_t kFailsOver = uint64_t{1} << 56;
+  static constexpr uint64_t kMigrating = uint64_t{1} << 55;
+  static constexpr uint64_t kLapsed = uint64_t{1} << 54;
+  static constexpr uint64_t kBehind = kLogBehind | kReplicasBehind | kHandsOver | kFailsOver;
+  static constexpr uint64_t kOpenEnded = kBehind | kFull | kMigrating | kLapsed;
+  static constexpr uint64_t kOthers = kBusy | kOpenEnded | kReplacing | kStaleData;
   static uint64_t bit_of(Behind who) {
     return who == Behind::kLog        ? kLogBehind
            : who == Behind::kReplicas ? kReplicasBehind
-                                      : kHandsOver;
+           : who == Behind::kHandover ? kHandsOver
+                                      : kFailsOver;
   }
   void set(uint64_t bit, bool on) { on ? word_.fetch_or(bit) : word_.fetch_and(~bit); }
   static bool pauses(uint64_t word) { return (word & ~kOthers) != 0; }

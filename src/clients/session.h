@@ -78,6 +78,10 @@ class Session : public SessionState {
     client.reads_replica = reads_replica;
     info_->reads_replica.store(reads_replica, std::memory_order_relaxed);
   }
+  void set_asking(bool asking) {
+    client.asking = asking;
+    look_for_modes();
+  }
   // Between MULTI and EXEC (transaction.h).
   bool queueing() const { return queueing_; }
   void set_queueing(bool queueing) {
@@ -139,7 +143,7 @@ class Session : public SessionState {
   void append(Bytes bytes);
   void look_for_modes() {
     has_modes = replies_ != Replies::kOn || client.no_touch || queueing_ || subscribed_ ||
-                may_be_refused_ || has_chosen_next_;
+                may_be_refused_ || has_chosen_next_ || client.asking;
   }
 
   std::shared_ptr<ClientInfo> info_;

@@ -26,6 +26,7 @@ struct Client {
   bool authenticated = true;
   bool routed = false;         // it may be sent to another server (executor/redirects.h)
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
+  bool asking = false;         // ASKING: it may use a slot that is being imported
   bool no_touch = false;
   bool local = true;        // connected from this machine
   bool monitor = false;     // after MONITOR: it may not use keys any more
@@ -73,6 +74,7 @@ enum CommandFlag : uint32_t {
   kProtected = 1u << 18,
   kNoAsyncLoading = 1u << 19,
   kTouchesArbitraryKeys = 1u << 20,
+  kAsking = 1u << 21,  // it runs as if ASKING had come before it
 
   // Ours. The command runs alone and not in a batch, because it takes longer than O(log N), makes a
   // system call, blocks its client, or changes something that the rest of the batch relies on.

@@ -54,6 +54,7 @@ extern const std::span<const CommandSpec> kGeoSearchCommands;
 extern const std::span<const CommandSpec> kKeyCommands;
 extern const std::span<const CommandSpec> kBlessCommands;
 extern const std::span<const CommandSpec> kDumpCommands;
+extern const std::span<const CommandSpec> kMigrateCommands;
 extern const std::span<const CommandSpec> kSortCommands;
 extern const std::span<const CommandSpec> kExpireCommands;
 extern const std::span<const CommandSpec> kScanCommands;

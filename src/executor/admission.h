@@ -32,6 +32,9 @@ struct ScriptRights {
   bool allow_oom = false;
   bool declared_keys_only = false;  // script-keys declared
   bool every_command = false;       // DEBUG SET-DISABLE-DENY-SCRIPTS
+  // In cluster mode: the one slot that it may use, or kNoSlot until it has used one (redirects.h).
+  // nullptr: any of this node.
+  uint32_t* slot = nullptr;
 };
 
 // A request, and what the checks look at.

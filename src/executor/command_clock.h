@@ -59,7 +59,8 @@ class CommandClock {
   void account(const Request& request, const Verdict& verdict);
   // Whether weigh() wants to know of each command how large it was.
   bool weighs() const { return weighs_; }
-  // Keeps a command with a large request or reply for COMMANDLOG. `words`: as in Verdict.
+  // Keeps a command with a large request or reply for COMMANDLOG, and counts both for its slot.
+  // `words`: as in Verdict.
   void weigh(const Request& request, size_t reply_bytes,
              const std::vector<std::string>* words = nullptr);
   // account() does this for all commands except those with kSkipMonitor. Scripts call it
@@ -87,7 +88,8 @@ class CommandClock {
   int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kEachAlone
   uint64_t observed_ns_ = 0;   // a command that took at least as long is observed
   bool track_latency_ = true;  // option latency-tracking, as of the batch
-  bool weighs_ = false;        // COMMANDLOG keeps large requests or replies, as of the batch
+  bool weighs_ = false;        // COMMANDLOG or CLUSTER SLOT-STATS wants sizes, as of the batch
+  bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch
   std::string monitor_lines_;  // not yet published
 };
 

@@ -37,6 +37,7 @@
 #include "command/request.h"
 #include "executor/command_clock.h"
 #include "executor/disk_waits.h"
+#include "executor/lease_waits.h"
 #include "executor/server.h"
 #include "executor/waiting_clients.h"
 #include "shard/port.h"
@@ -71,6 +72,7 @@ class Executor {
   CommandClock& clock() { return clock_; }
   WaitingClients& waiting() { return waiting_; }
   DiskWaits& disk_waits() { return disk_waits_; }
+  LeaseWaits& lease_waits() { return lease_waits_; }
 
   // The session has received something, or may go on. Its commands run in the next run_turn().
   void ready(Session& session);
@@ -89,6 +91,8 @@ class Executor {
   void flush(Session& session) { flusher_.flush(session); }
   // Commands of this loop that wait for a shard, or run after such a wait.
   std::list<Completion*>& queued() { return queued_; }
+  // One of these has got its shards when it could not run (slot_waits.h), and asks for them anew.
+  void queue_again(const Request& request);
   // A script is slow: those that still wait are refused, as are those that come now.
   void refuse_queued();
   // The process ends: those that still wait never run, and get no reply. REQUIRES: the connections
@@ -250,6 +254,7 @@ class Executor {
   Effects effects_;
   ShardSet wanted_mark_;
   std::vector<Shard*> wanted_;
+  LeaseWaits lease_waits_{server_, *this};
 };
 
 // Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread

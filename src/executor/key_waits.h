@@ -75,6 +75,10 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
 // nullptr: nobody listens.
 void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
 
+// Answers the clients that wait for keys which this node serves no more, with MOVED or CLUSTERDOWN.
+// REQUIRES: the shard is held.
+void redirect_waiting(Server& server, Shard& shard);
+
 // Shards that are not held, and that may be needed to serve clients after this request. If they are
 // entered too, more may be missing.
 std::vector<uint32_t> missing_shards(const Server& server, const Request& request,

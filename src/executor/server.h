@@ -18,6 +18,7 @@
 #include "command/change_listeners.h"
 #include "config/published.h"
 #include "config/rewrite.h"
+#include "executor/cluster_state.h"
 #include "executor/data_log.h"
 #include "executor/duel.h"
 #include "executor/lifecycle.h"
@@ -86,6 +87,7 @@ struct Server {
   std::function<Status(const Options& before, const Options& after)> apply;
   // Makes the client's loop look at `killed` soon, even if the client is silent.
   std::function<void(ClientInfo&)> kick;
+  ClusterState cluster;  // last, since it is large
 
   // Clients that wait in their input for the end of a pause, or for room, try again.
   void resume_clients();

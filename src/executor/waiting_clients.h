@@ -12,6 +12,7 @@
 
 namespace cobnut {
 
+class Completion;
 class Executor;
 struct Request;
 
@@ -28,6 +29,10 @@ class WaitingClients {
   void resume_publishers() { let_go(publishers_); }
 
   void forget_held_back(Session& session);  // for either reason
+
+  // -- commands that have left the input, and then found that they must wait (slot_waits.h)
+  void park(Completion& command) { parked_.push_back(&command); }
+  void resume_parked();
 
   // -- blocked by a command
   void block(Session& session);  // as session.blocked says
@@ -58,6 +63,7 @@ class WaitingClients {
   BlockedSessions blocked_;
   std::vector<Session*> paused_;
   std::vector<Session*> publishers_;
+  std::vector<Completion*> parked_;
 };
 
 }  // namespace cobnut

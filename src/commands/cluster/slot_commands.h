@@ -1,0 +1,16 @@
+// The subcommands of CLUSTER that look at the keys and counters of slots.
+#pragma once
+
+#include "command/command.h"
+
+namespace cobnut {
+
+void cmd_cluster_keyslot(Context& cx, Args args);
+void cmd_cluster_countkeysinslot(Context& cx, Args args);
+void cmd_cluster_getkeysinslot(Context& cx, Args args);
+void cmd_cluster_slot_stats(Context& cx, Args args);
+
+// CommandSpec::shards for a subcommand whose first argument is a slot.
+void shard_of_slot(const Server& server, Args args, ShardSet& wanted);
+
+}  // namespace cobnut
