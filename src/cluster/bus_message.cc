@@ -160,7 +160,8 @@ ReadError read_message(Bytes raw, BusMessage* message) {
   message->slots = raw.substr(80, kSlotMapBytes);
   message->master = text_at(raw, 2128, kNodeIdBytes);
   message->ip = text_at(raw, 2168, kAddressBytes);
-  message->lacks_data = raw.substr(2216).starts_with(kOwnMark) && (raw[2221] & kLacksData) != 0;
+  message->is_cobnut = raw.substr(2216).starts_with(kOwnMark);
+  message->lacks_data = message->is_cobnut && (raw[2221] & kLacksData) != 0;
   message->other_port = number_at<uint16_t>(raw, 2246);
   message->bus_port = number_at<uint16_t>(raw, 2248);
   message->flags = number_at<uint16_t>(raw, 2250);

@@ -15,6 +15,7 @@
 
 namespace cobnut::cluster {
 
+constexpr size_t kNodesMax = 10'000;  // in a table; a heartbeat counts its entries in 16 bits
 constexpr size_t kNodeIdBytes = 40;
 constexpr size_t kSlotMapBytes = kSlots / 8;
 constexpr size_t kHeaderBytes = 2256;
@@ -77,7 +78,8 @@ struct BusMessage {
   uint16_t flags = 0;         // node_flag
   uint8_t message_flags = 0;
   bool is_down = false;     // the cluster, as the sender sees it
-  bool lacks_data = false;  // only Cobnut says this, in bytes that the others ignore
+  bool is_cobnut = false;   // write_message() always says so, in bytes that the others ignore
+  bool lacks_data = false;  // only Cobnut says this
 
   std::vector<Gossip> gossip;         // in heartbeats
   std::vector<Extension> extensions;  // the same

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "cluster/bus_message.h"
 #include "executor/cluster_view.h"
+#include "shard/slot_states.h"
 
 namespace cobnut::cluster {
 
@@ -93,8 +94,6 @@ using Input = std::variant<input::Start, input::Tick, input::Connected, input::A
                            input::Closed, input::Received, input::Order, input::Publish,
                            input::WritesPaused, input::Saved, BusSettings>;
 
-enum class SlotRole : uint8_t { kElsewhere, kServed, kMigrating, kImporting, kOfMaster };
-
 namespace action {
 struct Log {
   log::Level level;
@@ -102,7 +101,7 @@ struct Log {
 };
 struct Connect {
   LinkId link;
-  std::string ip;  // in digits
+  std::string ip;  // a peer may also announce a hostname here
   uint16_t bus_port;
 };
 // A message for the subscribers of this node.
@@ -112,8 +111,8 @@ struct Deliver {
 };
 struct SetSlot {
   uint16_t slot;
-  SlotRole role;    // at the start, all slots are kElsewhere
-  bool drops_keys;  // another master has taken the slot
+  SlotState role;   // at the start, all slots are kElsewhere
+  bool drops_keys;  // another master has taken the slot; if it was migrating, they are sent on
 };
 struct SetRole {
   bool is_master;

@@ -9,6 +9,11 @@
 
 namespace cobnut::cluster {
 
+// Whether a line can hold this IP or hostname, or this name of a node. No other text enters the
+// table.
+bool is_host_text(Bytes text);
+bool is_name_text(Bytes text);
+
 // A line of CLUSTER NODES or CLUSTER REPLICAS, without its end.
 std::string node_line(const ClusterView& view, const NodeView& node);
 std::string nodes_reply(const ClusterView& view);

@@ -1,0 +1,268 @@
+#include "cluster/bus_state.h"
+
+#include "cluster/nodes_text.h"
+#include "cluster/state/duties.h"
+#include "cluster/state/election.h"
+#include "cluster/state/failure_detector.h"
+#include "cluster/state/links.h"
+#include "cluster/state/manual_failover.h"
+#include "cluster/state/membership.h"
+#include "cluster/state/orders.h"
+#include "cluster/state/outbox.h"
+#include "cluster/state/replica_migration.h"
+#include "cluster/state/roles.h"
+#include "cluster/state/serving.h"
+#include "cluster/state/slot_owners.h"
+#include "cluster/state/views.h"
+
+namespace cobnut::cluster {
+
+// Hands each input to the rules in state/.
+class BusState::Parts {
+ public:
+  BusContext bus;
+
+  void step(const Input& input) {
+    std::visit([this](const auto& what) { take(what); }, input);
+    if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
+  }
+  void configure(const BusSettings& settings);
+
+ private:
+  static constexpr int64_t kReviewMs = 1000;
+
+  void take(const input::Start& start);
+  void take(const input::Tick& tick);
+  void take(const input::Connected& connected) { link_connected(bus, connected.link); }
+  void take(const input::Accepted& accepted) {
+    bus.links[accepted.link] = {nullptr, accepted.peer_ip, accepted.own_ip};
+  }
+  void take(const input::Closed& closed) { link_closed(bus, closed.link); }
+  void take(const input::Received& received);
+  void take(const input::Order& order) {
+    bus.actions->answers.push_back(carry_out(bus, election_, manual_, order));
+  }
+  void take(const input::Publish& publish);
+  void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
+  void take(const input::Saved& saved);
+  void take(const BusSettings& settings);
+
+  void take_header(Node& sender, const BusMessage& message);
+  void take_body(Node& sender, LinkId link, const BusMessage& message);
+  void settle();
+
+  Election election_;
+  ManualFailover manual_;
+  ReplicaMigration migration_;
+  Serving serving_;
+  Duties duties_;
+  std::optional<action::Serve> serve_;  // as it was last told
+  int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
+  bool was_stopped_ = false;
+};
+
+void BusState::Parts::configure(const BusSettings& settings) {
+  bus.settings = settings;
+  // With at most 24 days, no product of the timeout overflows.
+  bus.settings.node_timeout_ms = std::clamp<int64_t>(settings.node_timeout_ms, 1, INT32_MAX);
+  if (!is_host_text(settings.announced_ip)) bus.settings.announced_ip.clear();
+  Node& myself = bus.myself();
+  if (!bus.settings.announced_ip.empty()) {
+    myself.address.ip = settings.announced_ip;
+    bus.has_learned_ip = false;
+  }
+  myself.address.port = settings.port;
+  myself.address.bus_port = settings.bus_port;
+  myself.hostname = is_host_text(settings.hostname) ? settings.hostname : "";
+  myself.name = is_name_text(settings.name) ? settings.name : "";
+  myself.set(node_flag::kNoFailover, settings.replica_no_failover);
+}
+
+void BusState::Parts::take(const BusSettings& settings) {
+  const Node before = bus.myself();
+  configure(settings);
+  const Node& after = bus.myself();
+  bus.changed_view();
+  if (before.address == after.address && before.hostname == after.hostname &&
+      before.name == after.name && before.flags == after.flags)
+    return;
+  bus.changed();
+  bus.announces = true;
+}
+
+void BusState::Parts::take(const input::Start& start) {
+  Node& myself = bus.myself();
+  bus.note("This is node " + myself.label());
+  for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
+  bus.replication = {.link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty()};
+  for (const uint16_t slot : start.slots_with_keys) {
+    Node* owner = bus.slots.owner(slot);
+    if (!myself.is_master() || owner == &myself || bus.slots.moves().contains(slot)) continue;
+    if (owner == nullptr) {
+      bus.slots.assign(slot, &myself);
+      continue;
+    }
+    bus.warn("Slot " + std::to_string(slot) + " has keys here but belongs to " + owner->label() +
+             ", so it is open for importing");
+    bus.slots.begin_move(slot, {owner, true});
+  }
+  serving_.start(bus);
+  bus.next_tick_ms = bus.now_ms;
+  bus.changed();
+}
+
+void BusState::Parts::take(const input::Tick& tick) {
+  bus.replication = tick;
+  bus.next_tick_ms = bus.now_ms + bus.tick_ms();
+  // After this process stood still, the answers of the others may wait in its sockets.
+  was_stopped_ = !was_stopped_ && ticked_ms_ != kNever &&
+                 bus.since(ticked_ms_) > bus.tick_ms() + bus.timeout_ms() / 4;
+  ticked_ms_ = bus.now_ms;
+  if (!was_stopped_) {
+    drop_old_handshakes(bus);
+    tend_links(bus);
+    suspect_silent_nodes(bus);
+  }
+  manual_.tick(bus);
+  serving_.tick(bus);
+
+  if (bus.since(reviewed_ms_) < kReviewMs) return;
+  reviewed_ms_ = bus.now_ms;
+  ping_at_random(bus);
+  review_reports(bus);
+  bus.members.end_bans(bus.now_ms);
+  migration_.review(bus);
+  if (!bus.can_save) bus.changed();
+}
+
+void BusState::Parts::take(const input::Received& received) {
+  const LinkId link = received.link;
+  if (!bus.links.contains(link)) return;
+  if (received.message == nullptr) {
+    if (Node* node = bus.links.at(link).node) node->heard_ms = bus.now_ms;
+    return;
+  }
+  const BusMessage& message = *received.message;
+  bus.received[static_cast<size_t>(message.type)]++;
+  const int dropped = bus.settings.dropped_type;
+  if (dropped == BusSettings::kDropAll || dropped == static_cast<int>(message.type)) {
+    if (bus.settings.closes_link_on_drop) close_link(bus, link);
+    return;
+  }
+  if (Node* sender = identify_sender(bus, link, message)) {
+    take_header(*sender, message);
+    take_body(*sender, link, message);
+  }
+  // The PONG follows any UPDATE. So a replaced master knows it before its lease is renewed.
+  const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
+  if (asks && bus.links.contains(link)) pong(bus, link, sender_takes_extensions(message));
+}
+
+void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
+  sender.heard_ms = bus.now_ms;
+  sender.offset = message.offset;
+  // The flag means more for a master, so it does not count in a message from its time as a replica.
+  sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
+  if (message.current_epoch > bus.current_epoch) {
+    bus.current_epoch = message.current_epoch;
+    bus.changed();
+  }
+  if (&sender == bus.myself().master && (message.message_flags & message_flag::kPaused) != 0)
+    manual_.take_final_offset(bus, message.offset);
+}
+
+void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& message) {
+  switch (message.type) {
+    case MessageType::kPing:
+    case MessageType::kPong:
+    case MessageType::kMeet:
+      take_role(bus, sender, message);
+      take_extensions(bus, sender, message);
+      take_slots(bus, sender, link, message);
+      if (message.type == MessageType::kPong && link == sender.outbound) take_answer(bus, sender);
+      return take_gossip(bus, &sender, message);
+    case MessageType::kFail:
+      return take_fail_message(bus, sender, message.data);
+    case MessageType::kUpdate:
+      return take_update(bus, *read_update(message.data));
+    case MessageType::kVoteRequest:
+      return take_vote_request(bus, sender, link, message);
+    case MessageType::kVote:
+      return election_.take_vote(bus, sender, message.current_epoch, manual_.wants_votes(bus));
+    case MessageType::kPauseRequest:
+      return manual_.take_pause_request(bus, sender);
+    case MessageType::kPublish:
+    case MessageType::kPublishShard: {
+      const Publication publication = *read_publication(message.data);
+      return bus.actions->deliveries.push_back({message.type == MessageType::kPublishShard,
+                                                std::string(publication.channel),
+                                                std::string(publication.message)});
+    }
+    case MessageType::kModule:
+      return;
+  }
+}
+
+void BusState::Parts::take(const input::Publish& publish) {
+  const MessageType type = publish.is_sharded ? MessageType::kPublishShard : MessageType::kPublish;
+  broadcast(bus, own_message(bus, type, write_publication(publish.publication)));
+}
+
+void BusState::Parts::take(const input::Saved& saved) {
+  if (std::exchange(bus.can_save, saved.ok) == saved.ok) return;
+  bus.warn(saved.ok ? "The table of nodes is saved again"
+                    : "This node takes no part in elections until it can save its table of nodes");
+}
+
+// Draws the consequences of what the step has changed.
+void BusState::Parts::settle() {
+  follow_when_empty(bus);
+  leave_chain(bus);
+  if (duties_.update(bus)) {
+    election_ = {};
+    manual_.end(bus);
+  }
+  election_.advance(bus, manual_.wants_votes(bus));
+  const action::Serve serve = serving_.judge(bus);
+  if (serve != serve_) bus.actions->serve = serve_ = serve;
+  if (std::exchange(bus.announces, false)) pong_to_all(bus);
+  bus.has_changed = false;
+}
+
+BusState::BusState(const BusSettings& settings, uint64_t seed, const ClusterView* saved)
+    : parts_(std::make_unique<Parts>()) {
+  BusContext& bus = parts_->bus;
+  bus.random.seed(seed);
+  if (saved != nullptr) {
+    restore(bus, *saved);
+  } else {
+    bus.members.add(bus.random_id(), node_flag::kMyself | node_flag::kMaster, kNever);
+    bus.myself().group = NodeId(bus.random_id());
+  }
+  parts_->configure(settings);
+}
+
+BusState::~BusState() = default;
+
+void BusState::step(const Input& input, Moment now, Actions* actions) {
+  BusContext& bus = parts_->bus;
+  bus.now_ms = now.clock_ms;
+  bus.unix_ms = now.unix_ms;
+  bus.actions = actions;
+  parts_->step(input);
+  bus.actions = nullptr;
+}
+
+int64_t BusState::next_tick_ms() const { return parts_->bus.next_tick_ms; }
+
+LinkId BusState::new_link_id() { return ++parts_->bus.last_link; }
+
+Bytes BusState::node_of(LinkId link) const {
+  const auto found = parts_->bus.links.find(link);
+  if (found == parts_->bus.links.end() || found->second.node == nullptr) return {};
+  return found->second.node->id.bytes();
+}
+
+ClusterView BusState::view() const { return view_of(parts_->bus); }
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,252 @@
+#include "cluster/nodes_text.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "cluster/bus_message.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using Words = std::vector<Bytes>;
+
+constexpr size_t kNameBytesMax = 256;
+constexpr size_t kQuotedBytesMax = 80;
+constexpr size_t kWordsBeforeSlots = 8;
+constexpr int kBusPortDistance = 10000;
+constexpr Bytes kMigrates = "->-", kImports = "-<-";
+
+constexpr std::pair<uint16_t, Bytes> kFlagNames[] = {{node_flag::kMyself, "myself"},
+                                                     {node_flag::kMaster, "master"},
+                                                     {node_flag::kReplica, "slave"},
+                                                     {node_flag::kSuspected, "fail?"},
+                                                     {node_flag::kFailed, "fail"},
+                                                     {node_flag::kHandshake, "handshake"},
+                                                     {node_flag::kNoAddress, "noaddr"},
+                                                     {node_flag::kNoFailover, "nofailover"},
+                                                     // These are only read.
+                                                     {node_flag::kMaster, "primary"},
+                                                     {node_flag::kReplica, "replica"},
+                                                     {0, "noflags"}};
+
+std::string flags_text(uint16_t flags) {
+  std::string text;
+  for (const auto& [flag, name] : kFlagNames) {
+    if ((flags & flag) != 0) text.append(text.empty() ? "" : ",").append(name);
+    flags &= ~flag;
+  }
+  return text.empty() ? "noflags" : text;
+}
+
+// `extras` follows the address.
+std::string line_of(const ClusterView& view, const NodeView& node, const std::string& extras) {
+  std::string line =
+      node.id + " " + node.ip + ":" + to_text(node.port) + "@" + to_text(node.bus_port) + extras;
+  line += " " + flags_text(node.flags) + " " + (node.master_id.empty() ? "-" : node.master_id);
+  line += " " + to_text(node.ping_sent_ms) + " " + to_text(node.pong_received_ms);
+  line += " " + std::to_string(node.config_epoch) +
+          (node.is_connected ? " connected" : " disconnected");
+  for (const SlotRange& range : node.slots) {
+    line += " " + to_text(range.first);
+    if (range.last != range.first) line += "-" + to_text(range.last);
+  }
+  if (!node.has(node_flag::kMyself)) return line;
+  for (const OpenSlot& open : view.open_slots)
+    line += " [" + to_text(open.slot) + std::string(open.is_importing ? kImports : kMigrates) +
+            view.nodes[open.node].id + "]";
+  return line;
+}
+
+// Removes the text up to the first of the separators, and that one too. Returns that text.
+Bytes cut(Bytes& text, Bytes separators) {
+  const Bytes front = text.substr(0, text.find_first_of(separators));
+  text.remove_prefix(std::min(text.size(), front.size() + 1));
+  return front;
+}
+
+Words words_of(Bytes line) {
+  Words words;
+  while (!line.empty())
+    if (const Bytes word = cut(line, " \t\r"); !word.empty()) words.push_back(word);
+  return words;
+}
+
+template <typename Number>
+bool read_number(Bytes text, uint64_t max, Number* number) {
+  const std::optional<uint64_t> value = parse_uint(text);
+  *number = static_cast<Number>(value.value_or(0));
+  return value && *value <= max;
+}
+
+Error is_no(Bytes word, const char* what) {
+  return {"'" + printable(word, kQuotedBytesMax) + "' is no " + what};
+}
+
+// ip:port[@bus port][,hostname[,name=value]...]
+bool read_address(Bytes text, NodeView* node) {
+  Bytes ports = cut(text, ",");
+  const size_t colon = ports.rfind(':');
+  if (colon == Bytes::npos) return false;
+  node->ip = ports.substr(0, colon);
+  ports.remove_prefix(colon + 1);
+  if (!read_number(cut(ports, "@"), UINT16_MAX, &node->port)) return false;
+  node->bus_port = node->port + kBusPortDistance;
+  if (!ports.empty() && !read_number(ports, UINT16_MAX, &node->bus_port)) return false;
+  node->hostname = cut(text, ",");
+  while (!text.empty()) {
+    Bytes value = cut(text, ",");
+    const Bytes name = cut(value, "=");
+    if (name == "shard-id") node->group_id = value;
+    if (name == "nodename" && is_name_text(value)) node->name = value;
+  }
+  return is_host_text(node->ip) && is_host_text(node->hostname) &&
+         (node->group_id.empty() || is_node_id(node->group_id));
+}
+
+bool read_flags(Bytes text, NodeView* node) {
+  while (!text.empty()) {
+    const Bytes name = cut(text, ",");
+    const auto* known = std::find_if(std::begin(kFlagNames), std::end(kFlagNames),
+                                     [&](const auto& flag) { return flag.second == name; });
+    if (known == std::end(kFlagNames)) return false;
+    node->flags |= known->first;
+  }
+  return !node->has(node_flag::kMaster) || !node->has(node_flag::kReplica);
+}
+
+class ConfReader {
+ public:
+  Status read_line(const Words& words) {
+    if (words.empty()) return Ok{};
+    return words[0] == "vars" ? read_variables(words) : read_node(words);
+  }
+
+  Result<ClusterView> finish() {
+    const NodeView& myself = view_.myself();
+    if (myself.id.empty()) return Error{"no line has the flag myself"};
+    if (!myself.has(node_flag::kMaster) && !indexes_.contains(myself.master_id))
+      return Error{"this node is no master, and no line describes its master"};
+    for (const auto& [slot, move] : moves_) {
+      const auto other = indexes_.find(move.substr(kImports.size()));
+      if (other == indexes_.end())
+        return Error{"slot " + to_text(slot) + " moves to or from a node that no line describes"};
+      view_.open_slots.push_back({slot, move.starts_with(kImports), other->second});
+    }
+    return std::move(view_);
+  }
+
+ private:
+  Status read_variables(const Words& words) {
+    if (words.size() % 2 == 0) return Error{"a variable has no value"};
+    for (size_t i = 1; i < words.size(); i += 2) {
+      if (words[i] != "currentEpoch" && words[i] != "lastVoteEpoch") continue;
+      uint64_t* epoch = words[i] == "currentEpoch" ? &view_.current_epoch : &view_.last_vote_epoch;
+      if (!read_number(words[i + 1], UINT64_MAX, epoch)) return is_no(words[i + 1], "epoch");
+    }
+    return Ok{};
+  }
+
+  Status read_node(const Words& words) {
+    if (words.size() < kWordsBeforeSlots) return Error{"a node needs at least 8 fields"};
+    NodeView node = {.id = std::string(words[0])};
+    if (!is_node_id(node.id)) return is_no(words[0], "node id");
+    if (!read_address(words[1], &node)) return is_no(words[1], "address");
+    if (!read_flags(words[2], &node)) return is_no(words[2], "list of flags");
+    if (words[3] != "-" && (!is_node_id(words[3]) || words[3] == node.id))
+      return is_no(words[3], "id of a master");
+    if (words[3] != "-" && node.has(node_flag::kReplica)) node.master_id = words[3];
+    if (!read_number(words[6], UINT64_MAX, &node.config_epoch)) return is_no(words[6], "epoch");
+    if (node.has(node_flag::kHandshake)) return Ok{};
+
+    const size_t index = node.has(node_flag::kMyself) ? 0 : view_.nodes.size();
+    if (index == 0 && !view_.myself().id.empty()) return Error{"a second node has the flag myself"};
+    if (index == kNodesMax) return Error{"there are too many nodes"};
+    if (!indexes_.emplace(words[0], index).second) return Error{"an earlier line has the same id"};
+    if (index != 0) view_.nodes.emplace_back();
+    view_.nodes[index] = std::move(node);
+    for (size_t i = kWordsBeforeSlots; i < words.size(); i++) {
+      Status status = words[i].starts_with('[') ? read_move(words[i]) : read_range(words[i], index);
+      if (!status) return status;
+    }
+    return Ok{};
+  }
+
+  // [slot->-id] or [slot-<-id]
+  Status read_move(Bytes word) {
+    const size_t dash = std::min(word.find(kMigrates), word.find(kImports));
+    uint16_t slot = 0;
+    if (dash == Bytes::npos || !word.ends_with(']') ||
+        !read_number(word.substr(1, dash - 1), kSlots - 1, &slot))
+      return is_no(word, "moving slot");
+    moves_[slot] = word.substr(dash, word.size() - dash - 1);
+    return Ok{};
+  }
+
+  Status read_range(Bytes word, uint16_t index) {
+    const size_t dash = word.find('-');
+    SlotRange range{};
+    if (!read_number(word.substr(dash == Bytes::npos ? 0 : dash + 1), kSlots - 1, &range.last) ||
+        !read_number(word.substr(0, dash), range.last, &range.first))
+      return is_no(word, "range of slots");
+    if (!view_.nodes[index].has(node_flag::kMaster)) return Error{"only a master can have slots"};
+    for (uint32_t slot = range.first; slot <= range.last; slot++)
+      if (std::exchange(view_.owners[slot], index) != ClusterView::kNobody)
+        return Error{"slot " + to_text(slot) + " has an owner already"};
+    view_.nodes[index].slots.push_back(range);
+    return Ok{};
+  }
+
+  ClusterView view_ = {.nodes = std::vector<NodeView>(1)};  // the first place is for this node
+  std::map<Bytes, uint16_t> indexes_;                       // by id
+  std::map<uint16_t, Bytes> moves_;                         // the arrow and the id, by slot
+};
+
+}  // namespace
+
+bool is_name_text(Bytes text) {
+  return text.size() <= kNameBytesMax && std::all_of(text.begin(), text.end(), [](char c) {
+           return c > ' ' && c <= '~' && Bytes(",=\"'\\").find(c) == Bytes::npos;
+         });
+}
+
+bool is_host_text(Bytes text) {
+  return is_name_text(text) && text.find_first_of("@[]") == Bytes::npos;
+}
+
+std::string node_line(const ClusterView& view, const NodeView& node) {
+  return line_of(view, node, node.hostname.empty() ? "" : "," + node.hostname);
+}
+
+std::string nodes_reply(const ClusterView& view) {
+  std::string text;
+  for (const NodeView& node : view.nodes) text += node_line(view, node) + "\n";
+  return text;
+}
+
+std::string write_nodes_conf(const ClusterView& view) {
+  std::string text;
+  for (const NodeView& node : view.nodes) {
+    if (node.has(node_flag::kHandshake)) continue;
+    std::string extras = "," + node.hostname + ",tls-port=0";
+    if (!node.name.empty()) extras += ",nodename=" + node.name;
+    if (!node.group_id.empty()) extras += ",shard-id=" + node.group_id;
+    text += line_of(view, node, extras) + "\n";
+  }
+  return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +
+         std::to_string(view.last_vote_epoch) + "\n";
+}
+
+Result<ClusterView> read_nodes_conf(Bytes text) {
+  ConfReader reader;
+  for (int64_t number = 1; !text.empty(); number++) {
+    const Status status = reader.read_line(words_of(cut(text, "\n")));
+    if (!status) return Error{"line " + to_text(number) + ": " + status.error()};
+  }
+  return reader.finish();
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,90 @@
+// The state that all rules of BusState share, and the step that is under way. The bus thread owns
+// it.
+//
+// A rule changes the tables and says so by changed(). At the end of the step, BusState works out
+// what follows for the shards, for replication and for clients.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <random>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/state/members.h"
+#include "cluster/state/slot_table.h"
+
+namespace cobnut::cluster {
+
+struct LinkEnds {
+  Node* node = nullptr;         // nullptr: a stranger has opened the link
+  std::string peer_ip, own_ip;  // of inbound links
+};
+
+struct BusContext {
+  BusSettings settings;
+  std::mt19937_64 random;
+  Members members;
+  SlotTable slots;
+  std::unordered_map<LinkId, LinkEnds> links;
+  LinkId last_link = 0;
+  uint64_t current_epoch = 0, last_vote_epoch = 0;
+  BusMessageCounts sent{}, received{};
+
+  input::Tick replication;                // the newest facts
+  std::optional<uint64_t> paused_offset;  // writes have stopped there, for CLUSTER FAILOVER
+  std::optional<NodeId> next_master;      // it has taken the last slot of this master
+  bool is_down = true;
+  bool can_save = true;
+  bool has_learned_ip = false;  // since the start
+  int64_t next_tick_ms = 0;
+
+  // -- of this step
+  int64_t now_ms = 0, unix_ms = 0;
+  Actions* actions = nullptr;
+  bool has_changed = false;
+  bool announces = false;  // all nodes get a PONG at its end
+  bool drops_all_keys = false;
+  std::vector<uint16_t> lost_slots;  // their keys are dropped
+
+  Node& myself() const { return *members.all().front(); }
+  int64_t timeout_ms() const { return settings.node_timeout_ms; }
+  int64_t tick_ms() const { return std::clamp<int64_t>(timeout_ms() / 10, 10, 100); }
+  int64_t handshake_timeout_ms() const { return std::max<int64_t>(timeout_ms(), 1000); }
+  int64_t since(int64_t then_ms) const { return now_ms - then_ms; }
+  int64_t to_unix_ms(int64_t then_ms) const {
+    return then_ms == kNever ? 0 : unix_ms - since(then_ms);
+  }
+  // Whether the time has come. If not, a tick will come at that time.
+  bool is_due(int64_t due_ms) {
+    if (due_ms > now_ms) tick_at(due_ms);
+    return due_ms <= now_ms;
+  }
+  void tick_at(int64_t due_ms) { next_tick_ms = std::min(next_tick_ms, due_ms); }
+
+  int64_t random_below(uint64_t limit) { return static_cast<int64_t>(random() % limit); }
+  // No node has it, also if a peer has guessed the seed.
+  std::string random_id() {
+    std::string id(kNodeIdBytes, '0');
+    do {
+      for (char& digit : id) digit = "0123456789abcdef"[random_below(16)];
+    } while (members.find_any(id) != nullptr);
+    return id;
+  }
+
+  void changed_view() { has_changed = actions->changes_view = true; }
+  // The change also belongs into nodes.conf.
+  void changed() {
+    changed_view();
+    actions->saves = true;
+  }
+  void note(std::string text, log::Level level = log::Level::kNotice) const {
+    actions->logs.push_back({level, std::move(text)});
+  }
+  void warn(std::string text) const { note(std::move(text), log::Level::kWarning); }
+};
+
+}  // namespace cobnut::cluster

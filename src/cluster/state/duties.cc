@@ -1,0 +1,52 @@
+#include "cluster/state/duties.h"
+
+#include "base/numbers.h"
+
+namespace cobnut::cluster {
+
+bool Duties::update(BusContext& bus) {
+  const Node* master = bus.myself().master;
+  const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
+  const NodeAddress address = master != nullptr ? master->address : NodeAddress();
+  const bool is_new = id != master_id_;
+  if (is_new || address != master_address_) {
+    master_id_ = id;
+    master_address_ = address;
+    std::optional<action::SetRole>& role = bus.actions->role;
+    const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
+    role = {master == nullptr, address.ip, address.port, drops_keys};
+  }
+  if (is_new || slots_version_ != bus.slots.version()) update_slots(bus);
+  return is_new;
+}
+
+void Duties::update_slots(BusContext& bus) {
+  slots_version_ = bus.slots.version();
+  const Node& myself = bus.myself();
+  std::vector<SlotState> roles(kSlots, SlotState::kElsewhere);
+  const SlotState own_role = myself.is_master() ? SlotState::kServed : SlotState::kOfMaster;
+  for (const uint16_t slot : bus.slots.slots_of(myself.head())) roles[slot] = own_role;
+  for (const auto& [slot, move] : bus.slots.moves()) {
+    const bool is_ours = bus.slots.owner(slot) == &myself;
+    if (move.is_importing != is_ours)
+      roles[slot] = is_ours ? SlotState::kMigrating : SlotState::kImporting;
+  }
+
+  std::vector<uint16_t> dirty;
+  for (const uint16_t slot : std::exchange(bus.lost_slots, {})) {
+    if (std::exchange(roles_[slot], roles[slot]) != SlotState::kMigrating) dirty.push_back(slot);
+    bus.actions->slots.push_back({slot, roles[slot], true});
+  }
+  if (!dirty.empty()) {
+    const std::string more =
+        dirty.size() > 1 ? " and " + std::to_string(dirty.size() - 1) + " more" : "";
+    bus.note("Deleting keys in dirty slot " + to_text(dirty.front()) + more +
+             ", which another master has taken");
+  }
+  for (uint32_t slot = 0; slot < kSlots; slot++)
+    if (roles[slot] != roles_[slot])
+      bus.actions->slots.push_back({static_cast<uint16_t>(slot), roles[slot], false});
+  roles_ = std::move(roles);
+}
+
+}  // namespace cobnut::cluster

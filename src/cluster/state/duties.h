@@ -1,0 +1,26 @@
+// Tells replication and the shards what the tables mean for them. It remembers what it has told,
+// so the actions hold only differences. The bus thread.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+class Duties {
+ public:
+  // After each change. True: this node has another master than before, or none any more.
+  bool update(BusContext& bus);
+
+ private:
+  void update_slots(BusContext& bus);
+
+  std::string master_id_;  // empty: this node is a master
+  NodeAddress master_address_;
+  std::vector<SlotState> roles_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
+  uint64_t slots_version_ = 0;
+};
+
+}  // namespace cobnut::cluster

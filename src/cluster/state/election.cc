@@ -1,0 +1,190 @@
+#include "cluster/state/election.h"
+
+#include "base/numbers.h"
+#include "cluster/state/outbox.h"
+#include "cluster/state/roles.h"
+#include "cluster/state/slot_owners.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kAttemptsMax = 8;
+constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
+constexpr int64_t kGroupTurnMs = 10;  // about two elections
+constexpr int64_t kRankTurnMs = 1000;
+constexpr int64_t kRetryMs = 100, kEarlyRetryMs = 20;
+
+// Empty: this master may vote.
+Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMessage& request) {
+  const Node* master = candidate.master;
+  if (!bus.can_save) return "the table of nodes cannot be saved";
+  if (request.current_epoch < bus.current_epoch) return "a newer epoch has begun";
+  if (request.current_epoch <= bus.last_vote_epoch) return "this node has voted in that epoch";
+  if (master == nullptr || master->id.bytes() != request.master)
+    return "it is not known as a replica of its master";
+  if ((request.message_flags & message_flag::kForced) != 0) return {};
+  if (master->is_master() && master->lacks_data) return {};
+  if (!master->is_failed()) return "its master has not failed";
+  // The lease of that master may rest on an answer of this node.
+  if (bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms())
+    return "its master was heard within the node timeout";
+  return {};
+}
+
+// Empty: this replica may ask for votes.
+Bytes obstacle_to_running(const BusContext& bus) {
+  const BusSettings& settings = bus.settings;
+  if (settings.replica_no_failover) return "cluster-replica-no-failover is set";
+  // It takes one node timeout to notice the failure, which does not count.
+  const int64_t down_ms_max = (settings.replica_validity_factor + 1) * bus.timeout_ms() +
+                              settings.replica_ping_period_s * 1000;
+  const bool has_more = bus.myself().master->lacks_data && bus.replication.has_keys;
+  if (settings.replica_validity_factor != 0 && bus.replication.link_down_ms > down_ms_max &&
+      !has_more)
+    return "its data are too old for cluster-replica-validity-factor";
+  const size_t silent = std::ranges::count_if(bus.members.failing(), [](const Node* node) {
+    return node->is_voter() && node->awaited_ms != kNever;
+  });
+  return bus.slots.voters() - silent < bus.slots.quorum() ? "most masters do not answer" : "";
+}
+
+// How many replicas of the group come before this one.
+int64_t rank_in_group(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  const uint64_t offset = bus.replication.offset;
+  return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
+    if (node->master != myself.master || node->is_failing() || node->has(node_flag::kNoFailover))
+      return false;
+    return node->offset > offset || (node->offset == offset && node->id < myself.id);
+  });
+}
+
+// How many groups elect before this one. Two elections in one epoch would split the votes.
+int64_t rank_of_group(const BusContext& bus) {
+  return std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
+    return node->is_voter() && node->id < bus.myself().master->id;
+  });
+}
+
+}  // namespace
+
+void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
+                       const BusMessage& request) {
+  if (!bus.myself().is_voter()) return;
+  Bytes reason = reason_to_refuse(bus, candidate, request);
+  if (correct_claim(bus, candidate, link, request))
+    reason = "its slots have an owner of a newer epoch";
+  const std::string subject =
+      candidate.label() + " in epoch " + std::to_string(request.current_epoch);
+  if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
+  bus.note("Voting for " + subject);
+  bus.last_vote_epoch = request.current_epoch;
+  bus.changed();
+  send(bus, link, own_message(bus, MessageType::kVote));
+}
+
+void Election::advance(BusContext& bus, bool is_forced) {
+  const Node* master = bus.myself().master;
+  if (master == nullptr || !bus.can_save) return;
+  if (!is_forced) {
+    if (!master->is_voter()) return;
+    poll_masters(bus);
+    if (!master->is_failed()) began_ms_ = kNever;
+    if (!master->is_failed() || !may_run(bus) || !is_our_turn(bus)) return;
+  }
+  // Masters refuse an epoch once they have seen a newer one, so there is little to wait for then.
+  const bool is_overtaken = !attempts_.empty() && attempts_.size() < kAttemptsMax &&
+                            attempts_.back().epoch < bus.current_epoch;
+  if (bus.is_due(is_overtaken ? early_retry_ms_ : retry_ms_)) ask(bus, is_forced);
+}
+
+// The PONGs of the masters say whether they miss the master too. That is sooner than gossip.
+void Election::poll_masters(BusContext& bus) {
+  if (!bus.myself().master->has(node_flag::kSuspected)) {
+    poll_pause_ms_ = 0;
+    return;
+  }
+  if (!bus.is_due(next_poll_ms_)) return;
+  poll_pause_ms_ = std::clamp(poll_pause_ms_ * 2, kPollMsMin, kPollMsMax);
+  next_poll_ms_ = bus.now_ms + poll_pause_ms_;
+  bus.tick_at(next_poll_ms_);
+  for (const auto& node : bus.members.others())
+    if (node->is_voter() && !bus.myself().master->reports.contains(node.get())) ping(bus, *node);
+}
+
+bool Election::may_run(BusContext& bus) {
+  const Bytes obstacle = obstacle_to_running(bus);
+  if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
+    bus.warn("This replica does not replace its failed master: " + std::string(obstacle));
+  if (!obstacle.empty()) began_ms_ = kNever;
+  return obstacle.empty();
+}
+
+bool Election::is_our_turn(BusContext& bus) {
+  const bool begins = began_ms_ == kNever;
+  if (begins) {
+    *this = {};
+    began_ms_ = bus.now_ms;
+    jitter_ms_ = kRankTurnMs / 2 + bus.random_below(kRankTurnMs / 2);
+  }
+  const int64_t rank = rank_in_group(bus);
+  const int64_t delay_ms =
+      rank == 0 ? rank_of_group(bus) * kGroupTurnMs : jitter_ms_ + rank * kRankTurnMs;
+  if (begins)
+    bus.note("Start of election delayed for " + to_text(delay_ms) + " ms (rank #" + to_text(rank) +
+             ", offset " + std::to_string(bus.replication.offset) + ")");
+  return bus.is_due(began_ms_ + delay_ms);
+}
+
+void Election::ask(BusContext& bus, bool is_forced) {
+  if (attempts_.size() == kAttemptsMax) {
+    bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
+             " brought " + std::to_string(attempts_.front().voters.size()) + " of " +
+             std::to_string(bus.slots.quorum()) + " votes");
+    attempts_.pop_front();
+  }
+  attempts_.push_back({++bus.current_epoch, bus.now_ms, is_forced});
+  // Each attempt makes every node save its table, so the pauses grow.
+  const auto count = static_cast<int64_t>(attempts_.size());
+  retry_ms_ = bus.now_ms + count * (kRetryMs + bus.random_below(2 * kRetryMs));
+  early_retry_ms_ =
+      bus.now_ms + count * (kEarlyRetryMs + bus.random_below(kRetryMs - kEarlyRetryMs));
+  bus.note("Asking for votes in epoch " + std::to_string(bus.current_epoch));
+  bus.changed();
+
+  // The FAIL of another node might reach a master later than this request.
+  if (!is_forced && count == 1)
+    broadcast(bus, own_message(bus, MessageType::kFail, bus.myself().master->id.bytes()));
+  BusMessage request = own_message(bus, MessageType::kVoteRequest);
+  if (is_forced) request.message_flags |= message_flag::kForced;
+  broadcast(bus, request);
+}
+
+void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced) {
+  const auto attempt = std::find_if(attempts_.begin(), attempts_.end(),
+                                    [&](const Attempt& open) { return open.epoch == epoch; });
+  if (attempt == attempts_.end() || !voter.is_voter() || !bus.can_save) return;
+  const Node& master = *bus.myself().master;
+  if (!(attempt->is_forced ? is_forced : master.is_failed()) || master.config_epoch >= epoch)
+    return;
+  attempt->voters.insert(voter.id);
+  if (attempt->voters.size() < bus.slots.quorum()) return;
+
+  // Later than this, the old master may have come back and renewed its lease.
+  const int64_t patience_ms = bus.timeout_ms() / 4 + extra_patience_ms_;
+  if (attempt->is_forced || bus.since(attempt->asked_ms) <= patience_ms)
+    return take_over(bus, epoch);
+  bus.warn("The votes of epoch " + std::to_string(epoch) +
+           " came too late: cluster-node-timeout is too short for this network or these disks");
+  extra_patience_ms_ += kRetryMs;  // else such a cluster would never elect
+  attempts_.erase(attempt);
+}
+
+void Election::restart(BusContext& bus) {
+  if (!attempts_.empty())
+    bus.note("Failover election in progress for epoch " + std::to_string(attempts_.back().epoch) +
+             " has no winner. Resetting the election");
+  *this = {};
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,86 @@
+#include "cluster/state/failure_detector.h"
+
+#include "cluster/state/outbox.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// Both are in node timeouts.
+constexpr int64_t kReportLife = 2;
+constexpr int64_t kTimeForFailover = 2;
+
+void mark_failed(BusContext& bus, Node& node) {
+  bus.members.set_health(node, node_flag::kFailed);
+  node.failed_ms = bus.now_ms;
+  bus.changed_view();
+}
+
+void drop_old_reports(const BusContext& bus, Node& node) {
+  std::erase_if(node.reports, [&](const auto& report) {
+    return bus.since(report.second) > kReportLife * bus.timeout_ms() || !report.first->is_voter();
+  });
+}
+
+void count_reports(BusContext& bus, Node& node) {
+  const size_t needed = bus.slots.quorum() - (bus.myself().is_voter() ? 1 : 0);
+  if (!node.has(node_flag::kSuspected) || node.reports.size() < needed) return;
+  drop_old_reports(bus, node);
+  if (node.reports.size() < needed) return;
+  bus.note("Node " + node.label() + " has failed: most masters cannot reach it");
+  mark_failed(bus, node);
+  broadcast(bus, own_message(bus, MessageType::kFail, node.id.bytes()));
+}
+
+}  // namespace
+
+void suspect_silent_nodes(BusContext& bus) {
+  for (const auto& entry : bus.members.others()) {
+    Node& node = *entry;
+    if (node.awaited_ms == kNever || node.is_failing() || node.has(node_flag::kHandshake)) continue;
+    if (!bus.is_due(std::max(node.awaited_ms, node.heard_ms) + bus.timeout_ms())) continue;
+    bus.note("Node " + node.label() + " does not answer");
+    bus.members.set_health(node, node_flag::kSuspected);
+    bus.changed_view();
+    count_reports(bus, node);
+  }
+}
+
+void review_reports(BusContext& bus) {
+  for (const auto& node : bus.members.others()) {
+    drop_old_reports(bus, *node);
+    count_reports(bus, *node);
+  }
+}
+
+void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing) {
+  if (!is_failing || !reporter.is_voter()) {
+    node.reports.erase(&reporter);
+    return;
+  }
+  if (node.reports.insert_or_assign(&reporter, bus.now_ms).second)
+    bus.note("Node " + reporter.label() + " reported node " + node.label() + " as not reachable",
+             log::Level::kVerbose);
+  count_reports(bus, node);
+}
+
+void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
+  Node* node = bus.members.find(failed_id);
+  if (node == nullptr || node->has(node_flag::kMyself | node_flag::kFailed)) return;
+  bus.note("Node " + node->label() + " has failed, says " + sender.label());
+  mark_failed(bus, *node);
+}
+
+void take_answer(BusContext& bus, Node& node) {
+  node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
+  node.awaited_ms = node.ping_ms = kNever;
+  node.pong_ms = bus.now_ms;
+  if (!node.is_failing()) return;
+  if (node.is_failed() && node.is_voter() &&
+      bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms())
+    return;
+  bus.note("Node " + node.label() + " answers again");
+  bus.members.set_health(node, 0);
+  bus.changed_view();
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,69 @@
+#include "cluster/state/manual_failover.h"
+
+#include "cluster/state/outbox.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kCatchUpTickMs = 2;  // the clients of the master wait meanwhile
+
+void tell_replicas(BusContext& bus) {
+  for (const auto& node : bus.members.others())
+    if (node->master == &bus.myself() && node->is_connected)
+      pong(bus, node->outbound, node->takes_extensions);
+}
+
+}  // namespace
+
+void ManualFailover::begin(BusContext& bus, bool asks_master) {
+  bus.note(asks_master ? "Manual failover begins" : "Manual failover begins, without the master");
+  stage_ = asks_master ? Stage::kAsked : Stage::kElects;
+  deadline_ms_ = bus.now_ms + bus.settings.manual_failover_timeout_ms;
+  if (asks_master) send(bus, *bus.myself().master, own_message(bus, MessageType::kPauseRequest));
+  bus.tick_at(bus.now_ms);
+}
+
+void ManualFailover::take_final_offset(BusContext& bus, uint64_t offset) {
+  if (stage_ != Stage::kAsked && stage_ != Stage::kCatchesUp) return;
+  stage_ = Stage::kCatchesUp;
+  final_offset_ = offset;
+  bus.tick_at(bus.now_ms);
+}
+
+void ManualFailover::take_pause_request(BusContext& bus, const Node& replica) {
+  if (replica.master != &bus.myself() || !bus.myself().is_master()) return;
+  bus.note("Writes pause for the manual failover of replica " + replica.label());
+  const int64_t timeout_ms = bus.settings.manual_failover_timeout_ms;
+  stage_ = Stage::kPauses;
+  deadline_ms_ = bus.now_ms + timeout_ms + timeout_ms / 4;  // the news of a late win needs time
+  bus.actions->pause_writes_until_ms = bus.now_ms + 2 * timeout_ms;
+}
+
+void ManualFailover::writes_paused(BusContext& bus, uint64_t offset) {
+  if (stage_ != Stage::kPauses) return;
+  bus.paused_offset = offset;
+  tell_replicas(bus);
+}
+
+void ManualFailover::tick(BusContext& bus) {
+  if (stage_ == Stage::kNone) return;
+  if (bus.is_due(deadline_ms_)) {
+    bus.warn("Manual failover timed out");
+    return end(bus);
+  }
+  if (bus.paused_offset) tell_replicas(bus);
+  if (stage_ != Stage::kCatchesUp) return;
+  if (bus.replication.link_down_ms == 0 && bus.replication.offset >= final_offset_) {
+    stage_ = Stage::kElects;
+  } else {
+    bus.tick_at(bus.now_ms + kCatchUpTickMs);
+  }
+}
+
+void ManualFailover::end(BusContext& bus) {
+  if (stage_ == Stage::kPauses) bus.actions->pause_writes_until_ms = 0;
+  bus.paused_offset.reset();
+  stage_ = Stage::kNone;
+}
+
+}  // namespace cobnut::cluster

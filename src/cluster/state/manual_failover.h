@@ -1,0 +1,36 @@
+// CLUSTER FAILOVER, on both sides. The replica asks its master to pause writes, catches up with the
+// final offset, and then asks for votes. The bus thread.
+//
+// The master pauses for longer than the replica tries, so no write is lost.
+#pragma once
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+class ManualFailover {
+ public:
+  // -- the replica
+  void begin(BusContext& bus, bool asks_master);
+  void take_final_offset(BusContext& bus, uint64_t offset);
+  bool wants_votes(const BusContext& bus) const {
+    return stage_ == Stage::kElects && bus.now_ms < deadline_ms_;
+  }
+
+  // -- the master
+  void take_pause_request(BusContext& bus, const Node& replica);
+  void writes_paused(BusContext& bus, uint64_t offset);
+
+  // -- both
+  void tick(BusContext& bus);
+  void end(BusContext& bus);
+
+ private:
+  enum class Stage : uint8_t { kNone, kAsked, kCatchesUp, kElects, kPauses };
+
+  Stage stage_ = Stage::kNone;
+  int64_t deadline_ms_ = kNever;
+  uint64_t final_offset_ = 0;
+};
+
+}  // namespace cobnut::cluster

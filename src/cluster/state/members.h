@@ -1,0 +1,47 @@
+// The table of nodes, and the ids that were forgotten on purpose. The bus thread owns it.
+//
+// The first node is this one. A node keeps its place in memory until it is removed. The order of
+// nodes depends only on the calls, so a simulation can be repeated.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <span>
+#include <unordered_map>
+#include <vector>
+
+#include "cluster/state/node.h"
+
+namespace cobnut::cluster {
+
+class Members {
+ public:
+  using Nodes = std::span<const std::unique_ptr<Node>>;
+
+  Nodes all() const { return nodes_; }
+  Nodes others() const { return all().subspan(1); }
+  Node* find(Bytes id) const;  // finds no node in handshake, whose id is made up
+  Node* find_any(Bytes id) const;
+  // nullptr: the table is full, or has this id.
+  Node* add(Bytes id, uint16_t flags, int64_t now_ms);
+  void rename(Node& node, Bytes id);
+  void remove(Node& node);  // REQUIRES: it has no slots and no links
+
+  // `health` is 0, kSuspected or kFailed.
+  void set_health(Node& node, uint16_t health);
+  const std::vector<Node*>& failing() const { return failing_; }
+
+  // Gossip does not add a node while it is banned.
+  void ban(const NodeId& id, int64_t until_ms);
+  void end_bans(int64_t now_ms);
+  bool is_banned(Bytes id) const { return is_node_id(id) && bans_.contains(NodeId(id)); }
+  const std::map<NodeId, int64_t>& bans() const { return bans_; }
+
+ private:
+  std::vector<std::unique_ptr<Node>> nodes_;
+  std::unordered_map<Bytes, Node*> by_id_;  // the keys point into the nodes
+  std::vector<Node*> failing_;
+  std::map<NodeId, int64_t> bans_;  // at most kNodesMax
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,221 @@
+#include "cluster/state/membership.h"
+
+#include "base/numbers.h"
+#include "cluster/nodes_text.h"
+#include "cluster/state/failure_detector.h"
+#include "cluster/state/links.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kClockSkewMsMax = 500;
+constexpr uint64_t kBanSecondsMax = INT32_MAX;
+
+bool is_usable(const NodeAddress& address) {
+  return !address.ip.empty() && is_host_text(address.ip) && address.bus_port != 0;
+}
+
+std::string text_of(const NodeAddress& address) { return address.ip + ":" + to_text(address.port); }
+
+NodeAddress address_of(const Gossip& entry) {
+  return {std::string(entry.ip), entry.port, entry.bus_port};
+}
+
+NodeAddress address_of(const BusMessage& message, Bytes socket_ip) {
+  return {std::string(message.ip.empty() ? socket_ip : message.ip), message.port, message.bus_port};
+}
+
+void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
+  if (address == node.address || !is_usable(address)) return;
+  bus.note("Node " + node.label() + " has the new address " + text_of(address));
+  node.address = address;
+  node.set(node_flag::kNoAddress, false);
+  close_link(bus, node.outbound);
+  bus.changed();
+}
+
+// nullptr: the node is in the table already, under its real id.
+Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
+  if (bus.members.find_any(message.sender) != nullptr) {
+    Node* known = bus.members.find(message.sender);
+    if (known != nullptr && known != &bus.myself())
+      move_node(bus, *known, address_of(message, node.address.ip));
+    remove_node(bus, node);
+    return nullptr;
+  }
+  bus.members.rename(node, message.sender);
+  node.flags = 0;
+  node.address.port = message.port;
+  bus.note("Met node " + node.label() + " at " + text_of(node.address));
+  bus.changed();
+  bus.announces = true;
+  return &node;
+}
+
+Node* identify_callee(BusContext& bus, Node& node, const BusMessage& message) {
+  if (node.has(node_flag::kHandshake))
+    return message.type == MessageType::kPong ? finish_handshake(bus, node, message) : nullptr;
+  if (node.id.bytes() == message.sender) return &node;
+  bus.warn("PONG contains mismatching sender ID: " + text_of(node.address) +
+           " no longer belongs to node " + node.label());
+  node.address = {};
+  node.set(node_flag::kNoAddress, true);
+  close_link(bus, node.outbound);
+  bus.changed();
+  return nullptr;
+}
+
+void learn_own_ip(BusContext& bus, const std::string& ip) {
+  if (!bus.settings.announced_ip.empty() || ip.empty() || !is_host_text(ip)) return;
+  bus.has_learned_ip = true;
+  if (std::exchange(bus.myself().address.ip, ip) != ip) bus.changed();
+}
+
+Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
+  const LinkEnds& ends = bus.links.at(link);
+  Node* sender = bus.members.find(message.sender);
+  if (ends.node != nullptr && ends.node != sender) {
+    close_link(bus, link);
+    return nullptr;
+  }
+  const bool is_meet = message.type == MessageType::kMeet;
+  if (is_meet || !bus.has_learned_ip) learn_own_ip(bus, ends.own_ip);
+  if (sender == &bus.myself()) return nullptr;
+  const NodeAddress address = address_of(message, ends.peer_ip);
+  if (sender != nullptr) {
+    if (ends.node == nullptr) adopt_link(bus, link, *sender);
+    if (is_heartbeat(message.type)) move_node(bus, *sender, address);
+  } else if (is_meet && is_usable(address) && begin_handshake(bus, address, false)) {
+    take_gossip(bus, nullptr, message);
+  }
+  return sender;
+}
+
+void add_by_gossip(BusContext& bus, const Gossip& entry) {
+  const NodeAddress address = address_of(entry);
+  if ((entry.flags & node_flag::kNoAddress) != 0 || !is_usable(address) ||
+      bus.members.is_banned(entry.id))
+    return;
+  const bool is_replica = (entry.flags & node_flag::kReplica) != 0;
+  Node* node =
+      bus.members.add(entry.id, is_replica ? node_flag::kReplica : node_flag::kMaster, bus.now_ms);
+  if (node == nullptr) return;
+  node->address = address;
+  bus.changed();
+}
+
+void update_by_gossip(BusContext& bus, const Node& sender, Node& node, const Gossip& entry) {
+  const bool is_failing = (entry.flags & (node_flag::kSuspected | node_flag::kFailed)) != 0;
+  take_report(bus, sender, node, is_failing);
+  if (is_failing || (entry.flags & node_flag::kNoAddress) != 0) return;
+  if (node.is_failing()) {
+    move_node(bus, node, address_of(entry));
+  } else if (node.awaited_ms == kNever && node.reports.empty() && entry.pong_received_s != 0) {
+    const int64_t age_ms = bus.unix_ms - int64_t{entry.pong_received_s} * 1000;
+    if (age_ms >= -kClockSkewMsMax) node.pong_ms = std::max(node.pong_ms, bus.now_ms - age_ms);
+  }
+}
+
+// Empty: the message has no such extension.
+Bytes extension_text(const BusMessage& message, ExtensionType type) {
+  for (const Extension& extension : message.extensions)
+    if (extension.type == type) return before_zero(extension.data);
+  return {};
+}
+
+void update_text(BusContext& bus, std::string& field, Bytes text) {
+  if (field == text) return;
+  field = text;
+  bus.changed();
+}
+
+void take_ban(BusContext& bus, const Node& sender, Bytes data) {
+  const std::optional<Forgotten> forgotten = read_forgotten(data);
+  Node* node = forgotten ? bus.members.find(forgotten->id) : nullptr;
+  if (node == nullptr || node == &sender || node == &bus.myself() || node == bus.myself().master)
+    return;
+  forget_node(bus, *node, forgotten->seconds);
+}
+
+}  // namespace
+
+bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet) {
+  for (const auto& node : bus.members.others())
+    if (node->has(node_flag::kHandshake) && node->address == address) return true;
+  Node* node = bus.members.add(bus.random_id(), node_flag::kHandshake, bus.now_ms);
+  if (node == nullptr) return false;
+  node->set(node_flag::kToBeMet, sends_meet);
+  node->address = address;
+  bus.changed_view();
+  bus.tick_at(bus.now_ms);
+  return true;
+}
+
+void drop_old_handshakes(BusContext& bus) {
+  for (size_t i = bus.members.others().size(); i-- > 0;) {
+    Node& node = *bus.members.others()[i];
+    if (!node.has(node_flag::kHandshake) || bus.since(node.added_ms) <= bus.handshake_timeout_ms())
+      continue;
+    bus.warn("The handshake with " + text_of(node.address) +
+             " timed out: no node answers on bus port " + to_text(node.address.bus_port));
+    remove_node(bus, node);
+  }
+}
+
+void remove_node(BusContext& bus, Node& node) {
+  close_link(bus, node.outbound);
+  close_link(bus, node.inbound);
+  bus.slots.hand_over(node, nullptr);
+  bus.members.remove(node);
+  bus.changed();
+}
+
+void forget_node(BusContext& bus, Node& node, uint64_t seconds) {
+  bus.note("Forgetting node " + node.label());
+  bus.members.ban(node.id,
+                  bus.now_ms + static_cast<int64_t>(std::min(seconds, kBanSecondsMax)) * 1000);
+  remove_node(bus, node);
+}
+
+Node* identify_sender(BusContext& bus, LinkId link, const BusMessage& message) {
+  Node* node = bus.links.at(link).node;
+  return node != nullptr && node->outbound == link ? identify_callee(bus, *node, message)
+                                                   : identify_caller(bus, link, message);
+}
+
+void take_gossip(BusContext& bus, const Node* sender, const BusMessage& message) {
+  for (const Gossip& entry : message.gossip) {
+    Node* node = bus.members.find(entry.id);
+    if (node == nullptr) {
+      add_by_gossip(bus, entry);
+    } else if (sender != nullptr && node != sender && node != &bus.myself()) {
+      update_by_gossip(bus, *sender, *node, entry);
+    }
+  }
+}
+
+void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
+  sender.takes_extensions = sender_takes_extensions(message);
+  // A node that sets the flag and sends nothing does not know yet what this node can read.
+  if (message.extensions.empty() && (message.message_flags & message_flag::kExtensions) != 0)
+    return;
+  const Bytes hostname = extension_text(message, ExtensionType::kHostname);
+  if (is_host_text(hostname)) update_text(bus, sender.hostname, hostname);
+
+  const Bytes group = extension_text(message, ExtensionType::kGroupId);
+  if (!is_node_id(group)) return;
+  if (std::exchange(sender.group, NodeId(group)).bytes() != group) bus.changed();
+  const Bytes name = extension_text(message, ExtensionType::kNodeName);
+  if (is_name_text(name)) update_text(bus, sender.name, name);
+  for (const Extension& extension : message.extensions)
+    if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
+}
+
+// Redis 7.0 sets the flag only together with a hostname, and never sends a group's id.
+bool sender_takes_extensions(const BusMessage& message) {
+  if (message.is_cobnut || !extension_text(message, ExtensionType::kGroupId).empty()) return true;
+  return (message.message_flags & message_flag::kExtensions) != 0 &&
+         extension_text(message, ExtensionType::kHostname).empty();
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,73 @@
+// What this node knows of one node, which may be itself. Times are monotonic. The bus thread owns
+// it.
+//
+// A node has no map of its slots, which would take 2 KiB. SlotTable has the owners.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "cluster/bus_step.h"
+
+namespace cobnut::cluster {
+
+constexpr int64_t kNever = INT64_MIN / 4;  // long ago, but differences do not overflow
+
+class NodeId {
+ public:
+  explicit NodeId(Bytes id) { id.copy(digits_.data(), digits_.size()); }
+  Bytes bytes() const { return {digits_.data(), digits_.size()}; }
+  std::string text() const { return std::string(bytes()); }
+  auto operator<=>(const NodeId&) const = default;
+
+ private:
+  std::array<char, kNodeIdBytes> digits_{};
+};
+
+struct NodeAddress {
+  std::string ip;
+  uint16_t port = 0, bus_port = 0;
+  bool operator==(const NodeAddress&) const = default;
+};
+
+struct Node {
+  NodeId id;
+  uint16_t flags = 0;
+  uint16_t slot_count = 0;
+  bool is_connected = false;      // `outbound` is open
+  bool knows_us = false;          // it has opened a link to this node at some time
+  bool takes_extensions = false;  // also those that Redis 7.0 warns of
+  bool lacks_data = false;
+  Node* master = nullptr;  // nullptr: it is a master, or its master is not known
+
+  LinkId outbound = 0, inbound = 0;   // 0: none
+  int64_t awaited_ms = kNever;        // since then it owes a PONG, on whichever link
+  int64_t ping_ms = kNever;           // when the open ping on `outbound` left; there is at most one
+  int64_t answered_ping_ms = kNever;  // when the last ping left that it has answered
+  int64_t pong_ms = kNever;           // its last PONG, to this node or to one that gossips
+  int64_t heard_ms = kNever;          // its last byte
+  int64_t dialed_ms = kNever;         // the last attempt to open `outbound`
+  std::map<const Node*, int64_t> reports;  // which masters cannot reach it, and when they said so
+  NodeAddress address;
+
+  int64_t added_ms = kNever, failed_ms = kNever;
+  uint64_t config_epoch = 0;
+  uint64_t offset = 0;
+  // That of head() counts. Redis 7.0 tells none, so its groups go by their first master's id.
+  NodeId group = id;
+  std::string hostname, name;
+
+  bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
+  void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }
+  bool is_master() const { return has(node_flag::kMaster); }
+  bool is_voter() const { return slot_count > 0; }  // only masters have slots
+  bool is_failed() const { return has(node_flag::kFailed); }
+  bool is_failing() const { return has(node_flag::kSuspected | node_flag::kFailed); }
+  // The node whose slots, epoch and group this one shows.
+  const Node& head() const { return master != nullptr ? *master : *this; }
+  std::string label() const { return name.empty() ? id.text() : id.text() + " (" + name + ")"; }
+};
+
+}  // namespace cobnut::cluster

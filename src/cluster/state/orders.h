@@ -1,0 +1,14 @@
+// Carries out the subcommands of CLUSTER that change something. The errors have the words of Redis,
+// because tools look for them. An order that is refused changes nothing. The bus thread.
+#pragma once
+
+#include "cluster/state/context.h"
+#include "cluster/state/election.h"
+#include "cluster/state/manual_failover.h"
+
+namespace cobnut::cluster {
+
+action::Answer carry_out(BusContext& bus, Election& election, ManualFailover& manual,
+                         const input::Order& order);
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,54 @@
+#include "cluster/state/replica_migration.h"
+
+#include <unordered_map>
+
+#include "cluster/state/roles.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// After a failover, the other replicas of the group get this long to follow the winner.
+constexpr int64_t kOrphanMs = 5000;
+
+using ReplicaCounts = std::unordered_map<const Node*, int64_t>;
+
+bool is_working_replica(const Node& node) { return node.master != nullptr && !node.is_failing(); }
+
+bool is_chosen(const BusContext& bus, const ReplicaCounts& counts) {
+  const Node& myself = bus.myself();
+  const int64_t ours = counts.at(myself.master);
+  if (ours < 2 || ours <= bus.settings.migration_barrier) return false;
+  return std::ranges::none_of(bus.members.others(), [&](const auto& node) {
+    if (!is_working_replica(*node) || node->master->is_failing()) return false;
+    const int64_t theirs = counts.at(node->master);
+    return theirs > ours || (theirs == ours && node->id < myself.id);
+  });
+}
+
+}  // namespace
+
+void ReplicaMigration::review(BusContext& bus) {
+  const std::map<NodeId, int64_t> before = std::exchange(orphans_, {});
+  const Node* master = bus.myself().master;
+  if (master == nullptr || master->is_failing() || bus.is_down ||
+      !bus.settings.allows_replica_migration)
+    return;
+  ReplicaCounts counts;
+  for (const auto& node : bus.members.all())
+    if (is_working_replica(*node)) counts[node->master]++;
+  for (const auto& node : bus.members.others()) {
+    if (!node->is_voter() || node->is_failing() || !node->has(node_flag::kGetsReplicas) ||
+        counts.contains(node.get()))
+      continue;
+    orphans_[node->id] = before.contains(node->id) ? before.at(node->id) : bus.now_ms;
+  }
+  for (const auto& [id, since_ms] : orphans_) {
+    if (bus.since(since_ms) < kOrphanMs) continue;
+    if (!is_chosen(bus, counts)) return;
+    Node& orphan = *bus.members.find(id.bytes());
+    bus.note("Master " + orphan.label() + " has no working replica");
+    return follow(bus, orphan);
+  }
+}
+
+}  // namespace cobnut::cluster

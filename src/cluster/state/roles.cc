@@ -1,0 +1,91 @@
+#include "cluster/state/roles.h"
+
+#include "base/assert.h"
+
+namespace cobnut::cluster {
+
+void make_master(BusContext& bus, Node& node) {
+  if (node.is_master()) return;
+  node.group = node.head().group;
+  node.set(node_flag::kGetsReplicas, node.master != nullptr);
+  node.master = nullptr;
+  node.set(node_flag::kReplica, false);
+  node.set(node_flag::kMaster, true);
+  bus.changed();
+}
+
+void make_replica(BusContext& bus, Node& node, Node* master) {
+  ASSERT(node.slot_count == 0 && master != &node);
+  if (node.has(node_flag::kReplica) && node.master == master) return;
+  node.master = master;
+  node.set(node_flag::kMaster | node_flag::kGetsReplicas, false);
+  node.set(node_flag::kReplica, true);
+  if (master != nullptr) master->set(node_flag::kGetsReplicas, true);
+  bus.changed();
+}
+
+void follow(BusContext& bus, Node& master) {
+  Node& myself = bus.myself();
+  if (myself.master == &master) return;
+  bus.note("This node is now a replica of " + master.label());
+  make_replica(bus, myself, &master);
+  myself.lacks_data = false;
+  bus.next_master.reset();
+  bus.slots.end_moves();
+  bus.lost_slots.clear();  // the master decides which keys stay
+  bus.replication.offset = 0;
+  bus.replication.link_down_ms = kForever;
+  bus.announces = true;
+}
+
+void take_over(BusContext& bus, uint64_t epoch) {
+  Node& myself = bus.myself();
+  const Node& old_master = *myself.master;
+  bus.note("This node replaces master " + old_master.label() + " in epoch " +
+           std::to_string(epoch));
+  make_master(bus, myself);
+  myself.config_epoch = epoch;
+  bus.slots.hand_over(old_master, &myself);
+  bus.announces = true;
+}
+
+void follow_last_slot(BusContext& bus, Node& taker) {
+  const Node& myself = bus.myself();
+  const bool may_leave = bus.settings.allows_replica_migration;
+  if (taker.group == myself.head().group || (may_leave && !myself.is_master()))
+    return follow(bus, taker);
+  if (!myself.is_master()) return;
+  bus.note("The last slot went to " + taker.label() + ". I am now an empty primary");
+  if (may_leave) bus.next_master = taker.id;
+  bus.tick_at(bus.now_ms);
+}
+
+void follow_when_empty(BusContext& bus) {
+  if (!bus.next_master) return;
+  Node* master = bus.members.find(bus.next_master->bytes());
+  if (master == nullptr || bus.myself().is_voter() || !bus.slots.moves().empty()) {
+    bus.next_master.reset();
+  } else if (!bus.replication.has_keys) {
+    follow(bus, *master);
+  }
+}
+
+void leave_chain(BusContext& bus) {
+  Node* next = bus.myself().head().master;
+  if (next == nullptr || !next->is_master()) return;
+  bus.note("I'm a sub-replica! The master of this node follows " + next->label());
+  follow(bus, *next);
+}
+
+bool bump_epoch(BusContext& bus) {
+  Node& myself = bus.myself();
+  if (myself.config_epoch != 0 && myself.config_epoch == bus.current_epoch) return false;
+  myself.config_epoch = ++bus.current_epoch;
+  bus.note("This node takes epoch " + std::to_string(myself.config_epoch) + " without a vote",
+           log::Level::kVerbose);
+  bus.changed();
+  bus.announces = true;
+  return true;
+}
+
+}  // namespace cobnut::cluster

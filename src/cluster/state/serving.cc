@@ -1,0 +1,153 @@
+#include "cluster/state/serving.h"
+
+#include <functional>
+
+#include "cluster/state/outbox.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// A master that starts, or returns from a minority, first listens for news of its slots.
+constexpr int64_t kStartMs = 2000;
+constexpr int64_t kRejoinMsMin = 500, kRejoinMsMax = 5000;
+// A Redis replica waits for 1 s before its election, and 1 s more for each rank.
+constexpr int64_t kYieldMsMin = 5000;
+constexpr int64_t kYieldAgainMs = 500;
+
+int64_t lease_length_ms(const BusContext& bus) { return bus.timeout_ms() * 3 / 4; }
+
+// Among one or two masters, no replica can win without the vote of its own master.
+bool needs_lease(const BusContext& bus) {
+  return bus.myself().is_voter() && bus.slots.voters() > 2;
+}
+
+// The newest time such that most masters have answered a ping that left then or later.
+int64_t confirmed_at_ms(const BusContext& bus) {
+  std::vector<int64_t> times = {bus.now_ms};
+  for (const auto& node : bus.members.others())
+    if (node->is_voter()) times.push_back(node->answered_ping_ms);
+  const auto last_needed = times.begin() + static_cast<ptrdiff_t>(bus.slots.quorum() - 1);
+  std::nth_element(times.begin(), last_needed, times.end(), std::greater<>());
+  return *last_needed;
+}
+
+bool could_take_over(const BusContext& bus, const Node& node) {
+  return node.master == &bus.myself() && !node.is_failing() && !node.has(node_flag::kNoFailover);
+}
+
+}  // namespace
+
+void Serving::start(BusContext& bus) {
+  Node& myself = bus.myself();
+  if (!myself.is_voter() || bus.members.others().empty()) return;
+  down_until_ms_ = bus.now_ms + kStartMs;
+  had_lease_ = true;
+  lapsed_ms_ = bus.now_ms;
+  myself.lacks_data = !bus.replication.has_keys;
+  if (myself.lacks_data) yield_to_replicas(bus);
+}
+
+void Serving::tick(BusContext& bus) {
+  if (bus.myself().lacks_data) yield_to_replicas(bus);
+  if (had_lease_ && needs_lease(bus)) renew_lease(bus);
+}
+
+void Serving::renew_lease(BusContext& bus) {
+  const int64_t confirmed_ms = confirmed_at_ms(bus);
+  if (lapsed_ms_ == kNever && bus.now_ms >= lease_ms_) {
+    bus.warn("Most masters have not answered in time, so commands with keys wait");
+    lapsed_ms_ = bus.now_ms;
+  }
+  if (lapsed_ms_ != kNever) recover_lease(bus, confirmed_ms);
+  if (lapsed_ms_ == kNever) lease_ms_ = std::max(lease_ms_, confirmed_ms + lease_length_ms(bus));
+}
+
+// Votes that were given before the masters answered anew count for T/4. The news of a winner must
+// have that long to arrive, so this node keeps asking.
+void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
+  for (const auto& node : bus.members.others()) {
+    const bool is_needed = node->is_voter() && node->answered_ping_ms < lapsed_ms_;
+    if (is_needed || node->master == &bus.myself()) ping(bus, *node);
+  }
+  if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus)) {
+    resumes_ms_ = kForever;
+    return;
+  }
+  resumes_ms_ = std::min(resumes_ms_, bus.now_ms + bus.timeout_ms() / 4);
+  if (!bus.is_due(resumes_ms_)) return;
+  bus.note("Most masters answer, so this master serves");
+  lapsed_ms_ = kNever;
+  resumes_ms_ = kForever;
+}
+
+// This master has started without keys. If a replica has some, the master declares itself failed.
+// Replicas of every make then hold an election.
+void Serving::yield_to_replicas(BusContext& bus) {
+  Node& myself = bus.myself();
+  bool is_unsure = false, has_heir = false;
+  for (const auto& node : bus.members.others()) {
+    if (!could_take_over(bus, *node)) continue;
+    is_unsure |= node->heard_ms == kNever;
+    has_heir |= node->offset > 0 && !node->lacks_data;
+  }
+  if (has_heir && yielded_ms_ == kNever) {
+    bus.warn("This master has started without keys, so it asks its replicas to take over");
+    yielded_ms_ = bus.now_ms;
+  }
+  const bool waits = yielded_ms_ == kNever
+                         ? is_unsure
+                         : bus.since(yielded_ms_) < std::max(2 * bus.timeout_ms(), kYieldMsMin);
+  if (!waits || !myself.is_voter()) {
+    myself.lacks_data = false;
+    bus.announces = true;
+  } else if (has_heir && bus.since(yielded_last_ms_) >= kYieldAgainMs) {
+    yielded_last_ms_ = bus.now_ms;
+    broadcast(bus, own_message(bus, MessageType::kFail, myself.id.bytes()));
+  }
+}
+
+Bytes Serving::reason_to_be_down(const BusContext& bus) {
+  size_t away = 0;
+  bool is_covered = bus.slots.assigned() == kSlots;
+  for (const Node* node : bus.members.failing()) {
+    if (!node->is_voter()) continue;
+    away++;
+    if (node->is_failed()) is_covered = false;
+  }
+  if (bus.slots.voters() == 0) return "No node has a slot";
+  if (bus.slots.voters() - away < bus.slots.quorum()) {
+    if (bus.myself().is_master())
+      down_until_ms_ = bus.now_ms + std::clamp(bus.timeout_ms(), kRejoinMsMin, kRejoinMsMax);
+    return "This node is in a minority partition";
+  }
+  if (!is_covered && bus.settings.requires_full_coverage)
+    return "At least one hash slot is not served by any available node";
+  if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
+  if (bus.myself().is_master() && bus.now_ms < down_until_ms_)
+    return "This master waits for news of its slots";
+  return {};
+}
+
+action::Serve Serving::judge(BusContext& bus) {
+  const Bytes reason = reason_to_be_down(bus);
+  if (std::exchange(reason_, reason) != reason) {
+    if (reason.empty())
+      bus.note("Cluster state changed: ok");
+    else
+      bus.note("Cluster state changed: fail. " + std::string(reason),
+               bus.is_down ? log::Level::kNotice : log::Level::kWarning);
+  }
+  if (std::exchange(bus.is_down, !reason.empty()) == reason.empty()) bus.changed_view();
+
+  // A node that has just got its slots cannot have been replaced yet.
+  const int64_t longest_ms = bus.now_ms + lease_length_ms(bus);
+  if (!std::exchange(had_lease_, needs_lease(bus))) {
+    lease_ms_ = longest_ms;
+    lapsed_ms_ = kNever;
+    resumes_ms_ = kForever;
+  }
+  lease_ms_ = std::min(lease_ms_, longest_ms);  // the node timeout may have been lowered
+  return {bus.is_down, had_lease_ ? lease_ms_ : kForever, bus.myself().lacks_data};
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,148 @@
+#include "cluster/state/slot_owners.h"
+
+#include "cluster/state/outbox.h"
+#include "cluster/state/roles.h"
+
+namespace cobnut::cluster {
+namespace {
+
+void add_once(std::vector<const Node*>& nodes, const Node* node) {
+  if (std::find(nodes.rbegin(), nodes.rend(), node) == nodes.rend()) nodes.push_back(node);
+}
+
+void raise_epoch(BusContext& bus, Node& node, uint64_t epoch) {
+  if (epoch <= node.config_epoch) return;
+  node.config_epoch = epoch;
+  bus.current_epoch = std::max(bus.current_epoch, epoch);
+  bus.changed();
+}
+
+bool has_replicas(const BusContext& bus) {
+  return std::ranges::any_of(bus.members.all(),
+                             [](const auto& node) { return node->master != nullptr; });
+}
+
+void after_loss(BusContext& bus, const Node& loser, Node& taker) {
+  Node& myself = bus.myself();
+  const bool is_failover = loser.group == taker.group;
+  if (loser.slot_count == 0) {
+    if (is_failover) bus.slots.redirect_moves(loser, &taker);
+    if (&loser == &myself.head()) follow_last_slot(bus, taker);
+  } else if (is_failover && &loser == &myself) {
+    // The replica did not know of all slots. Both are masters now, and a group has only one.
+    myself.group = NodeId(bus.random_id());
+  }
+}
+
+void take_claim(BusContext& bus, Node& claimer, uint64_t epoch, Bytes map) {
+  raise_epoch(bus, claimer, epoch);
+  if (bus.slots.agrees(claimer, map)) return;
+  if (claimer.slot_count == 0 && has_replicas(bus)) claimer.set(node_flag::kGetsReplicas, true);
+  std::vector<const Node*> losers;
+  for_each_slot(map, [&](uint16_t slot) {
+    const Node* owner = bus.slots.owner(slot);
+    if (owner != nullptr && owner->config_epoch >= epoch && !bus.slots.is_released(slot)) return;
+    if (owner == &bus.myself()) {
+      bus.lost_slots.push_back(slot);
+      bus.slots.end_move(slot);
+    }
+    if (owner != nullptr && owner != &claimer) add_once(losers, owner);
+    bus.slots.assign(slot, &claimer);
+    bus.changed();
+  });
+  if (epoch == claimer.config_epoch) {
+    for (const uint16_t slot : bus.slots.slots_of(claimer))
+      if (!has_slot(map, slot)) bus.slots.release(slot);
+  }
+  for (const Node* loser : losers) after_loss(bus, *loser, claimer);
+}
+
+// Whether a master has sent this as a replica, before it won its slots.
+bool is_from_before_election(const BusContext& bus, const Node& sender, const BusMessage& message) {
+  const Node* master = bus.members.find(message.master);
+  return sender.is_voter() && message.config_epoch < sender.config_epoch && master != nullptr &&
+         master->head().group == sender.group;
+}
+
+// A master says that it is a replica now. Its header tells where its slots went, perhaps before the
+// new owner does.
+void pass_slots_on(BusContext& bus, Node& sender, Node* master, const BusMessage& message) {
+  take_update(bus, {message.config_epoch, message.master, message.slots});
+  if (master != nullptr && !master->is_master()) master = nullptr;
+  for (const uint16_t slot : bus.slots.slots_of(sender)) {
+    const bool is_ours = master == &bus.myself();
+    const bool is_passed =
+        has_slot(message.slots, slot) && (!is_ours || bus.slots.is_importing(slot));
+    bus.slots.assign(slot, is_passed ? master : nullptr);
+    if (!is_passed || !is_ours) continue;
+    bus.slots.end_move(slot);
+    bump_epoch(bus);
+  }
+}
+
+// Two masters with one epoch could claim one slot for ever. That with the smaller id moves on.
+void resolve_collision(BusContext& bus, const Node& sender) {
+  Node& myself = bus.myself();
+  if (!myself.is_master() || sender.config_epoch != myself.config_epoch || sender.id < myself.id)
+    return;
+  myself.config_epoch = ++bus.current_epoch;
+  bus.note("Node " + sender.label() + " has the same epoch, so this node takes " +
+               std::to_string(myself.config_epoch),
+           log::Level::kVerbose);
+  bus.changed();
+}
+
+}  // namespace
+
+void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
+  const bool never_leads = (message.flags & node_flag::kNoFailover) != 0;
+  if (sender.has(node_flag::kNoFailover) != never_leads) bus.changed();
+  sender.set(node_flag::kNoFailover, never_leads);
+
+  if (message.master.empty()) {
+    if (sender.is_master()) return;
+    make_master(bus, sender);
+    sender.config_epoch = 0;  // its claim tells the epoch
+    // A replica that becomes a master without slots was reset, and has left its group.
+    if (bus.slots.agrees(sender, message.slots)) sender.group = sender.id;
+    return;
+  }
+  Node* master = bus.members.find(message.master);
+  if (master == &sender || is_from_before_election(bus, sender, message)) return;
+  if (sender.is_voter()) pass_slots_on(bus, sender, master, message);
+  make_replica(bus, sender, master);
+}
+
+void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& message) {
+  if (message.master.empty()) {
+    take_claim(bus, sender, message.config_epoch, message.slots);
+    resolve_collision(bus, sender);
+  }
+  if (!bus.slots.agrees(sender.head(), message.slots)) correct_claim(bus, sender, link, message);
+}
+
+void take_update(BusContext& bus, const SlotsOfNode& update) {
+  Node* node = bus.members.find(update.id);
+  if (node == nullptr || node == &bus.myself() || node->config_epoch >= update.config_epoch) return;
+  make_master(bus, *node);
+  take_claim(bus, *node, update.config_epoch, update.slots);
+}
+
+bool correct_claim(BusContext& bus, const Node& sender, LinkId link, const BusMessage& message) {
+  std::vector<const Node*> owners;
+  for_each_slot(message.slots, [&](uint16_t slot) {
+    const Node* owner = bus.slots.owner(slot);
+    if (owner != nullptr && owner->config_epoch > message.config_epoch &&
+        !bus.slots.is_released(slot))
+      add_once(owners, owner);
+  });
+  for (const Node* owner : owners) {
+    if (owner == &sender) continue;
+    const std::string data =
+        write_update({owner->config_epoch, owner->id.bytes(), bus.slots.claim_of(*owner)});
+    send(bus, link, own_message(bus, MessageType::kUpdate, data));
+  }
+  return !owners.empty();
+}
+
+}  // namespace cobnut::cluster

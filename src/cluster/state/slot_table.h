@@ -1,0 +1,76 @@
+// Who owns each slot, and which slots move to or from this node. slot_owners.h has the rules by
+// which they change hands. The bus thread owns it.
+#pragma once
+
+#include <bit>
+#include <bitset>
+#include <cstring>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/state/node.h"
+
+namespace cobnut::cluster {
+
+// A slot map is the form that messages have: kSlotMapBytes, with one bit a slot.
+inline bool has_slot(Bytes map, uint32_t slot) { return (map[slot / 8] >> (slot % 8) & 1) != 0; }
+
+template <typename Visit>
+void for_each_slot(Bytes map, const Visit& visit) {
+  static_assert(std::endian::native == std::endian::little);
+  for (uint32_t first = 0; first < kSlots; first += 64) {
+    uint64_t bits = 0;
+    std::memcpy(&bits, map.data() + first / 8, sizeof(bits));
+    for (; bits != 0; bits &= bits - 1)
+      visit(static_cast<uint16_t>(first + std::countr_zero(bits)));
+  }
+}
+
+class SlotTable {
+ public:
+  struct Move {
+    Node* other;
+    bool is_importing;  // false: it is migrating
+  };
+
+  Node* owner(uint16_t slot) const { return owners_[slot]; }
+  void assign(uint16_t slot, Node* node);  // nullptr: to nobody
+  std::vector<uint16_t> slots_of(const Node& node) const;
+  // Gives away all slots of a node, and its part in moves. nullptr: to nobody.
+  void hand_over(const Node& from, Node* to);
+
+  // An owner that has stopped claiming a slot keeps it here until any other node claims it. So the
+  // cluster does not go down while the news of a move spreads.
+  void release(uint16_t slot);
+  bool is_released(uint16_t slot) const { return released_[slot]; }
+  // The slot map of what a node owns and has not released. It is valid until the next change.
+  Bytes claim_of(const Node& node);
+  // Whether `map` is that map, quickly enough for each heartbeat. It may err towards no.
+  bool agrees(const Node& node, Bytes map);
+
+  const std::map<uint16_t, Move>& moves() const { return moves_; }
+  bool is_importing(uint16_t slot) const {
+    return moves_.contains(slot) && moves_.at(slot).is_importing;
+  }
+  bool is_migrating(uint16_t slot) const { return moves_.contains(slot) && !is_importing(slot); }
+  void begin_move(uint16_t slot, Move move);
+  void end_move(uint16_t slot) { version_ += moves_.erase(slot); }
+  void end_moves();
+  void redirect_moves(const Node& from, Node* to);  // nullptr: they end
+
+  size_t assigned() const { return assigned_; }
+  size_t voters() const { return voters_; }
+  size_t quorum() const { return voters_ / 2 + 1; }
+  uint64_t version() const { return version_; }  // rises with each change
+
+ private:
+  std::vector<Node*> owners_ = std::vector<Node*>(kSlots);
+  std::bitset<kSlots> released_;
+  std::map<uint16_t, Move> moves_;
+  std::map<const Node*, std::string> claims_;  // a cache; a change drops its owners' entries
+  size_t assigned_ = 0, voters_ = 0;
+  uint64_t version_ = 0;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,88 @@
+#include "cluster/state/views.h"
+
+#include <unordered_map>
+
+namespace cobnut::cluster {
+namespace {
+
+NodeView node_view(const BusContext& bus, const Node& node) {
+  const bool is_myself = node.has(node_flag::kMyself);
+  return {.id = node.id.text(),
+          .master_id = node.master != nullptr ? node.master->id.text() : "",
+          .group_id = node.head().group.text(),
+          .ip = node.address.ip,
+          .hostname = node.hostname,
+          .name = node.name,
+          .port = node.address.port,
+          .bus_port = node.address.bus_port,
+          .flags = node.flags,
+          .is_connected = is_myself || node.is_connected,
+          .ping_sent_ms = bus.to_unix_ms(node.awaited_ms),
+          .pong_received_ms = bus.to_unix_ms(node.pong_ms),
+          .config_epoch = node.head().config_epoch,
+          .offset = is_myself ? bus.replication.offset : node.offset,
+          .failure_reports = node.reports.size()};
+}
+
+}  // namespace
+
+ClusterView view_of(const BusContext& bus) {
+  ClusterView view = {.current_epoch = bus.current_epoch,
+                      .last_vote_epoch = bus.last_vote_epoch,
+                      .is_down = bus.is_down,
+                      .size = bus.slots.voters(),
+                      .slots_assigned = bus.slots.assigned(),
+                      .sent = bus.sent,
+                      .received = bus.received};
+  std::unordered_map<const Node*, uint16_t> indexes;
+  view.nodes.reserve(bus.members.all().size());
+  for (const auto& node : bus.members.all()) {
+    indexes[node.get()] = view.nodes.size();
+    view.nodes.push_back(node_view(bus, *node));
+    if (node->is_failing())
+      (node->is_failed() ? view.slots_failed : view.slots_suspected) += node->slot_count;
+  }
+  for (uint32_t first = 0, end = 0; first < kSlots; first = end) {
+    const Node* owner = bus.slots.owner(first);
+    while (end < kSlots && bus.slots.owner(end) == owner) end++;
+    if (owner == nullptr) continue;
+    const uint16_t index = indexes.at(owner);
+    view.nodes[index].slots.push_back(
+        {static_cast<uint16_t>(first), static_cast<uint16_t>(end - 1)});
+    std::fill(view.owners.begin() + first, view.owners.begin() + end, index);
+  }
+  for (const auto& [slot, move] : bus.slots.moves())
+    view.open_slots.push_back({slot, move.is_importing, indexes.at(move.other)});
+  return view;
+}
+
+void restore(BusContext& bus, const ClusterView& saved) {
+  using namespace node_flag;
+  bus.last_vote_epoch = saved.last_vote_epoch;
+  bus.current_epoch = std::max(saved.current_epoch, saved.last_vote_epoch);
+  for (const NodeView& line : saved.nodes) {
+    Node& node = *bus.members.add(
+        line.id, line.flags & (kMyself | kMaster | kReplica | kNoAddress | kNoFailover), kNever);
+    node.address = {line.ip, line.port, line.bus_port};
+    if (line.ip.empty() && !line.has(kMyself)) node.set(kNoAddress, true);
+    node.hostname = line.hostname;
+    node.name = line.name;
+    node.knows_us = true;
+    if (!line.group_id.empty()) node.group = NodeId(line.group_id);
+    if (node.is_master()) node.config_epoch = line.config_epoch;
+    bus.current_epoch = std::max(bus.current_epoch, line.config_epoch);
+  }
+  const Members::Nodes nodes = bus.members.all();
+  for (size_t i = 0; i < nodes.size(); i++) {
+    nodes[i]->master = bus.members.find(saved.nodes[i].master_id);
+    if (nodes[i]->master != nullptr) nodes[i]->master->set(kGetsReplicas, true);
+  }
+  for (uint32_t slot = 0; slot < kSlots; slot++)
+    if (saved.owners[slot] != ClusterView::kNobody)
+      bus.slots.assign(slot, nodes[saved.owners[slot]].get());
+  if (!bus.myself().is_master()) return;  // a replica of Valkey lists the moves of its master
+  for (const OpenSlot& open : saved.open_slots)
+    bus.slots.begin_move(open.slot, {nodes[open.node].get(), open.is_importing});
+}
+
+}  // namespace cobnut::cluster

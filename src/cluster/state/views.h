@@ -1,0 +1,12 @@
+// Turns the tables into a ClusterView, and a saved view back into tables. The bus thread.
+#pragma once
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+ClusterView view_of(const BusContext& bus);
+// Links, times and failures are not restored. REQUIRES: the tables are empty.
+void restore(BusContext& bus, const ClusterView& saved);
+
+}  // namespace cobnut::cluster
