@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -10,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/current_folder.h"
+#include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/config_file.h"
@@ -28,6 +30,9 @@ constexpr ActionFlag kActions[] = {
     {"-v", Action::kVersion, {}},
     {"--check-config", Action::kCheckConfig,
      "Read the file and the flags, say what is wrong and what has no effect, do not start."},
+    {"--try-cluster", Action::kTryCluster,
+     "With a number: a cluster of so many masters on this machine, until Ctrl-C."},
+    {"--replicas", Action::kTryCluster, "With --try-cluster: so many replicas for each master."},
     {"--check-log", Action::kCheckLog,
      "With a folder: what a start would find in its data log. Changes nothing."},
     {"--dump-log", Action::kDumpLog, "With a file of a data log: all that it holds, as text."},
@@ -39,9 +44,10 @@ constexpr ActionFlag kActions[] = {
     {"--print-options-without-effect", Action::kPrintWithoutEffect, {}},
 };
 
+// The flags of kTryCluster have values, so they are sorted like options.
 std::optional<Action> action_of(Bytes word) {
   for (const ActionFlag& row : kActions) {
-    if (row.flag == word) return row.action;
+    if (row.flag == word && row.action != Action::kTryCluster) return row.action;
   }
   return std::nullopt;
 }
@@ -169,6 +175,78 @@ void check_whole(ConfigReading& reading) {
   }
 }
 
+// With these options the nodes of a trial would get in each other's way, or could not be reached.
+constexpr Bytes kNotInTrials[] = {"bind",
+                                  "cluster-announce-*",
+                                  "cluster-config-file",
+                                  "cluster-enabled",
+                                  "cluster-port",
+                                  "daemonize",
+                                  "include",
+                                  "logfile",
+                                  "pidfile",
+                                  "rename-command",
+                                  "replicaof",
+                                  "requirepass",
+                                  "slaveof",
+                                  "unixsocket"};
+
+int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigReading& reading) {
+  const std::string text = join(flag.values, " ");
+  const std::optional<int64_t> number = parse_int(text);
+  if (number && *number >= least && *number <= most) return *number;
+  reading.problems.push_back("--" + flag.name + (text.empty() ? "" : " ") + text +
+                             ": must be a whole number from " + to_text(least) + " to " +
+                             to_text(most));
+  return least;
+}
+
+void read_trial_flag(const Flag& flag, ClusterTrial& trial, ConfigReading& reading) {
+  constexpr int64_t kFirstPortMax =
+      UINT16_MAX - ClusterTrial::kBusPortAbove - ClusterTrial::kNodesMax;
+  const std::string name = to_lower(flag.name);
+  if (name == "try-cluster") {
+    trial.masters = number_of(flag, 1, ClusterTrial::kNodesMax, reading);
+  } else if (name == "replicas") {
+    trial.replicas = number_of(flag, 0, ClusterTrial::kNodesMax - 1, reading);
+  } else if (name == "port") {
+    trial.first_port = number_of(flag, 1, kFirstPortMax, reading);
+  } else if (name == "dir") {
+    trial.dir = flag.values.size() == 1 ? flag.values[0] : "";
+    if (trial.dir.empty()) reading.problems.emplace_back("--dir: name one folder after it");
+  } else if (std::ranges::any_of(kNotInTrials,
+                                 [&](Bytes pattern) { return glob_match(pattern, name); })) {
+    reading.problems.push_back("--" + name + " does not go with --try-cluster");
+  } else {
+    read_words(flag.name, flag.values, Setting::Syntax::kFlag, "", reading);
+    trial.node_words.push_back("--" + flag.name);
+    trial.node_words.insert(trial.node_words.end(), flag.values.begin(), flag.values.end());
+  }
+}
+
+Result<CommandLine> parse_trial(const WordSorter& sorted) {
+  CommandLine line;
+  line.action = sorted.action.value_or(Action::kTryCluster);
+  ConfigReading reading;
+  reading.problems = sorted.problems;
+  if (!sorted.file.empty() || sorted.from_stdin)
+    reading.problems.emplace_back("--try-cluster takes flags, and no configuration file");
+  for (const Flag& flag : sorted.flags) read_trial_flag(flag, line.trial, reading);
+  if (line.trial.masters == 0)
+    reading.problems.emplace_back("--replicas only goes with --try-cluster");
+  if (line.trial.nodes() > ClusterTrial::kNodesMax) {
+    reading.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
+                               " nodes, and these would be " + to_text(line.trial.nodes()));
+  }
+  reading.finish();
+  if (!reading.problems.empty()) return Error{reading.problem_text()};
+  return line;
+}
+
+bool asks_for_trial(const Flag& flag) {
+  return flag.name == "try-cluster" || flag.name == "replicas";
+}
+
 }  // namespace
 
 std::span<const ActionFlag> action_flags() { return kActions; }
@@ -184,6 +262,7 @@ Result<CommandLine> parse_command_line(std::span<const char* const> words, Renam
   if (line.action == Action::kDumpLog && line.path.empty())
     return Error{"--dump-log: name a file of the data log after it"};
   if (line.action != Action::kRun && line.action != Action::kCheckConfig) return line;
+  if (std::ranges::any_of(sorted.flags, asks_for_trial)) return parse_trial(sorted);
   ConfigReading reading;
   reading.folder = current_folder();
   reading.rename_command = std::move(rename);

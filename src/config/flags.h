@@ -16,6 +16,20 @@
 
 namespace cobnut {
 
+// What `--try-cluster` asks for. Its nodes listen on consecutive ports, the masters first.
+struct ClusterTrial {
+  static constexpr int64_t kNodesMax = 100;
+  static constexpr int64_t kBusPortAbove = 10000;  // a node's bus port, above its client port
+
+  int64_t masters = 0;
+  int64_t replicas = 0;  // of each master
+  int64_t first_port = 7001;
+  std::string dir;                      // empty: nothing is kept
+  std::vector<std::string> node_words;  // the other flags, which each node gets
+
+  int64_t nodes() const { return masters * (1 + replicas); }
+};
+
 struct CommandLine {
   enum class Action : uint8_t {
     kRun,
@@ -23,6 +37,7 @@ struct CommandLine {
     kHelpAll,               // --help all: print help_text_all()
     kVersion,               // --version, -v
     kCheckConfig,           // --check-config: it is good, or parse_command_line had failed
+    kTryCluster,            // --try-cluster N
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
@@ -32,7 +47,8 @@ struct CommandLine {
     kPrintWithoutEffect,    // --print-options-without-effect: for conf/REDIS_OPTIONS.md
   };
   Action action = Action::kRun;
-  std::string path;  // of kCheckLog and kDumpLog
+  std::string path;    // of kCheckLog and kDumpLog
+  ClusterTrial trial;  // of kTryCluster
   Options options;
   ConfigSource source;             // the file, and where the program was started
   std::vector<std::string> notes;  // what may not do what its writer thinks; printable

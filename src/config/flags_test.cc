@@ -178,6 +178,35 @@ TEST_CASE("flags go before the file, the file before the defaults") {
   CHECK(flag_error({bad.path.c_str()}).find(bad.path + ":2: network.port") == 0);
 }
 
+TEST_CASE("a trial cluster keeps its own flags, and hands the others to its nodes") {
+  auto line = parse({"--try-cluster", "3"});
+  CHECK(line->action == Action::kTryCluster);
+  CHECK(line->trial.nodes() == 3);
+  CHECK(line->trial.first_port == 7001);
+  line = parse({"--replicas=2", "--try-cluster", "4", "--port", "8001", "--maxmemory=1gb", "--dir",
+                "/nonexistent"});
+  CHECK(line->trial.nodes() == 12);
+  CHECK(line->trial.first_port == 8001);
+  CHECK(line->trial.dir == "/nonexistent");
+  CHECK(line->trial.node_words == std::vector<std::string>{"--maxmemory", "1gb"});
+  CHECK(parse({"--try-cluster", "3", "--help"})->action == Action::kHelp);
+}
+
+TEST_CASE("a trial cluster that cannot work is refused") {
+  CHECK(flag_error({"--try-cluster"}) == "--try-cluster: must be a whole number from 1 to 100");
+  CHECK(flag_error({"--replicas", "1"}) == "--replicas only goes with --try-cluster");
+  CHECK(flag_error({"--try-cluster", "60", "--replicas", "1"}) ==
+        "--try-cluster starts at most 100 nodes, and these would be 120");
+  CHECK(flag_error({"--try-cluster", "3", "--port", "60000"}) ==
+        "--port 60000: must be a whole number from 1 to 55435");
+  CHECK(flag_error({"--try-cluster", "3", "--bind", "*"}) ==
+        "--bind does not go with --try-cluster");
+  CHECK(flag_error({"a.toml", "--try-cluster", "3"}) ==
+        "--try-cluster takes flags, and no configuration file");
+  CHECK(flag_error({"--try-cluster", "3", "--prot", "1"}) ==
+        "unknown option --prot: did you mean --port?");
+}
+
 TEST_CASE("help begins with an example and fits a screen") {
   const std::string help = help_text();
   CHECK(help.find("\n  cobnut --port 7000 --maxmemory 1gb ") < 200);

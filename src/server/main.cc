@@ -13,6 +13,7 @@
 #include "config/reference.h"
 #include "persist/log/log_report.h"
 #include "server/server.h"
+#include "server/try_cluster.h"
 
 namespace cobnut {
 namespace {
@@ -50,6 +51,8 @@ int run(std::span<const char* const> words) {
     case CommandLine::Action::kCheckConfig:
       return print(join(line->notes, "\n") + (line->notes.empty() ? "" : "\n") +
                    "the configuration is good\n");
+    case CommandLine::Action::kTryCluster:
+      return try_cluster(line->trial);
     case CommandLine::Action::kCheckLog:
       return data_log::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:

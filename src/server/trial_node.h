@@ -1,0 +1,49 @@
+// One node of `--try-cluster`: a child process that runs this program on 127.0.0.1. The node stops
+// when its parent ends, however that happens. Main thread.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut {
+
+class TrialNode {
+ public:
+  static constexpr const char* kHost = "127.0.0.1";
+  static constexpr const char* kLogName = "cobnut.log";  // in the node's folder
+
+  // The node's folder is named after its port, and lies in `parent_folder`.
+  TrialNode(int64_t port, const std::filesystem::path& parent_folder);
+
+  Status start(const std::vector<std::string>& flags);
+  void signal(int number) const;  // does nothing once the node has ended
+  // Returns the status of waitpid once, when the process has ended. It does not wait.
+  std::optional<int> reap();
+
+  // Sends one inline command. The result begins with its reply in RESP. It is empty if none came.
+  std::string ask(const std::string& command) const;
+  bool says(const std::string& command, Bytes part) const {
+    return ask(command).find(part) != std::string::npos;
+  }
+  std::string end_of_log() const;
+
+  int64_t port() const { return port_; }
+  pid_t pid() const { return pid_; }
+  bool runs() const { return pid_ > 0; }
+  const std::filesystem::path& folder() const { return folder_; }
+
+ private:
+  int64_t port_;
+  std::filesystem::path folder_;
+  pid_t pid_ = 0;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,13 @@
+// `cobnut --try-cluster`: starts the nodes of a cluster on 127.0.0.1, joins them, and ends them at
+// Ctrl-C. Each node is a process of its own, so that a user can kill one and watch the others.
+// This process serves nothing, and has only its main thread.
+#pragma once
+
+#include "config/flags.h"
+
+namespace cobnut {
+
+// Returns the exit status when all nodes have ended.
+int try_cluster(const ClusterTrial& asked);
+
+}  // namespace cobnut
