@@ -10,6 +10,8 @@ FUZZ_SECONDS ?= 60
 TARGETS ?= all
 TESTS ?=
 BENCH ?=
+CLUSTER ?=
+COMPAT ?=
 CRASH ?=
 MIXED ?=
 REPLICAS ?=
@@ -36,7 +38,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  cluster peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -108,10 +110,10 @@ bench:          ## CPU per operation and memory per key, beside redis-server; op
 	@$(MAKE) --no-print-directory build
 	@python3 tools/bench/bench.py $(BENCH)
 
-compat:         ## Valkey's test suite and real clients; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn
+compat:         ## Valkey's test suite and real clients; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory build
-	@redis-compat/run --mode $(MODE) --units "$(UNITS)" $(if $(UPDATE),--update)
+	@redis-compat/run --mode $(MODE) --units "$(UNITS)" $(if $(UPDATE),--update) $(COMPAT)
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
 	@tools/setup run test
@@ -132,6 +134,11 @@ replicas:       ## 200 rounds of replication with Redis and Valkey, under load; 
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/replicas/run $(REPLICAS)
+
+cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
+	@tools/setup run test compat
+	@$(MAKE) --no-print-directory program
+	@tests/cluster/run $(CLUSTER)
 
 soak:           ## ten minutes of a full cache: errors, memory, the longest steps; SOAK="--seconds 60"
 	@tools/setup run bench

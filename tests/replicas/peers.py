@@ -50,30 +50,28 @@ def real_servers(folder: str) -> list[str]:
     found = {version(program): program for program in programs if program}
     lacking = [name for name in WANTED if not any(known.startswith(name + ".") for known in found)]
     if lacking:
-        print(f"not tried, since it is not on this machine: {', '.join(lacking)} (--master can name its program)")
+        print(f"not tried, since it is not on this machine: {', '.join(lacking)} (--help says how to name it)")
     return list(found.values())
 
 
-class Peer:
-    """One server. Others reach it through its relay; clients of the test do not."""
+class Server:
+    """One server that a test starts, asks, kills and starts again. Its log lies beside its folder."""
 
-    def __init__(self, name: str, program: str, folder: str, flags: Sequence[str]) -> None:
+    def __init__(self, name: str, program: str, folder: str, flags: Sequence[str], port: int) -> None:
         self.name = name
         self.program = program
         self.is_cobnut = is_cobnut(program)
         self.flags = list(flags)
         self.folder = os.path.join(folder, name)
         os.makedirs(self.folder, exist_ok=True)
-        self.port = servers.free_port()
-        self.relay = Relay(self.port, os.path.join(folder, f"{name}.sent"))
-        self.master: Peer | None = None
+        self.port = port
         self.start()
 
+    def words(self) -> list[str]:
+        return [self.program, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder, *self.flags]
+
     def start(self) -> None:
-        words = [self.program, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder,
-                 "--replica-announce-ip", "127.0.0.1", "--replica-announce-port", str(self.relay.port), *self.flags]
-        if self.master:
-            words += ["--replicaof", f"127.0.0.1 {self.master.relay.port}"]
+        words = self.words()
         with open(f"{self.folder}.log", "ab") as log:
             self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,
                                             preexec_fn=servers.belong_to_parent_only)
@@ -107,15 +105,6 @@ class Peer:
         assert isinstance(text, bytes), f"INFO {section} of {self.name}: {text!r}"
         return dict(line.split(":", 1) for line in text.decode().splitlines() if ":" in line)
 
-    def follow(self, master: "Peer | None") -> None:
-        words = ["127.0.0.1", master.relay.port] if master else ["NO", "ONE"]
-        end = time.monotonic() + START_SECONDS
-        while isinstance(reply := self.ask("REPLICAOF", *words), resp.Error) and reply.startswith("LOADING"):
-            assert time.monotonic() < end, f"{self.name} loads for too long"
-            time.sleep(0.01)  # between two looks
-        assert isinstance(reply, resp.Simple), f"REPLICAOF at {self.name}: {reply!r}"
-        self.master = master
-
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
@@ -138,6 +127,30 @@ class Peer:
         self.process.send_signal(signal.SIGSTOP)
         time.sleep(seconds)
         self.process.send_signal(signal.SIGCONT)
+
+
+class Peer(Server):
+    """Other servers reach it through its relay; clients of the test do not."""
+
+    def __init__(self, name: str, program: str, folder: str, flags: Sequence[str]) -> None:
+        port = servers.free_port()
+        self.relay = Relay(port, os.path.join(folder, f"{name}.sent"))
+        self.master: Peer | None = None
+        super().__init__(name, program, folder, flags, port)
+
+    def words(self) -> list[str]:
+        words = [*super().words(), "--replica-announce-ip", "127.0.0.1",
+                 "--replica-announce-port", str(self.relay.port)]
+        return words + (["--replicaof", f"127.0.0.1 {self.master.relay.port}"] if self.master else [])
+
+    def follow(self, master: "Peer | None") -> None:
+        words = ["127.0.0.1", master.relay.port] if master else ["NO", "ONE"]
+        end = time.monotonic() + START_SECONDS
+        while isinstance(reply := self.ask("REPLICAOF", *words), resp.Error) and reply.startswith("LOADING"):
+            assert time.monotonic() < end, f"{self.name} loads for too long"
+            time.sleep(0.01)  # between two looks
+        assert isinstance(reply, resp.Simple), f"REPLICAOF at {self.name}: {reply!r}"
+        self.master = master
 
     def close(self) -> None:
         self.kill()

@@ -1,0 +1,78 @@
+"""Scenarios about what the clients of a healthy cluster are told."""
+import contextlib
+import os
+import re
+import shlex
+
+import peers
+import resp
+from nodes import Cluster, Node, tag_of, until
+
+REPLIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "replies.txt")
+MESSAGES = [b"", b"\0\r\n\xff", b"long" * 100_000, *(b"%d" % n for n in range(20))]
+
+
+def shown(reply: object) -> str:
+    if isinstance(reply, list):
+        return "[" + ", ".join(map(shown, reply)) + "]"
+    if isinstance(reply, bytes):
+        return ("+%s" if isinstance(reply, resp.Simple) else '"%s"') % reply.decode()
+    if isinstance(reply, resp.Error):
+        return f"-{reply}"
+    return f":{reply}" if isinstance(reply, int) else "nil"
+
+
+def fits(reply: object, expected: str) -> bool:
+    return any(re.fullmatch(re.escape(one).replace(r"\*", ".*"), shown(reply), re.DOTALL)
+               for one in expected.split(" | "))
+
+
+def connect(cluster: Cluster, node: Node) -> resp.Client:
+    return cluster.endings.enter_context(contextlib.closing(node.connect()))
+
+
+def replies(cluster: Cluster) -> str:
+    """redirects, a moving slot and wrong requests get the replies of a real cluster: replies.txt"""
+    nodes = dict(zip("ABCR", cluster.form(replicas=1)))
+    # Newer servers word some errors differently.
+    judged = [name for name, node in nodes.items() if node.is_cobnut or "Redis 7" in peers.version(node.program)]
+    with open(REPLIES, encoding="utf-8") as file:
+        text = file.read()
+    for name, node in nodes.items():
+        text = text.replace(f"<{name}>", node.id).replace(f"<{name}-port>", str(node.port))
+    steps = re.findall(r"^(\w+)([?~]?) (.*?) *=> (.*)$", text, re.MULTILINE)
+    connections = {who: connect(cluster, nodes[who[0]]) for who in {step[0] for step in steps}}
+    wrong = []
+    for who, mark, request, expected in steps:
+        client, words = connections[who], shlex.split(request.replace("\\n", "\n"))
+        if expected == "(waits)":
+            client.send_requests([words])
+        elif mark == "~":
+            until(f"{request} gives {expected}", lambda: fits(client.call(*words), expected))
+        else:
+            reply = client.read() if mark == "?" else client.call(*words)
+            if who[0] in judged and not fits(reply, expected):
+                wrong.append(f"{who} {request}\n  expected {expected}\n  got      {shown(reply)}")
+    assert not wrong, "\n".join(wrong)
+    return f"{len(steps)} requests"
+
+
+def messages(cluster: Cluster) -> None:
+    """PUBLISH reaches every node, and SPUBLISH a master and its replica: each message once, and in order"""
+    nodes = cluster.form(replicas=1)
+    until("all links are up", lambda: all("disconnected" not in node.text("CLUSTER", "NODES") for node in nodes))
+    channel = tag_of(0).encode()
+    for prefix, senders, receivers in ((b"", nodes, nodes), (b"s", nodes[:1], [nodes[0], nodes[3]])):
+        listeners = {node.name: connect(cluster, node) for node in receivers}
+        for listener in listeners.values():
+            assert listener.call(prefix + b"subscribe", channel) == [prefix + b"subscribe", channel, 1]
+        for sender in senders:
+            counts = connect(cluster, sender).call_all([(prefix + b"publish", channel, one) for one in MESSAGES])
+            assert set(counts) == {1}, f"{sender.name} has one subscriber, but counts {counts}"
+            for name, listener in listeners.items():
+                for message in MESSAGES:
+                    got = listener.read()
+                    assert got == [prefix + b"message", channel, message], f"{sender.name} to {name}: {got!r:.100}"
+        nodes[0].await_replica(0)  # a second copy would have come by the replication stream
+        for name, listener in listeners.items():
+            assert listener.call("PING") == [b"pong", b""], f"{name} got a message twice"

@@ -1,0 +1,60 @@
+"""The scenario of `cobnut --try-cluster`."""
+import contextlib
+import glob
+import os
+import re
+import signal
+import subprocess
+from collections.abc import Iterator
+
+import resp
+import servers
+from nodes import THIRDS, WAIT_SECONDS, Cluster, check_log, reserved_ports, tag_of
+from traffic import Router
+
+
+@contextlib.contextmanager
+def started(words: list[str], folder: str) -> Iterator[str]:
+    """What the program prints until the cluster is ready. After the block it gets a Ctrl-C, and must leave no node."""
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=dict(os.environ, TMPDIR=folder),
+                          preexec_fn=servers.belong_to_parent_only) as process:
+        try:
+            said = ""
+            while "redis-cli -c" not in said:
+                line = process.stdout.readline() if process.stdout else ""
+                assert line, f"{' '.join(words)} did not start"
+                said += line
+            yield said
+            os.killpg(process.pid, signal.SIGINT)
+            assert process.wait(WAIT_SECONDS) == 0, f"exit status {process.returncode} after Ctrl-C"
+        finally:
+            process.kill()
+    for pid in re.findall(r"pid (\d+)", said):
+        assert not os.path.exists(f"/proc/{pid}"), f"the node with pid {pid} still runs"
+
+
+def check_refused(words: list[str], why: str) -> None:
+    run = subprocess.run(words, capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+    assert run.returncode == 1 and why in run.stderr, f"{' '.join(words)}: status {run.returncode}, {run.stderr}"
+
+
+def try_cluster(cluster: Cluster) -> None:
+    """`cobnut --try-cluster` serves when it says so, and keeps its data only in --dir"""
+    port = cluster.endings.enter_context(reserved_ports(6))
+    folder = os.path.join(cluster.folder, "kept")
+    single = [cluster.programs[0], "--try-cluster", "1", "--port", str(port)]
+    kept = [cluster.programs[0], "--try-cluster", "3", "--replicas", "1", "--port", str(port), "--dir", folder]
+    for before in (None, b"value"):
+        with started(kept, cluster.folder) as said, contextlib.closing(Router([port])) as router:
+            assert f"redis-cli -c -p {port}\n" in said and said.count(" replica ") == 3, said
+            for third in THIRDS:
+                reply = router.call("GETSET", tag_of(third[10]), "value")
+                assert reply == before, f"GETSET gave {reply!r}, and not {before!r}"
+            assert len(set(router.owners.values())) == 3, f"the slots are served by {router.owners}"
+            check_refused(single, "--port moves the cluster")
+    check_refused([*single, "--dir", folder], "holds another cluster")
+    for log in glob.glob(os.path.join(folder, "*", "cobnut.log")):
+        check_log(log)
+    with started([*single, "--maxclients", "77"], cluster.folder), contextlib.closing(resp.Client(port)) as client:
+        assert client.call("CONFIG", "GET", "maxclients") == [b"maxclients", b"77"]
+    assert os.listdir(cluster.folder) == ["kept"], "the temporary folder is still there"
