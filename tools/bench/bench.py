@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, and replicas. The peer is Debian's redis-server 7.0.15, or the program that `--peer` names.
+on disk, replicas and clusters. The peer is Debian's redis-server 7.0.15, or the program that `--peer` names.
 
 `make bench` or `tools/bench/bench.py [--rows get,set,memory] [--quick]`; `--list` names the
 rows.
@@ -21,6 +21,7 @@ import sys
 import tempfile
 import time
 
+import cluster
 import exchanges
 import hits
 import load
@@ -92,7 +93,7 @@ def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
             [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
-            replicas.ROW_NAMES)
+            replicas.ROW_NAMES + cluster.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -271,6 +272,7 @@ class Bench:
                      self.options.restart_keys or self.keys())
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.keys(),
                      self.options.restart_keys or 5 * self.keys(), self.amount)
+        cluster.run(self.wanted, self.ours, self.redis, self.options.rounds, self.keys(), self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 

@@ -7,6 +7,7 @@ difference over N is what one operation costs, without start, load and end. Repe
 keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind.
 """
 import argparse
+import contextlib
 import hashlib
 import os
 import re
@@ -14,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 
+import cluster
 import servers
 from exchanges import LIMITER
 
@@ -79,10 +81,20 @@ def load_words(port, row, operations, most):
             "-r", str(most if "numbered" in COMMANDS[row] else KEYS)] + COMMANDS[row]
 
 
-def instructions(kind, row, operations, most, profile=None):
+@contextlib.contextmanager
+def started(kind, prefix, in_cluster):
+    if in_cluster:
+        with cluster.started(kind, 1, prefix=prefix) as (node,):
+            yield node
+    else:
+        with kind.start(prefix=prefix) as server:
+            yield server
+
+
+def instructions(kind, in_cluster, row, operations, most, profile=None):
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     prefix = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with kind.start(prefix=prefix) as server:
+    with started(kind, prefix, in_cluster) as server:
         if not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":
@@ -110,6 +122,7 @@ def main():
     parser.add_argument("--rows", default="get,set")
     parser.add_argument("--ours-only", action="store_true", help="leave the peer out")
     parser.add_argument("--peer", default="", help="the other server (default: Debian's redis-server)")
+    parser.add_argument("--cluster", action="store_true", help="each server is a cluster of one node with all slots")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
@@ -124,8 +137,8 @@ def main():
             for kind in kinds:
                 keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
                 most = 2 * options.operations
-                once = instructions(kind, row, options.operations, most)
-                twice = instructions(kind, row, most, most, keep if kind is kinds[0] else None)
+                once = instructions(kind, options.cluster, row, options.operations, most)
+                twice = instructions(kind, options.cluster, row, most, most, keep if kind is kinds[0] else None)
                 figures.append((twice - once) / options.operations)
             print(f"| {row} | " + " | ".join(f"{figure:.0f}" for figure in figures) + " |",
                   flush=True)

@@ -7,8 +7,13 @@ import servers
 
 
 def info(server: Any, section: str) -> str:
+    return text(server, "INFO", section)
+
+
+def text(server: Any, *words: str) -> str:
+    """The reply to a command that answers with one string."""
     with server.connect() as connection, connection.makefile("rb") as stream:
-        connection.sendall(servers.encode("INFO", section))
+        connection.sendall(servers.encode(*words))
         return str(stream.read(int(stream.readline()[1:])), "ascii", "replace")
 
 
