@@ -88,11 +88,14 @@ class Suite:
         for name in TOOLS:
             os.symlink(os.path.join(tools, name), os.path.join(folder, "src", name))
 
+    def new_server(self):
+        return TestedServer(self.program)
+
     def external(self, unit, progress):
         """The suite connects to a server that was started with flags only, fresh for this unit."""
         outcome = Outcome(unit)
         try:
-            with TestedServer(self.program) as server:
+            with self.new_server() as server:
                 self.run(outcome, ["--host", "127.0.0.1", "--port", str(server.port)], progress)
                 status = server.process.poll()
                 if status is not None:

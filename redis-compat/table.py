@@ -10,8 +10,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 # What the real server passes, wherever the suite runs.
 REFERENCE = os.path.join(HERE, "reference", "valkey-8.1.1.txt")
 SPAWN_REFERENCE = os.path.join(HERE, "reference", "spawn.txt")  # of units that have none above
+CLUSTER_REFERENCE = os.path.join(HERE, "reference", "cluster.txt")
 
-RESULTS = {"external": os.path.join(HERE, "RESULTS.md"), "spawn": os.path.join(HERE, "RESULTS_SPAWN.md")}
+RESULTS = {"external": os.path.join(HERE, "RESULTS.md"), "spawn": os.path.join(HERE, "RESULTS_SPAWN.md"),
+           "cluster": os.path.join(HERE, "RESULTS_CLUSTER.md")}
 RESULTS_HEADS = {"external": """\
 # Results of Valkey's test suite
 
@@ -22,9 +24,15 @@ the tests that the real server passes, "passed" those of them that Cobnut passes
 
 Written by `make compat MODE=spawn UPDATE=yes`, and read as [RESULTS.md](RESULTS.md). Most are about replication: there
 master and replicas are all Cobnut. [README.md](README.md#servers-that-the-suite-starts) says why tests are missing.
+""", "cluster": """\
+# Results of the units about clusters
+
+Written by `make compat MODE=cluster UPDATE=yes`, and read as [RESULTS.md](RESULTS.md). All nodes are Cobnut. A reason
+that is added after the name of a missing test stays there until the test passes.
 """}
 
 ROW = re.compile(r"\| (\S+) \| (\d+) \| (\d+) \| (\d+) \|$")
+MISSING = re.compile(r"- `(.*?)`(: .*)?$")
 
 
 class Row:
@@ -35,6 +43,7 @@ class Row:
         self.passed = passed  # of the reference
         self.reference = reference
         self.missing = missing  # names, one for each time that it is missing
+        self.reasons = {}  # what follows these names in the results
 
 
 def read_reference(path: str = REFERENCE) -> Dict[str, Counter[str]]:
@@ -85,8 +94,9 @@ def read_results(mode):
                 rows[name] = Row(name, int(passed), int(reference), [])
             elif line.startswith("### "):
                 current = rows[line[4:]]
-            elif line.startswith("- ") and current:
-                current.missing.append(line[2:].strip("`"))
+            elif current and (found := MISSING.match(line)):
+                current.missing.append(found[1])
+                current.reasons[found[1]] = found[2] or ""
     return rows
 
 
@@ -101,4 +111,5 @@ def write_results(rows, mode):
         file.write("\n## Missing by name\n")
         for row in rows:
             if row.missing:
-                file.write(f"\n### {row.name}\n\n" + "".join(f"- `{name}`\n" for name in row.missing))
+                file.write(f"\n### {row.name}\n\n")
+                file.writelines(f"- `{name}`{row.reasons.get(name, '')}\n" for name in row.missing)
