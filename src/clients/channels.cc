@@ -188,6 +188,32 @@ bool Channels::unsubscribe(Session& session, ChannelKind kind, Bytes name) {
   return true;
 }
 
+void Channels::end_shard_channels(LoopPort& loop, const std::function<bool(Bytes)>& is_gone) {
+  constexpr ChannelKind kKind = ChannelKind::kShardChannel;
+  std::vector<std::pair<std::shared_ptr<Subscriber>, std::string>> ended;
+  {
+    const MutexLock guard(mutex_);
+    if (registry_[static_cast<size_t>(kKind)].empty()) return;
+    for (const auto& [session, subscriber] : subscribers_) {
+      if (subscriber->session->info().loop != &loop) continue;
+      for (const std::string& name : subscriber->names(kKind))
+        if (is_gone(name)) ended.emplace_back(subscriber, name);
+    }
+  }
+  for (const auto& [subscriber, name] : ended) {
+    unsubscribe(*subscriber->session, kKind, name);
+    fence(loop, [to = subscriber, channel = name, left = subscriber->count(kKind)] {  // C2
+      if (to->session == nullptr) return;
+      to->session->push(reply_text(to->session->client.resp, [&](Reply& reply) {
+        reply.push(3);
+        reply.bulk("sunsubscribe");
+        reply.bulk(channel);
+        reply.integer(static_cast<int64_t>(left));
+      }));
+    });
+  }
+}
+
 void Channels::fence(LoopPort& loop, std::function<void()> then) {
   loop.post_call(std::move(then));
 }

@@ -43,6 +43,7 @@ std::span<const std::span<const CommandSpec>> command_families() {
       kKeyCommands,
       kBlessCommands,
       kDumpCommands,
+      kMigrateCommands,
       kSortCommands,
       kExpireCommands,
       kScanCommands,

@@ -112,6 +112,7 @@ inline constexpr const char* kRequests[] = {
     "restore $any 0 $dump replace",
     "restore $any $ms $dump idletime 100",
     "restore $any $time_ms $dump replace absttl",
+    "restore-asking $any $ms $dump replace",
     "rpop $list",
     "rpop $list $count",
     "rpoplpush $list $list",

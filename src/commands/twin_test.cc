@@ -202,6 +202,7 @@ std::vector<const CommandSpec*> writing_rows() {
   std::vector<const CommandSpec*> rows;
   for (const std::span<const CommandSpec> family : command_families()) {
     for (const CommandSpec& spec : family) {
+      if (spec.name == "migrate") continue;  // it needs another server, and is recorded as DEL
       if (spec.run != nullptr && (spec.flags & kWrite)) rows.push_back(&spec);
       for (const CommandSpec& sub : spec.subcommands) {
         if (sub.flags & kWrite) rows.push_back(&sub);

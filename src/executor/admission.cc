@@ -11,6 +11,7 @@
 #include "clients/transaction.h"
 #include "executor/eviction.h"
 #include "executor/redirects.h"
+#include "executor/slot_waits.h"
 
 namespace cobnut {
 namespace {
@@ -92,14 +93,13 @@ Bytes may_be_queued(const Question& q) {
   return (q.flags() & kNoMulti) ? err::kNotInMulti : Bytes();
 }
 
-[[gnu::noinline]] Bytes redirect_error(Way way, const Question& q) {
-  std::string error = redirect(way, q);
+[[gnu::noinline]] Bytes redirect_error(const Question& q) {
+  std::string error = redirect(q);
   return error.empty() ? Bytes() : say(std::move(error));
 }
 
-template <Way way>
 [[gnu::always_inline]] inline Bytes belongs_here(const Question& q) {
-  return q.client.routed ? redirect_error(way, q) : Bytes();
+  return q.client.routed ? redirect_error(q) : Bytes();
 }
 
 [[gnu::always_inline]] inline Bytes has_memory(const Question& q) {
@@ -187,9 +187,7 @@ constexpr Check kChecks[] = {
     {~ways({kScript, kTransaction}), has_arity},
     {kForClients, is_authenticated, true},
     {ways({kQueue}), may_be_queued},
-    {ways({kRun, kServe}), belongs_here<kRun>, true},
-    {ways({kQueue}), belongs_here<kQueue>},
-    {ways({kScript}), belongs_here<kScript>},
+    {ways({kRun, kQueue, kScript, kServe}), belongs_here, true},
     {ways({kScript}), script_declared_keys},
     {kNeedingMemory, has_memory},
     {ways({kQueue}), queue_has_memory},
@@ -256,9 +254,11 @@ Bytes refusal(Way way, const Question& question) {
 }
 
 Bytes refusal_to_run(const Question& question) {
-  if (is_plain(question.client)) [[likely]]
-    return first_error<kRun, true>(question);
-  return refusal(kRun, question);
+  if (!is_plain(question.client)) [[unlikely]] {
+    if (!question.client.authenticated || !is_surely_served(question))
+      return refusal(kRun, question);
+  }
+  return first_error<kRun, true>(question);
 }
 
 void reply_refusal(const Request& request, Bytes error, Reply& reply) {
@@ -302,7 +302,8 @@ bool is_paused(const Request& request, int64_t now_ms, Server& server) {
   const uint32_t flags = all_flags(request);
   const Question question{request, request.session->client, server, nullptr, flags};
   if (!is_authenticated(question).empty()) return false;
-  return server.pause.stops(flags, now_ms) || awaits_new_master(question);
+  return server.pause.stops(flags, now_ms) || awaits_new_master(question) ||
+         must_wait_for_slots(request, server, now_ms);
 }
 
 bool must_publish_later(const Request& request, const Server& server) {

@@ -68,7 +68,8 @@ Outcome refused_outcome(const Request& request);
 
 Bytes busy_error(const Server& server);  // while a script is slow
 
-// Whether a client's request has to wait in its input: for the end of a pause (pause.h), ...
+// Whether a client's request has to wait in its input: for the end of a pause (pause.h), for its
+// slots (slot_waits.h), ...
 bool is_paused(const Request& request, int64_t now_ms, Server& server);
 // ... or because too many messages wait for subscribers (C3 in channels.h).
 bool must_publish_later(const Request& request, const Server& server);

@@ -81,6 +81,11 @@ void CommandClock::begin_batch() {
   if (options.latency_monitor_threshold > 0)
     ns = std::min(ns, saturating_multiply(options.latency_monitor_threshold, 1'000'000));
   observed_ns_ = server_.monitors.any() ? 0 : ns;
+  counts_slots_ = options.cluster_slot_stats_enabled;
+  if (counts_slots_) [[unlikely]] {
+    weighs_ = true;
+    observed_ns_ = 0;
+  }
   // Ticks may come late: what takes two steps sees the clock go on.
   coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kEachAlone : coarse_clock_ns();
   last_ticks_ = ticks();
@@ -123,6 +128,8 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
   CommandStats& stats = stats_.command(spec.number);
   if (verdict.outcome == Outcome::kRejected) return stats.rejected.add();
   if (!verdict.error_code.empty()) stats.failed.add();
+  const bool has_slots = counts_slots_ && server_.cluster.enabled();
+  has_slots ? slots_.count_time(request, verdict.ns, verdict.in_script) : slots_.stop();
   const Options& options = server_.options.current();
   const auto took_us = static_cast<int64_t>(verdict.ns / 1000);
   const int64_t took_ms = took_us / 1000;
@@ -151,9 +158,15 @@ LoggedCommand CommandClock::logged(const Request& request, int64_t amount,
           .client_name = server_.clients.name(client)};
 }
 
+void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
+  if (counts_slots_) slots_.count_bytes(request, request_bytes(request.args), reply_bytes);
+}
+
 void CommandClock::weigh(const Request& request, size_t reply_bytes,
                          const std::vector<std::string>* words) {
-  if (request.spec == nullptr || (request.spec->flags & kSkipSlowlog)) return;
+  if (request.spec == nullptr) return;
+  weigh_for_slot(request, reply_bytes);
+  if (request.spec->flags & kSkipSlowlog) return;
   const Options& options = server_.options.current();
   const auto look = [&](CommandLog& log, size_t bytes, int64_t least, int64_t most) {
     const auto amount = static_cast<int64_t>(bytes);

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "command/request.h"
 #include "executor/server.h"
+#include "executor/slot_usage.h"
 
 namespace cobnut {
 
@@ -63,6 +64,7 @@ class CommandClock {
   // `words`: as in Verdict.
   void weigh(const Request& request, size_t reply_bytes,
              const std::vector<std::string>* words = nullptr);
+  void weigh_for_slot(const Request& request, size_t reply_bytes);  // only the latter
   // account() does this for all commands except those with kSkipMonitor. Scripts call it
   // themselves, so that they are seen ahead of the commands that they call.
   void show_to_monitors(const Request& request, bool in_script = false);
@@ -91,6 +93,7 @@ class CommandClock {
   bool weighs_ = false;        // COMMANDLOG or CLUSTER SLOT-STATS wants sizes, as of the batch
   bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch
   std::string monitor_lines_;  // not yet published
+  SlotUsage slots_{server_.cluster};
 };
 
 }  // namespace cobnut

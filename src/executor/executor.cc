@@ -93,9 +93,11 @@ void Executor::note_reply_to_skip(Session& session) {
     session.set_replies(Session::Replies::kSkip);
 }
 
-// CLIENT CACHING was the command before this one, or before MULTI.
+// CLIENT CACHING or ASKING was the command before this one, or before MULTI.
 void Executor::note_choice_used(Session& session) {
-  if (session.has_chosen_next() && !session.queueing()) session.choose_next(false);
+  if (!session.has_modes || session.queueing()) return;
+  if (session.has_chosen_next()) session.choose_next(false);
+  session.set_asking(false);
 }
 
 void Executor::begin_wait(Session& session) {
@@ -129,6 +131,7 @@ void Executor::forget(Session& session) {
   ASSERT(session.state() != State::kAwaitsLetter && session.state() != State::kBlocked);
   if (session.state() == State::kHeldBack) waiting_.forget_held_back(session);
   disk_waits_.forget(session);
+  lease_waits_.forget(session);
   if (session.state() == State::kReady) {
     Session** link = &ready_head_;
     Session* previous = nullptr;
@@ -154,6 +157,7 @@ bool Executor::run_turn(int64_t clock_ms) {
   server_.options.announce(loop_index_);
   counters_.turns.add();
   active_ms_ = clock_ms_ = clock_ms;
+  if (server_.cluster.enabled()) lease_waits_.begin_turn(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
     clock_.publish_monitor_lines();  // ahead of what follows, for monitors of this loop too
@@ -172,6 +176,7 @@ bool Executor::run_turn(int64_t clock_ms) {
 }
 
 void Executor::end_of_turn() {
+  if (server_.cluster.enabled()) lease_waits_.check_turn(turn_);
   // flush() may close a session but does not destroy it, so turn_ stays as it is.
   for (size_t i = 0; i < turn_.size(); i++) {
     Session& session = *turn_[i];
@@ -261,7 +266,9 @@ void Executor::run_gathered() {
   for (size_t r = 0; r < batch_size_; r++) {
     Session& session = *batch_[r].session;
     session.large_replies = session.output.bytes() > kOutputStall;
-    if (session.output.bytes() > kFlushEarly) flusher_.flush(session);
+    if (session.output.bytes() <= kFlushEarly) continue;
+    lease_waits_.check_turn({&batch_[r].session, 1});
+    flusher_.flush(session);
   }
 }
 
@@ -293,8 +300,8 @@ template <bool kHasModes>
   return outcome;
 }
 
-// CLIENT REPLY, NO-TOUCH and CACHING, MULTI, RESP2 clients that have subscribed to something, and
-// those that came while the data was loaded or a script was slow.
+// CLIENT REPLY, NO-TOUCH and CACHING, ASKING, MULTI, RESP2 clients that have subscribed to
+// something, and those that came while the data was loaded or a script was slow.
 void Executor::run_with_modes(const Request& request, Bytes refused) {
   using Replies = Session::Replies;
   Session& session = *request.session;
@@ -314,8 +321,8 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
     note_refusal(session, request, server_);
   }
   reply.close();
-  if (request.spec == nullptr || !request.spec->name.starts_with("client|"))
-    note_choice_used(session);
+  const Bytes name = request.spec == nullptr ? Bytes() : request.spec->name;
+  if (!name.starts_with("client|") && name != "asking") note_choice_used(session);
   take_up_wait(session);
   using State = Session::State;
   const bool comes_later =
@@ -367,6 +374,7 @@ void Executor::drop_queued() {
     Output nothing;
     complete(*command->request().session, nothing);
   }
+  waiting_.resume_parked();
 }
 
 void refuse_queued_everywhere(Server& server) {
@@ -541,6 +549,12 @@ void Executor::wait_for_keys(Session& session, const Request& request) {
   session.consume_request();
   wanted_shards(request, wanted_);
   wait_for(session, request, wanted_);
+}
+
+void Executor::queue_again(const Request& request) {
+  request.session->letter_came();
+  wanted_shards(request, wanted_);
+  wait_for(*request.session, request, wanted_);
 }
 
 // Hands the session's next command to its busy shards, and makes the session wait for the reply.

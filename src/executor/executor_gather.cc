@@ -268,7 +268,7 @@ bool Executor::join_batch(const Request& exec) {
           {&keyspace, session.client.db, position, (queued.spec->flags & kWrite) != 0});
     }
   }
-  if (!entered || clients_wait_) {
+  if (!entered || clients_wait_ || server_.pause.any()) {  // a pause may have begun meanwhile
     queued_keys_.resize(before);
     return false;
   }

@@ -32,6 +32,7 @@
 #include <future>
 #include <span>
 #include <thread>
+#include <type_traits>
 
 #include "command/effects.h"
 #include "executor/server.h"
@@ -49,6 +50,7 @@ class HeldShards {
   HeldShards& operator=(const HeldShards&) = delete;
 
   bool entered() const { return entered_; }  // false: one is busy, and the object does nothing
+  Effects* effects() { return effects_.if_begun(); }  // nullptr: nobody listens
 
  private:
   Server& server_;
@@ -62,13 +64,19 @@ class HeldShards {
 // that time never runs backwards for a key. REQUIRES: they are held.
 int64_t advance_clocks(std::span<Shard* const> shards);
 
-// Runs `f` as soon as the shard is free. REQUIRES: the thread is no loop, and holds no shard.
+// Runs f() or f(Effects*) as soon as the shard is free. REQUIRES: the thread is no loop, and holds
+// no shard.
 template <typename F>
 void with_shard(Server& server, size_t index, F f) {
   constexpr std::chrono::microseconds kBusyPause{20};
   for (;; std::this_thread::sleep_for(kBusyPause)) {
-    const HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
-    if (held.entered()) return f();
+    HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
+    if (!held.entered()) continue;
+    if constexpr (std::is_invocable_v<F>) {
+      return f();
+    } else {
+      return f(held.effects());
+    }
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "command/effects.h"
 #include "executor/call.h"
 #include "executor/executor.h"
+#include "executor/redirects.h"
 
 namespace cobnut {
 namespace {
@@ -69,6 +71,7 @@ class Served final : public Message {
   explicit Served(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
   // REQUIRES: the client is claimed.
   void take(Server& server, const Call::Held& held, size_t key) {
+    if (server.cluster.enabled()) forfeits_ = server.cluster.forfeits.load();
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->words.args()};
     Call call(server, request, wait_->client, held, output_);
@@ -77,7 +80,15 @@ class Served final : public Message {
     error_code_ = call.reply.error_code();
     output_.close();
   }
+  void refuse(Bytes error) {
+    output_.open(nullptr);
+    Reply reply(output_, wait_->client.resp);
+    reply.error(error);
+    error_code_ = reply.error_code();
+    output_.close();
+  }
   void deliver() override {
+    if (forfeits_) wait_->home->lease_waits().check(*wait_->info->session, *forfeits_);
     wait_->home->waiting().served(*wait_, output_, took_ns_, error_code_);
     delete this;
   }
@@ -87,6 +98,7 @@ class Served final : public Message {
   Output output_;
   uint64_t took_ns_ = 0;
   std::string error_code_;
+  std::optional<uint32_t> forfeits_;  // if the reply depends on the lease (lease_waits.h)
 };
 
 // False: the key has nothing for this client, or its wait has ended otherwise. Then its own loop
@@ -133,6 +145,23 @@ void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effect
   for (; shard != nullptr; shard = first_changed(held))
     serve_key(server, *shard, shard->waits.take_changed(), effects);
   for (Shard* each : held) each->publish_memory();
+}
+
+// No key is looked up. So a client goes on waiting while its slot moves, until the slot has left.
+void redirect_waiting(Server& server, Shard& shard) {
+  std::vector<std::shared_ptr<KeyWait>> waits;
+  shard.waits.each([&](const WaitTable::Waited& waited) {
+    for (const auto& [place, waiter] : waited.waiters) waits.push_back(waiter.wait);
+  });
+  for (const std::shared_ptr<KeyWait>& wait : waits) {
+    const Request request{nullptr, &wait->spec, wait->words.args()};
+    const std::string error = redirect({request, wait->client, server});
+    if (error.empty() || !wait->info->blocked.claim_registered(wait->block)) continue;
+    shard.waits.remove(wait->client.db, request.args.key(), {wait->number, 0});
+    auto* const served = new Served(wait);
+    served->refuse(error);
+    wait->home->port().post(served);
+  }
 }
 
 // ---- where moves go

@@ -1,6 +1,21 @@
-// Sends a client to the server that has to run its request. After CLIENT CAPA REDIRECT a replica
-// answers with the address of its master. This is one check of admission.h, made only for clients
-// that are `routed`. Any thread.
+// Sends a client to the server that has to run its request. This is one check of admission.h, made
+// only for clients that are `routed`: all in cluster mode, else those that have sent CLIENT CAPA
+// REDIRECT. A replica answers the latter with the address of its master.
+//
+// In cluster mode a request without keys always runs. For the others the first row that fits
+// counts:
+//
+//   nobody owns the slot of its first key       CLUSTERDOWN
+//   its keys are in different slots             CROSSSLOT
+//   the cluster is down                         CLUSTERDOWN, unless an option allows the request
+//   kServed                                     it runs
+//   kMigrating or kImporting, and MIGRATE       it runs
+//   kMigrating                                  all keys are here: it runs; none: ASK; else
+//   TRYAGAIN kImporting, after ASKING                    it runs; TRYAGAIN if one of several keys
+//   is missing kOfMaster, after READONLY or for channels   it runs, unless it writes all others
+//   MOVED
+//
+// MULTI holds no shard, so it takes all keys to be here. EXEC looks for them. Any loop.
 #pragma once
 
 #include <string>
@@ -10,7 +25,16 @@
 namespace cobnut {
 
 // The error reply; empty: the request runs here. EXEC is judged by all that is queued.
-std::string redirect(Way way, const Question& question);
+std::string redirect(const Question& question);
+
+// The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
+// REQUIRES: it is no call of a script, whose Args may show only some of its keys.
+inline bool is_surely_served(const Question& q) {
+  const ClusterState& cluster = q.server.cluster;
+  return q.request.args.key_count() == 1 &&
+         cluster.slots.state(slot_of(q.request.args.key().position)) == SlotState::kServed &&
+         !cluster.is_down.load(std::memory_order_relaxed);
+}
 
 // Whether redirect() has made this error.
 bool is_redirect(Bytes error);

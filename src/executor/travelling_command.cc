@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "clients/transaction.h"
 #include "command/effects.h"
 #include "command/table.h"
@@ -10,6 +11,7 @@
 #include "executor/key_waits.h"
 #include "executor/log_needs.h"
 #include "executor/multi.h"
+#include "executor/slot_waits.h"
 
 namespace cobnut {
 namespace {
@@ -44,6 +46,11 @@ void Completion::run(Server& server, const Client& client, std::span<Shard* cons
     return home_.port().post(this);
   }
   const int64_t now_ms = advance_clocks(shards);
+  if (server.cluster.enabled() || server.pause.any()) {
+    forfeits_ = server.cluster.forfeits.load();
+    waits_for_slots_ = must_wait_for_slots(request(), server, shards.front()->keyspace.clock_ms());
+    if (waits_for_slots_) return home_.port().post(this);
+  }
   Effects effects;
   effects.begin(server.change_listeners, shards);
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
@@ -75,7 +82,25 @@ void Completion::run(Server& server, const Client& client, std::span<Shard* cons
   effects.finish();
 }
 
+void Completion::try_again() {
+  const bool is_wanted = !taken_.load();  // else it was withdrawn, and its session may be gone
+  if (is_wanted && session_.closing) {
+    Output nothing;
+    home_.complete(session_, nothing);
+  } else if (is_wanted) {
+    if (must_wait_for_slots(request(), home_.server(), monotonic_clock_ms()))
+      return home_.waiting().park(*this);
+    home_.queue_again(request());
+  }
+  home_.queued().erase(place_);
+  delete this;
+}
+
 void Completion::deliver() {
+  if (waits_for_slots_) {
+    taken_.store(false);
+    return try_again();
+  }
   home_.queued().erase(place_);
   if (withdrawn_) return delete this;
   const Request request = this->request();
@@ -84,6 +109,8 @@ void Completion::deliver() {
   if (home_.clock().weighs()) home_.clock().weigh(request, output_.bytes(), words);
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
   if (tells_of_keys(*spec_)) session_.need_log(log_needs_);
+  if (home_.server().cluster.enabled() && (needs_lease(*spec_) || spec_->route == Route::kQueued))
+    home_.lease_waits().check(session_, forfeits_);
   if (session_.info().key_wait != nullptr) {
     home_.begin_wait(session_);
   } else {

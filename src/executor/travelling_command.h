@@ -36,6 +36,9 @@ class Completion final : public Message {
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
   void run(Server& server, const Client& client, std::span<Shard* const> shards);
   void deliver() override;
+  // It has not run, since it has to wait for its slots. Queues it anew if that is over, else parks
+  // it.
+  void try_again();
 
  private:
   Executor& home_;
@@ -45,6 +48,8 @@ class Completion final : public Message {
   const std::list<Completion*>::iterator place_;  // among those of its loop
   std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
   bool withdrawn_ = false;
+  bool waits_for_slots_ = false;
+  uint32_t forfeits_ = 0;                                // before it ran (lease_waits.h)
   std::optional<std::vector<std::string>> shown_words_;  // for SLOWLOG, if words_ may not be read
   Output output_;
   Outcome outcome_ = Outcome::kRan;

@@ -7,6 +7,7 @@
 #include "base/errors.h"
 #include "executor/executor.h"
 #include "executor/key_waits.h"
+#include "executor/travelling_command.h"
 
 namespace cobnut {
 
@@ -33,6 +34,10 @@ void WaitingClients::forget_held_back(Session& session) {
   std::erase(paused_, &session);
   std::erase(publishers_, &session);
   server_.clients.count_blocked(-1);
+}
+
+void WaitingClients::resume_parked() {
+  for (Completion* command : std::exchange(parked_, {})) command->try_again();
 }
 
 // -- blocked by a command
@@ -96,10 +101,12 @@ void WaitingClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
 }
 
 void WaitingClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
-  if (const auto keys = std::exchange(session.blocked->keys, nullptr))
+  if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
+    const Request request{&session, &keys->spec, keys->words.args()};
     executor_.clock().account(
-        {&session, &keys->spec, keys->words.args()},
-        {.ns = keys->took_ns + took_ns, .error_code = error_code, .after_wait = true});
+        request, {.ns = keys->took_ns + took_ns, .error_code = error_code, .after_wait = true});
+    executor_.clock().weigh_for_slot(request, reply.bytes());
+  }
   executor_.answer(session, reply);
 }
 
@@ -128,6 +135,8 @@ void WaitingClients::post_wake(uint64_t client, Wake how) {
 
 void WaitingClients::post_resume() {
   executor_.port().post_call([this] {
+    executor_.lease_waits().look();
+    resume_parked();
     resume_paused();
     resume_publishers();
   });

@@ -99,7 +99,8 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
-  if (log_needs != 0 && loop_.executor().disk_waits().hold(*this)) [[unlikely]]
+  if (log_needs != 0 && (loop_.executor().lease_waits().hold(*this) ||
+                         loop_.executor().disk_waits().hold(*this))) [[unlikely]]
     return output.detach_from_arena();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
   if (stream_.closing()) return output.clear();  // writing failed; what is left lies in the arena

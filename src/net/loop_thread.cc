@@ -9,6 +9,7 @@
 #include "executor/client_memory.h"
 #include "executor/eviction.h"
 #include "executor/held_shards.h"
+#include "executor/slot_control.h"
 #include "memory/discarded.h"
 
 namespace cobnut {
@@ -140,7 +141,7 @@ void LoopThread::run_background() {
   int64_t period_ms = kTickIdleMs;
   compaction_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
   for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size()) {
-    const HeldShards held(server_, server_.shards.all().subspan(i, 1), this);
+    HeldShards held(server_, server_.shards.all().subspan(i, 1), this);
     if (!held.entered()) {
       period_ms = std::min(period_ms, kTickArmedMs);
       continue;
@@ -152,6 +153,8 @@ void LoopThread::run_background() {
       period_ms = std::min(period_ms, kTickArmedMs);
     }
     if (compaction_.run(keyspace)) period_ms = kTickOverdueMs;
+    if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
+      period_ms = kTickOverdueMs;
     server_.tracking.tend(i);
   }
   compaction_.end();
@@ -167,6 +170,7 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client) {
   server_.clients.add(client);
   auto* connection = new Connection(*this, std::move(client));
   connection->client.local = connection->info().local;
+  connection->client.routed = server_.cluster.enabled();
   connection->client.authenticated =
       connection->info().authenticated.load(std::memory_order_relaxed);
   connection->set_may_be_refused(!server_.lifecycle.has_data());

@@ -11,8 +11,11 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
+#include "executor/cluster_errors.h"
 #include "executor/eviction.h"
 #include "executor/executor.h"
+#include "executor/redirects.h"
+#include "executor/request_keys.h"
 #include "script/script_host.h"
 
 namespace cobnut {
@@ -226,12 +229,24 @@ bool has_room(Context& cx, Args args, const ScriptFlags& flags) {
 
 // What the flags of the script forbid now; empty: it may run.
 Bytes refuse_script(const Context& cx, const ScriptFlags& flags, bool room) {
+  if (flags.no_cluster && cx.server.cluster.enabled()) return err::kScriptNoCluster;
   if (!flags.allow_oom && !room) return err::kOutOfMemory;
   if ((cx.spec.flags & kReadonly) && !flags.no_writes) return err::kScriptWriteFlag;
   if (!flags.declared) return {};  // its commands are refused one by one
   const ReplicationState& replication = cx.server.replication;
   if (!flags.allow_stale && replication.refuses_stale.load()) return err::kMasterDown;
   return flags.no_writes ? Bytes() : replication.write_refusal();
+}
+
+// For a script that declares its flags. False: the error is replied.
+bool may_run(Context& cx, Args args, const ScriptFlags& flags, bool room) {
+  std::string error;
+  // Only now is it known that the script writes, which a replica leaves to its master.
+  if (cx.client.routed && !flags.no_writes && !(cx.spec.flags & kReadonly))
+    error = redirect({{cx.session, &cx.spec, args}, cx.client, cx.server, nullptr, kWrite});
+  if (error.empty()) error = refuse_script(cx, flags, room);
+  if (!error.empty()) cx.reply.error(error);
+  return error.empty();
 }
 
 // The option may have changed since the shards were chosen.
@@ -248,10 +263,15 @@ void with_host(Context& cx, Args args, RunningScript::Kind kind, const std::stri
   RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = monotonic_clock_ms()};
   running_scripts().begin(running);
   const bool reads_only = (cx.spec.flags & kReadonly) || flags.no_writes;
+  const bool has_flags = flags.declared || kind == RunningScript::Kind::kFunction;
+  const bool has_one_slot =
+      cx.server.cluster.enabled() && has_flags && !flags.allow_cross_slot_keys;
+  uint32_t slot = has_one_slot ? slot_of_keys(cx.spec, args) : kNoSlot;
   CommandHost host(cx,
                    {.reads_only = reads_only,
                     .allow_oom = flags.allow_oom || room,
-                    .declared_keys_only = only_declared_keys(cx)},
+                    .declared_keys_only = only_declared_keys(cx),
+                    .slot = has_one_slot ? &slot : nullptr},
                    running);
   run(host);
   running_scripts().end(running);
@@ -268,8 +288,7 @@ void run_script(Context& cx, Args args, const Script& script) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kNotInteger);
   if (!words) return;
   const bool room = has_room(cx, args, script.flags);
-  const Bytes refused = script.flags.declared ? refuse_script(cx, script.flags, room) : Bytes();
-  if (!refused.empty()) return cx.reply.error(refused);
+  if (script.flags.declared && !may_run(cx, args, script.flags, room)) return;
   InterpreterInUse interpreter;
   with_host(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, room,
             [&](ScriptHost& host) {
@@ -281,8 +300,7 @@ void run_function(Context& cx, Args args, const Function& function) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kFunctionKeys);
   if (!words) return;
   const bool room = has_room(cx, args, function.flags);
-  if (const Bytes refused = refuse_script(cx, function.flags, room); !refused.empty())
-    return cx.reply.error(refused);
+  if (!may_run(cx, args, function.flags, room)) return;
   InterpreterInUse interpreter;
   with_host(cx, args, RunningScript::Kind::kFunction, function.name, function.flags, room,
             [&](ScriptHost& host) {

@@ -10,6 +10,7 @@
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
 #include "commands/values.h"
+#include "executor/cluster_errors.h"
 #include "executor/multi.h"
 #include "executor/server.h"
 
@@ -32,9 +33,17 @@ void cmd_ping(Context& cx, Args args) {
 void cmd_echo(Context& cx, Args args) { cx.reply.bulk(args[1]); }
 
 void cmd_select(Context& cx, Args args) {
+  if (cx.server.cluster.enabled() && parse_int(args[1]).value_or(0) != 0)
+    return cx.reply.error(err::kSelectInCluster);
   const std::optional<int> db = database_argument(cx, args[1]);
   if (!db) return;
   cx.session->select(*db);
+  cx.reply.ok();
+}
+
+void cmd_asking(Context& cx, Args) {
+  if (!cx.server.cluster.enabled()) return cx.reply.error(err::kClusterDisabled);
+  cx.session->set_asking(true);
   cx.reply.ok();
 }
 
@@ -178,6 +187,15 @@ constexpr uint32_t kGreeting = kNoscript | kLoading | kStale | kFast | kNoAuth |
 constexpr uint32_t kChangingModes = kGreeting | kSolo;
 
 constexpr CommandSpec kTable[] = {
+    {.name = "asking",
+     .run = cmd_asking,
+     .arity = 1,
+     .flags = kFast,
+     .acl = "@connection",
+     .group = "cluster",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .summary = "Lets the next command use a slot that this node is importing."},
     {.name = "auth",
      .run = cmd_auth,
      .arity = -2,

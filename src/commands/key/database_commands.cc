@@ -3,6 +3,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/cluster_errors.h"
 #include "executor/server.h"
 
 namespace cobnut {
@@ -44,6 +45,8 @@ void cmd_flushall(Context& cx, Args args) {
 }
 
 void cmd_swapdb(Context& cx, Args args) {
+  if (cx.server.cluster.enabled() && !cx.client.replays)
+    return cx.reply.error(err::kSwapdbInCluster);
   // Redis looks at both numbers before it looks at their range.
   const std::optional<int64_t> first = database_number(cx, args[1], err::kFirstDbIndex);
   if (!first) return;

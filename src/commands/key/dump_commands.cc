@@ -84,6 +84,35 @@ void cmd_restore(Context& cx, Args args) {
   cx.reply.ok();
 }
 
+constexpr CommandSpec kRestore = {
+    .name = "restore",
+    .run = cmd_restore,
+    .arity = -4,
+    .flags = kWrite | kDenyOom | kSolo,
+    .keys = {1, 1, 1},
+    .key_flags = "OW update",
+    .route = Route::kKeys,
+    .record = record_value,
+    .acl = "@keyspace @dangerous",
+    .group = "generic",
+    .since = "2.6.0",
+    .complexity = "O(N*log(N)) where N is the number of elements, or O(N) of bytes of a string",
+    .summary = "Makes a key of a value that DUMP has serialized.",
+    .syntax =
+        "key ttl:integer serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0] "
+        "[IDLETIME seconds@5.0.0] [FREQ frequency:integer@5.0.0]",
+    .history = "3.0.0 REPLACE.\n5.0.0 ABSTTL.\n5.0.0 IDLETIME and FREQ.\n"};
+
+constexpr CommandSpec restore_asking() {
+  CommandSpec row = kRestore;
+  row.name = "restore-asking";
+  row.flags |= kAsking | kSystem;
+  row.group = "server";
+  row.since = "3.0.0";
+  row.summary = "RESTORE for a slot that this node is importing. MIGRATE sends it.";
+  return row;
+}
+
 constexpr CommandSpec kTable[] = {
     {.name = "dump",
      .run = cmd_dump,
@@ -99,22 +128,8 @@ constexpr CommandSpec kTable[] = {
      .summary = "Serializes the value of a key.",
      .syntax = "key",
      .tips = "nondeterministic_output"},
-    {.name = "restore",
-     .run = cmd_restore,
-     .arity = -4,
-     .flags = kWrite | kDenyOom | kSolo,
-     .keys = {1, 1, 1},
-     .key_flags = "OW update",
-     .route = Route::kKeys,
-     .record = record_value,
-     .acl = "@keyspace @dangerous",
-     .group = "generic",
-     .since = "2.6.0",
-     .complexity = "O(N*log(N)) where N is the number of elements, or O(N) of bytes of a string",
-     .summary = "Makes a key of a value that DUMP has serialized.",
-     .syntax = "key ttl:integer serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0] "
-               "[IDLETIME seconds@5.0.0] [FREQ frequency:integer@5.0.0]",
-     .history = "3.0.0 REPLACE.\n5.0.0 ABSTTL.\n5.0.0 IDLETIME and FREQ.\n"},
+    kRestore,
+    restore_asking(),
 };
 static_assert(well_formed(kTable));
 

@@ -6,6 +6,7 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/values.h"
+#include "executor/cluster_errors.h"
 #include "executor/server.h"
 #include "keyspace/collection.h"
 
@@ -123,6 +124,7 @@ void cmd_rename(Context& cx, Args args) { rename_key(cx, args, IfTargetExists::k
 void cmd_renamenx(Context& cx, Args args) { rename_key(cx, args, IfTargetExists::kKeep); }
 
 void cmd_move(Context& cx, Args args) {
+  if (cx.server.cluster.enabled()) return cx.reply.error(err::kMoveInCluster);
   const std::optional<int> db = database_argument(cx, args[2]);
   if (!db) return;
   if (*db == cx.keys.db()) return cx.reply.error(err::kSameObject);
@@ -144,6 +146,8 @@ void cmd_copy(Context& cx, Args args) {
     } else if (equal_ignore_case(args[i], "db") && i + 1 < args.size()) {
       const std::optional<int> target_db = database_argument(cx, args[++i]);
       if (!target_db) return;
+      if (*target_db != 0 && cx.server.cluster.enabled())
+        return cx.reply.error(err::kCopyInCluster);
       db = *target_db;
     } else {
       return cx.reply.error(err::kSyntax);

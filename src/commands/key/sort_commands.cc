@@ -16,6 +16,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/cluster_errors.h"
 #include "executor/server.h"
 #include "types/hash/hash.h"
 #include "types/list/list_builder.h"
@@ -277,9 +278,22 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
   cx.reply.integer(static_cast<int64_t>(count));
 }
 
+// In a cluster, a pattern must have a hash tag before its star that leads to the slot of the key.
+Bytes cluster_error(const SortOptions& options, uint32_t slot) {
+  const auto leaves_slot = [&](Bytes text) {
+    const Pattern pattern(text);
+    const bool has_tag = hash_tag(pattern.before).size() < pattern.before.size();
+    return pattern.names_keys && (!has_tag || key_slot(pattern.before) != slot);
+  };
+  if (leaves_slot(options.by)) return err::kSortByInCluster;
+  return std::ranges::any_of(options.gets, leaves_slot) ? err::kSortGetInCluster : Bytes();
+}
+
 void sort_key(Context& cx, Args args, bool may_store) {
   SortOptions options;
-  const Bytes error = read_options(args.words(), may_store, &options);
+  Bytes error = read_options(args.words(), may_store, &options);
+  if (error.empty() && cx.server.cluster.enabled() && !cx.client.replays)
+    error = cluster_error(options, key_slot(args[1]));
   if (!error.empty()) return cx.reply.error(error);
   const Key key(args[1]);
   const Found found = cx.keys.find(key);

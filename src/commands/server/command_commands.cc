@@ -87,8 +87,8 @@ void reply_find_keys(Context& cx, const KeySpec& keys) {
   } else {
     reply_number(cx, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
     reply_number(cx, "keystep", keys.step);
-    // Half of the words after a keyword are keys.
-    reply_number(cx, "limit", keys.keyword != nullptr && keys.last < 0 ? 2 : 0);
+    // Half of the words after a keyword are keys, unless it is searched from the end.
+    reply_number(cx, "limit", keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
   }
 }
 
@@ -217,7 +217,7 @@ std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
   const bool optional = (spec->flags & kNoMandatoryKeys) != 0;
   for (const KeyUse& use : uses) {
     const KeyRange range = key_range_by_rule(use.keys, words);
-    if (range.count == 0 && !optional && use.keys.first != 0 && use.keys.keyword == nullptr)
+    if (range.count == 0 && !optional && use.keys.first != 0 && use.keys.find == nullptr)
       return refuse(err::kInvalidKeyArguments);
     const Bytes flags = spec->key_flags_of != nullptr ? spec->key_flags_of(words) : use.flags;
     for (size_t i = 0; i < range.count; i++)

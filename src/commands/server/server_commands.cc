@@ -18,6 +18,7 @@
 #include "executor/eviction.h"
 #include "executor/executor.h"
 #include "executor/server.h"
+#include "executor/slot_usage.h"
 
 namespace cobnut {
 namespace {
@@ -150,6 +151,7 @@ bool config_word_secret(Args args, size_t word) {
 
 void cmd_config_resetstat(Context& cx, Args) {
   reset_metrics(cx.server);
+  for (SlotUse& use : cx.server.cluster.use) reset(use);
   cx.reply.ok();
 }
 

@@ -1,0 +1,159 @@
+#include "commands/cluster/slot_commands.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "command/arguments.h"
+#include "executor/cluster_errors.h"
+#include "executor/server.h"
+
+namespace cobnut {
+namespace {
+
+std::optional<uint32_t> parse_slot(Bytes word) {
+  const int64_t slot = parse_int(word).value_or(-1);
+  return slot >= 0 && slot < kSlots ? std::optional(static_cast<uint32_t>(slot)) : std::nullopt;
+}
+
+Keyspace& keyspace_of(Context& cx, uint32_t slot) {
+  return cx.server.shards[cx.server.shards.index_of_slot(slot)]->keyspace;
+}
+
+// ---- SLOT-STATS
+
+constexpr std::array<Bytes, 4> kMetrics = {"key-count", "cpu-usec", "network-bytes-in",
+                                           "network-bytes-out"};
+
+struct SlotRow {
+  uint32_t slot;
+  std::array<uint64_t, kMetrics.size()> values;
+};
+
+std::span<const Bytes> counted_metrics(const Context& cx) {
+  return {kMetrics.data(),
+          cx.server.options.current().cluster_slot_stats_enabled ? kMetrics.size() : 1};
+}
+
+// Only the slots of this node's group get a row.
+std::vector<SlotRow> slot_rows(Context& cx, uint32_t first, uint32_t last) {
+  std::vector<SlotRow> rows;
+  for (uint32_t slot = first; slot <= last; slot++) {
+    const SlotState state = cx.server.cluster.slots.state(slot);
+    if (!is_owned(state) && state != SlotState::kOfMaster) continue;
+    const SlotUse& use = cx.server.cluster.use[slot];
+    rows.push_back({slot,
+                    {keyspace_of(cx, slot).keys_in_slot(0, slot), use.cpu_ns.load() / 1000,
+                     use.bytes_in.load(), use.bytes_out.load()}});
+  }
+  return rows;
+}
+
+void reply_rows(Context& cx, std::span<const SlotRow> rows) {
+  const std::span<const Bytes> metrics = counted_metrics(cx);
+  cx.reply.array(rows.size());
+  for (const SlotRow& row : rows) {
+    cx.reply.array(2);
+    cx.reply.integer(row.slot);
+    cx.reply.map(metrics.size());
+    for (size_t i = 0; i < metrics.size(); i++) {
+      cx.reply.bulk(metrics[i]);
+      cx.reply.integer(static_cast<int64_t>(row.values[i]));
+    }
+  }
+}
+
+void slot_stats_of_range(Context& cx, Args args) {
+  const std::optional<uint32_t> first = parse_slot(args[3]), last = parse_slot(args[4]);
+  if (!first || !last) return cx.reply.error(err::kSlotOutOfRange);
+  if (*first > *last) {
+    return cx.reply.error("ERR Start slot number " + std::to_string(*first) +
+                          " is greater than end slot number " + std::to_string(*last));
+  }
+  reply_rows(cx, slot_rows(cx, *first, *last));
+}
+
+struct Ranking {
+  std::optional<size_t> limit;
+  std::optional<bool> ascending;
+};
+
+// The error of a malformed request, or nothing.
+Bytes read_ranking(Args args, Ranking* ranking) {
+  for (size_t i = 4; i < args.size(); i++) {
+    if (equal_ignore_case(args[i], "limit") && i + 1 < args.size()) {
+      const int64_t limit = parse_int(args[++i]).value_or(0);
+      if (limit < 1 || limit > kSlots) return err::kSlotLimit;
+      if (ranking->limit) return err::kSlotFilterTwice;
+      ranking->limit = static_cast<size_t>(limit);
+    } else if (equal_ignore_case(args[i], "asc") || equal_ignore_case(args[i], "desc")) {
+      if (ranking->ascending) return err::kSlotFilterTwice;
+      ranking->ascending = equal_ignore_case(args[i], "asc");
+    } else {
+      return err::kSyntax;
+    }
+  }
+  return {};
+}
+
+void slot_stats_in_order(Context& cx, Args args) {
+  constexpr size_t kUsualLimit = 16;
+  const std::span<const Bytes> metrics = counted_metrics(cx);
+  const auto metric =
+      std::ranges::find_if(metrics, [&](Bytes name) { return equal_ignore_case(args[3], name); });
+  if (metric == metrics.end()) return cx.reply.error(err::kSlotMetric);
+  Ranking ranking;
+  if (const Bytes error = read_ranking(args, &ranking); !error.empty())
+    return cx.reply.error(error);
+  const auto by = static_cast<size_t>(metric - metrics.begin());
+  const bool ascending = ranking.ascending.value_or(false);
+  std::vector<SlotRow> rows = slot_rows(cx, 0, kSlots - 1);
+  std::ranges::sort(rows, [&](const SlotRow& a, const SlotRow& b) {
+    if (a.values[by] == b.values[by]) return a.slot < b.slot;
+    return (a.values[by] < b.values[by]) == ascending;
+  });
+  rows.resize(std::min(rows.size(), ranking.limit.value_or(kUsualLimit)));
+  reply_rows(cx, rows);
+}
+
+}  // namespace
+
+void cmd_cluster_keyslot(Context& cx, Args args) { cx.reply.integer(key_slot(args[2])); }
+
+void cmd_cluster_countkeysinslot(Context& cx, Args args) {
+  if (!integer_argument(cx, args[2])) return;
+  const std::optional<uint32_t> slot = parse_slot(args[2]);
+  if (!slot) return cx.reply.error(err::kNoSuchSlot);
+  cx.reply.integer(keyspace_of(cx, *slot).keys_in_slot(0, *slot));
+}
+
+void cmd_cluster_getkeysinslot(Context& cx, Args args) {
+  if (!integer_argument(cx, args[2])) return;
+  const std::optional<int64_t> count = integer_argument(cx, args[3]);
+  if (!count) return;
+  const std::optional<uint32_t> slot = parse_slot(args[2]);
+  if (!slot || *count < 0) return cx.reply.error(err::kSlotOrCount);
+  std::vector<std::string> names;
+  keyspace_of(cx, *slot).for_each_in_slot(
+      0, *slot, static_cast<size_t>(*count),
+      [&](Bytes name, const Entry&) { names.emplace_back(name); });
+  cx.reply.array(names.size());
+  for (const std::string& name : names) cx.reply.bulk(name);
+}
+
+void cmd_cluster_slot_stats(Context& cx, Args args) {
+  if (equal_ignore_case(args[2], "slotsrange") && args.size() == 5)
+    return slot_stats_of_range(cx, args);
+  if (equal_ignore_case(args[2], "orderby")) return slot_stats_in_order(cx, args);
+  cx.reply.error(err::kSyntax);
+}
+
+void shard_of_slot(const Server& server, Args args, ShardSet& wanted) {
+  wanted.add_shard(server.shards.index_of_slot(parse_slot(args[2]).value_or(0)));
+}
+
+}  // namespace cobnut

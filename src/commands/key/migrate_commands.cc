@@ -1,0 +1,141 @@
+// MIGRATE: reads the request, and leaves the work to the migrator (executor/migration.h). Its
+// client waits, and all others go on.
+#include <optional>
+#include <utility>
+
+#include "base/text.h"
+#include "command/arguments.h"
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "executor/cluster_errors.h"
+#include "executor/executor.h"
+#include "executor/migrator.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kKeyAt = 3, kOptionsAt = 6;
+
+// How many words follow this option.
+size_t login_words(Bytes option) {
+  if (equal_ignore_case(option, "auth")) return 1;
+  return equal_ignore_case(option, "auth2") ? 2 : 0;
+}
+
+// Where the option KEYS stands; words.size(): nowhere.
+size_t keys_option_at(std::span<const Bytes> words) {
+  for (size_t i = kOptionsAt; i < words.size(); i += 1 + login_words(words[i])) {
+    if (equal_ignore_case(words[i], "keys")) return i;
+  }
+  return words.size();
+}
+
+KeyRange single_key(std::span<const Bytes> words) {
+  return keys_option_at(words) == words.size() ? KeyRange{kKeyAt, 1, 1} : KeyRange{};
+}
+
+KeyRange listed_keys(std::span<const Bytes> words) {
+  const size_t at = keys_option_at(words);
+  if (at == words.size() || !words[kKeyAt].empty()) return {};
+  return {at + 1, 1, words.size() - at - 1};
+}
+
+bool migrate_word_secret(Args args, size_t word) {
+  size_t i = kOptionsAt;
+  while (i < word && !equal_ignore_case(args[i], "keys")) i += 1 + login_words(args[i]);
+  return word >= kOptionsAt && i > word;
+}
+
+// The error of a malformed request, or nothing.
+Bytes read_migrate_options(std::span<const Bytes> words, Migration* migration) {
+  const size_t end = keys_option_at(words);
+  for (size_t i = kOptionsAt; i < end; i += 1 + login_words(words[i])) {
+    if (equal_ignore_case(words[i], "copy")) {
+      migration->copies = true;
+    } else if (equal_ignore_case(words[i], "replace")) {
+      migration->if_there = Migration::IfThere::kReplaces;
+    } else if (const size_t count = login_words(words[i]); count > 0 && i + count < end) {
+      const std::span<const Bytes> login = words.subspan(i + 1, count);
+      migration->login.assign(login.begin(), login.end());
+    } else {
+      return err::kSyntax;
+    }
+  }
+  const bool lists_keys = end < words.size();
+  if (lists_keys && !words[kKeyAt].empty()) return err::kMigrateKeyAndKeys;
+  const std::span<const Bytes> keys =
+      lists_keys ? words.subspan(end + 1) : words.subspan(kKeyAt, 1);
+  migration->keys.assign(keys.begin(), keys.end());
+  return {};
+}
+
+// Nothing: the error is replied.
+std::optional<Migration> read_migration(Context& cx, Args args) {
+  constexpr int64_t kUsualTimeoutMs = 1000;
+  Migration migration{.db = cx.keys.db(), .role = cx.server.replication.epoch.load()};
+  const Bytes error = read_migrate_options(args.words(), &migration);
+  if (!error.empty()) return cx.reply.error(error), std::nullopt;
+  const std::optional<int64_t> timeout_ms = integer_argument(cx, args[5]);
+  const std::optional<int64_t> db = timeout_ms ? integer_argument(cx, args[4]) : std::nullopt;
+  const std::optional<int64_t> port = db ? integer_argument(cx, args[2]) : std::nullopt;
+  if (!port) return std::nullopt;
+  if (*port < 0 || *port > UINT16_MAX) return cx.reply.error(err::kNotInteger), std::nullopt;
+  migration.target_db = *db;
+  migration.to = {.host = std::string(args[1]),
+                  .port = *port,
+                  .from = cx.server.options.current().bind_source_addr,
+                  .timeout_ms = *timeout_ms > 0 ? *timeout_ms : kUsualTimeoutMs};
+  return migration;
+}
+
+void cmd_migrate(Context& cx, Args args) {
+  std::optional<Migration> migration = read_migration(cx, args);
+  if (!migration) return;
+  Session* const session = cx.session;
+  Executor* const home = session == nullptr ? nullptr : session->info().executor;
+  if (home == nullptr || cx.client.never_waits) return cx.reply.error(err::kMigrateCannotWait);
+  session->await_letter();
+  cx.server.cluster.migrator->submit(
+      std::move(*migration), [home, session](const MigrationEnd& end) {
+        home->post_reply(*session, [home, session, end](Reply& reply) {
+          const DataLogState& data_log = home->server().data_log;
+          if (data_log.holds.load()) session->need_log(data_log.log->appended());
+          end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
+        });
+      });
+}
+
+constexpr KeyUse kMigrateKeys[] = {
+    {{.first = kKeyAt, .last = kKeyAt, .step = 1, .find = single_key}, "RW access delete"},
+    {{.first = -2, .last = -1, .step = 1, .keyword = "KEYS", .find = listed_keys},
+     "RW access delete incomplete"}};
+
+constexpr CommandSpec kMigrateRows[] = {
+    {.name = "migrate",
+     .run = cmd_migrate,
+     .arity = -6,
+     .flags = kWrite | kMovableKeys | kAtHome,
+     .keys = {kKeyAt, kKeyAt, 1},
+     .key_uses = kMigrateKeys,
+     .route = Route::kCustom,
+     .shards = [](const Server&, Args, ShardSet&) {},  // the migrator enters them
+     .acl = "@keyspace @dangerous",
+     .group = "generic",
+     .since = "2.6.0",
+     .complexity = "O(N) where N is the size of the values",
+     .summary = "Moves keys to another server.",
+     .syntax = "host port:integer key destination-db:integer timeout:integer [COPY@3.0.0] "
+               "[REPLACE@3.0.0] "
+               "[authentication{AUTH password@4.0.7 | AUTH2 auth2@6.0.0{username password}}] [KEYS "
+               "key#1@3.0.6...]",
+     .tips = "nondeterministic_output",
+     .history = "3.0.0 COPY and REPLACE.\n3.0.6 KEYS.\n4.0.7 AUTH.\n6.0.0 AUTH2.\n",
+     .secret = migrate_word_secret},
+};
+static_assert(well_formed(kMigrateRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kMigrateCommands{kMigrateRows};
+
+}  // namespace cobnut

@@ -1,0 +1,46 @@
+// A connection on which MIGRATE sends requests and reads replies of one line. Each call waits, for
+// at most the timeout without progress. Owner: the migrator's thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "loop/connect.h"
+
+namespace cobnut {
+
+class MigrateLink {
+ public:
+  // `gives_up` is asked during each wait, and ends it.
+  explicit MigrateLink(std::function<bool()> gives_up) : gives_up_(std::move(gives_up)) {}
+  ~MigrateLink() { close(); }
+  MigrateLink(const MigrateLink&) = delete;
+  MigrateLink& operator=(const MigrateLink&) = delete;
+
+  // All three close the link if they fail.
+  bool open(ConnectTo to);                 // keeps a connection that is still good
+  bool flush();                            // sends what was added
+  std::optional<std::string> read_line();  // "+OK", or an error with its "-"
+
+  void add(std::span<const Bytes> words);
+  bool is_open() const { return fd_ >= 0; }
+
+  int64_t db = 0;       // that is selected
+  int64_t used_ms = 0;  // monotonic
+
+ private:
+  bool await(int16_t events);
+  void close();
+
+  const std::function<bool()> gives_up_;
+  int fd_ = -1;
+  int64_t timeout_ms_ = 0;
+  std::string in_, out_;
+};
+
+}  // namespace cobnut

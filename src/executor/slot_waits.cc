@@ -1,0 +1,37 @@
+#include "executor/slot_waits.h"
+
+#include "executor/request_keys.h"
+#include "executor/server.h"
+
+namespace cobnut {
+namespace {
+
+bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Server& server) {
+  const uint32_t flags = flags_of(spec, args.words());
+  if (!(flags & (kWrite | kMayReplicate)) || (flags & kPubsub)) return false;
+  if ((flags & kRests) || spec.keys.first == 0) return true;  // a script, FLUSHALL: any key
+  bool may = false;
+  for_each_key(spec, args, [&](const Key& key) {
+    may |= server.cluster.slots.is_closed(slot_of(key.position));
+    // Outside of a cluster, a client that waits in BLMOVE takes the element on to any slot.
+    may |= !server.cluster.enabled() && server.shards.of(key.position).waits.keys() > 0;
+  });
+  return may;
+}
+
+}  // namespace
+
+bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms) {
+  const bool lapsed =
+      now_ms >= server.cluster.serves_until_ms.load() && !server.cluster.is_down.load();
+  const bool migrates = server.pause.is_migrating();
+  if ((!lapsed && !migrates) || !routable(request.spec, request.args.words())) return false;
+  bool waits = false;
+  for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+    waits = waits || (lapsed && needs_lease(spec)) ||
+            (migrates && may_change_closed_slot(spec, args, server));
+  });
+  return waits;
+}
+
+}  // namespace cobnut

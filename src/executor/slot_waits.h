@@ -1,0 +1,24 @@
+// Which commands have to wait for their slots:
+//
+//   - While MIGRATE has closed a slot, those that may change one of its keys (I23). Reads go on.
+//   - While the lease of a master has run out, all that use keys (I24).
+//
+// A command waits in its input, as under CLIENT PAUSE. One that was in the queue of a shard already
+// goes back to its loop, and waits there (WaitingClients::park). Any loop.
+#pragma once
+
+#include <cstdint>
+
+#include "command/request.h"
+
+namespace cobnut {
+
+// `now_ms` is monotonic. "False" lasts only while the shards of the request are held.
+bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms);
+
+// Whether the reply to this command is only right while the lease holds.
+constexpr bool needs_lease(const CommandSpec& spec) {
+  return (spec.flags & kWrite) || (spec.keys.first != 0 && !(spec.flags & kPubsub));
+}
+
+}  // namespace cobnut
