@@ -53,6 +53,7 @@ std::span<const std::span<const CommandSpec>> command_families() {
       kIntrospectionCommands,
       kServerCommands,
       kReplicationCommands,
+      kClusterCommands,
       kAclCommands,
       kSmallCommands,
       kCommandLogCommands,

@@ -105,6 +105,7 @@ const Option kTable[] = {
      .name = "cluster-announce-ip",
      .field = &Options::cluster_announce_ip,
      .runtime = true,
+     .check = check_announced_ip,
      .doc =
          "Address that nodes and clients get for this node; empty: the one that other nodes see."},
     {.table = "redis",

@@ -132,8 +132,10 @@ TEST_CASE("bad flags") {
   CHECK(flag_error({"--test-memory", "100"}) ==
         "--test-memory: there is no memory test; memtest86+ and memtester are made for it");
   CHECK(flag_error({"--loadmodule", "x.so"}) == "--loadmodule: there are no modules; leave it out");
-  CHECK(flag_error({"--cluster-enabled", "yes"}) ==
-        "--cluster-enabled yes: there is no cluster mode yet; write --cluster-enabled no");
+  CHECK(flag_error({"--cluster-enabled", "yes", "--port", "55536"}) ==
+        "--port 55536: the cluster bus needs this port + 10000: lower it, or set cluster-port");
+  CHECK(flag_error({"--cluster-enabled", "yes", "--replicaof", "10.0.0.1", "1"}) ==
+        "--replicaof 10.0.0.1 1: a node of a cluster gets its master by CLUSTER REPLICATE");
   CHECK(flag_error({"--replicaof", "10.0.0.1", "x"}) ==
         "--replicaof 10.0.0.1 x: is refused: Invalid master port");
   CHECK(flag_error({"--port 'x"}) == "--port 'x: the quotes do not balance");
@@ -219,10 +221,10 @@ TEST_CASE("help begins with an example and fits a screen") {
 TEST_CASE(
     "commands are renamed in the order of reading, and what cannot be is told with the rest") {
   std::string renamed;
-  const RenameCommand rename = [&](Bytes from, Bytes to) -> Result<bool> {
+  const RenameCommand rename = [&](Bytes from, Bytes to) -> Status {
     if (from == "nope") return Error{"there is no such command"};
     renamed += std::string(from) + ">" + std::string(to) + " ";
-    return from != "later";
+    return Ok{};
   };
   const TemporaryFile file("n.conf",
                            "rename-command KEYS \"\"\nRename-Command nope x\nport x\n"
@@ -235,9 +237,6 @@ TEST_CASE(
             ":3: port x: must be a whole number from 0 to 65535\n" + file.path +
             ":4: rename-command: takes two values: a command and its new name, or \"\"");
   CHECK(renamed == "KEYS> SET>put DEL>rm ");
-  const char* later[] = {"--rename-command", "later", ""};
-  CHECK(join(parse_command_line(later, rename)->notes, "\n") ==
-        "--rename-command later: this server has no such command yet");
 }
 
 TEST_CASE("help all names every option") {

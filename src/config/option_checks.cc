@@ -142,6 +142,16 @@ std::string check_hostname(std::string& text) {
   return "Hostnames may only contain alphanumeric characters, hyphens or dots";
 }
 
+// It has to fit into the header of a message, and into a line of nodes.conf.
+std::string check_announced_ip(std::string& text) {
+  const auto fits = [](unsigned char c) {
+    return isalnum(c) || Bytes(".:-_%").find(static_cast<char>(c)) != Bytes::npos;
+  };
+  return text.size() < INET6_ADDRSTRLEN && std::ranges::all_of(text, fits)
+             ? ""
+             : "must be an IP address or a hostname of at most 45 characters";
+}
+
 std::string check_nodename(std::string& text) {
   return text.find_first_of("!#$%&()*+;<>?@[]^{|}~") == std::string::npos
              ? ""

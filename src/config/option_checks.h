@@ -16,6 +16,8 @@ constexpr Bytes kLogNameTaken =
     "not "
     "rename this folder: it is that of Redis's files";
 
+constexpr int kBusPortOffset = 10'000;  // from `port` to the cluster bus, without cluster-port
+
 std::string check_bind(std::string& text);
 std::string check_unixsocket(std::string& text);
 std::string check_requirepass(std::string& text);
@@ -28,6 +30,7 @@ std::string check_dbfilename(std::string& text);  // no folder in it
 std::string check_appendfilename(std::string& text);
 std::string check_appenddirname(std::string& text);
 std::string check_hostname(std::string& text);
+std::string check_announced_ip(std::string& text);
 std::string check_nodename(std::string& text);
 std::string check_ip4(std::string& text);
 std::string check_ip6(std::string& text);

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "config/maxmemory_doubts.h"
+#include "config/option_checks.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
 
@@ -57,6 +58,18 @@ std::string trap_in(Bytes text) {
   return {};
 }
 
+void check_cluster_mode(ConfigReading& reading) {
+  const Options& options = reading.options;
+  if (!options.replicaof.empty())
+    reading.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
+  if (options.port == 0) reading.refuse("port", "a node of a cluster needs a TCP port");
+  if (options.cluster_port == 0 && options.port + kBusPortOffset > UINT16_MAX)
+    reading.refuse("port",
+                   "the cluster bus needs this port + 10000: lower it, or set cluster-port");
+  if (options.cluster_config_file.empty())
+    reading.refuse("cluster-config-file", "a node of a cluster needs this file");
+}
+
 }  // namespace
 
 std::string Setting::message(Bytes wrong) const {
@@ -85,11 +98,8 @@ void ConfigReading::set(const Option& option, Bytes text, Setting written) {
 
 void ConfigReading::rename(Bytes from, Bytes to, const Setting& written) {
   if (!rename_command) return;
-  Result<bool> renamed = rename_command(from, to);
-  if (!renamed.ok())
-    problems.push_back(written.message(renamed.error()));
-  else if (!*renamed)
-    notes.push_back(written.message("this server has no such command yet"));
+  const Status renamed = rename_command(from, to);
+  if (!renamed.ok()) problems.push_back(written.message(renamed.error()));
 }
 
 void ConfigReading::refuse(Bytes name, Bytes why) {
@@ -126,6 +136,7 @@ void ConfigReading::finish() {
     problems.insert(problems.begin() + static_cast<ptrdiff_t>(refusals[i].first + i),
                     std::move(refusals[i].second));
   }
+  if (options.cluster_enabled) check_cluster_mode(*this);
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

@@ -25,9 +25,8 @@ struct Setting {
   std::string message(Bytes wrong) const;  // "c.conf:3: port abc: " and what is wrong
 };
 
-// Gives a command another name; an empty one removes it. False: the server does not have this
-// command of Redis. The error says why it cannot be renamed.
-using RenameCommand = std::function<Result<bool>(Bytes from, Bytes to)>;
+// Gives a command another name; an empty one removes it. The error says why it cannot be renamed.
+using RenameCommand = std::function<Status(Bytes from, Bytes to)>;
 
 struct ConfigReading {
   Options options;

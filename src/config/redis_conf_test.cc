@@ -106,10 +106,10 @@ TEST_CASE("what would promise safety is refused in each line, with what to write
   CHECK(
       problems(
           "appendonly yes\nsave 900 1\nsave 300 10\nreplicaof 10.0.0.1 65536\n"
-          "cluster-enabled yes\ntls-port 6380\naclfile /a\nuser a on\nloadmodule x\n"
+          "tls-cluster yes\ntls-port 6380\naclfile /a\nuser a on\nloadmodule x\n"
           "maxmemory-policy allkeys-lru\nprt 1\nmaxmemory-policy volatile-ttl\nmaxmemory 50%\n") ==
       "r.conf:4: replicaof 10.0.0.1 65536: is refused: Invalid master port\n"
-      "r.conf:5: cluster-enabled yes: there is no cluster mode yet; write cluster-enabled no\n"
+      "r.conf:5: tls-cluster yes: there is no TLS yet; write tls-cluster no\n"
       "r.conf:6: tls-port 6380: there is no TLS yet; write tls-port 0\n"
       "r.conf:7: aclfile /a: there are no ACL users yet; delete the line\n"
       "r.conf:8: user: there are no ACL users yet; delete the line, and set a password with "

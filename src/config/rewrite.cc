@@ -178,7 +178,9 @@ Status rewrite_config_file(const ConfigSource& source, const Options& options) {
     if (!old.ok()) return Error{old.error()};
     text = std::move(*old);
   }
-  Result<std::string> changed = rewritten_config(text, source, options);
+  Options kept = options;
+  if (kept.cluster_enabled) kept.replicaof.clear();  // nodes.conf has the master
+  Result<std::string> changed = rewritten_config(text, source, kept);
   if (!changed.ok()) return Error{changed.error()};
   return replace_file(path, *changed);
 }

@@ -9,11 +9,18 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "config/options.h"
 #include "executor/cluster_view.h"
 
 namespace cobnut {
 
 class Effects;
+
+// The host that clients get for a node, by the option cluster-preferred-endpoint-type.
+inline Bytes endpoint_of(const NodeView& node, EndpointType type) {
+  if (type == EndpointType::kHostname) return node.hostname.empty() ? Bytes("?") : node.hostname;
+  return type == EndpointType::kIp ? node.ip : Bytes();
+}
 
 // The connections to other nodes.
 struct BusFacts {

@@ -1,4 +1,4 @@
-// The errors that commands get because of slots, and those of MIGRATE. Clients and tools know these
+// The errors of cluster mode, of CLUSTER and of MIGRATE. Clients and tools know these
 // texts from Redis.
 #pragma once
 
@@ -45,6 +45,24 @@ inline constexpr Bytes kSlotMetric = "ERR Unrecognized sort metric for ORDERBY."
 inline constexpr Bytes kSlotLimit =
     "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).";
 inline constexpr Bytes kSlotFilterTwice = "ERR Multiple filters of the same type are disallowed.";
+
+inline constexpr Bytes kDebugNeedsCluster =
+    "ERR Debug option only available for cluster mode enabled setup!";
+inline constexpr Bytes kReplicaofInCluster = "ERR REPLICAOF not allowed in cluster mode.";
+inline constexpr Bytes kFailoverInCluster =
+    "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.";
+inline constexpr Bytes kSetslotAction =
+    "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP";
+inline constexpr Bytes kNodeIsNoMaster = "ERR The specified node is not a master";
+inline constexpr char kUnknownNode[] = "ERR Unknown node %.*s";
+inline constexpr char kUnknownDirection[] = "ERR Unknown direction %.*s";
+inline constexpr char kInvalidNodePort[] = "ERR Invalid %s port specified: %.*s";
+inline constexpr char kSlotRangeBackwards[] =
+    "ERR start slot number %d is greater than end slot number %d";
+
+// Redis has no such case.
+inline constexpr Bytes kOrderNeedsAllKeys =
+    "ERR A script may change the cluster only if it may use all keys: see the option script-keys";
 
 inline constexpr Bytes kMigrateKeyAndKeys =
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string";

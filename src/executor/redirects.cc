@@ -88,9 +88,7 @@ Fate fate_of(const Question& q, const Needs& needs) {
 
 // " 3999 10.0.0.1:6379"
 std::string place_of(uint32_t slot, const NodeView& node, EndpointType type) {
-  std::string host;
-  if (type == EndpointType::kIp) host = node.ip;
-  if (type == EndpointType::kHostname) host = node.hostname.empty() ? "?" : node.hostname;
+  const std::string host(endpoint_of(node, type));
   return " " + std::to_string(slot) + " " + host + ":" + std::to_string(node.port);
 }
 

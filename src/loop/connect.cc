@@ -41,6 +41,19 @@ bool bind_to(int socket, const std::string& from, int family) {
   return false;
 }
 
+// A socket that has begun to connect, or -1 with errno.
+int connecting_socket(const addrinfo& to, const std::string& from) {
+  const int fd = socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return -1;
+  if (bind_to(fd, from, to.ai_family) &&
+      (connect(fd, to.ai_addr, to.ai_addrlen) == 0 || errno == EINPROGRESS))
+    return fd;
+  const int error = errno;
+  close(fd);
+  errno = error;
+  return -1;
+}
+
 // 0, or the error of the connection that has begun.
 int await_connected(int socket, int64_t until_ms) {
   pollfd look{.fd = socket, .events = POLLOUT};
@@ -64,20 +77,26 @@ Result<int> connect_tcp(const ConnectTo& to) {
   const int64_t until_ms = monotonic_clock_ms() + to.timeout_ms;
   int error = EADDRNOTAVAIL;
   for (const addrinfo* at = addresses->get(); at != nullptr; at = at->ai_next) {
-    const int connecting = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int connecting = connecting_socket(*at, to.from);
     if (connecting < 0) {
       error = errno;
       continue;
     }
-    error = 0;
-    if (!bind_to(connecting, to.from, at->ai_family) ||
-        (connect(connecting, at->ai_addr, at->ai_addrlen) != 0 && errno != EINPROGRESS))
-      error = errno;
-    if (error == 0) error = await_connected(connecting, until_ms);
+    error = await_connected(connecting, until_ms);
     if (error == 0) return connecting;
     close(connecting);
   }
   return Error{"cannot connect: " + std::string(strerror(error))};
 }
+
+Result<int> begin_connecting(const ConnectTo& to) {
+  auto addresses = look_up(to.host, std::to_string(to.port), AI_NUMERICHOST);
+  if (!addresses.ok()) return Error{addresses.error()};
+  const int connecting = connecting_socket(**addresses, to.from);
+  if (connecting < 0) return Error{"cannot connect: " + std::string(strerror(errno))};
+  return connecting;
+}
+
+bool is_address(const std::string& host) { return look_up(host, "0", AI_NUMERICHOST).ok(); }
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// Connecting to another server. Plain system calls that wait; no loop.
+// Connecting to another server. Plain system calls; no loop.
 #pragma once
 
 #include <cstdint>
@@ -18,5 +18,9 @@ struct ConnectTo {
 // Looks the name up, which may take long whatever the timeout says, and tries its addresses one
 // after the other. Returns a socket that does not block.
 Result<int> connect_tcp(const ConnectTo& to);
+// Returns at once, with a socket that becomes writable when it is connected or has failed. The
+// host must be an address, and the timeout is left to the caller.
+Result<int> begin_connecting(const ConnectTo& to);
+bool is_address(const std::string& host);  // false: it is a name
 
 }  // namespace cobnut

@@ -56,6 +56,8 @@ struct MetricFacts {
   uint64_t memory_at_start = 0, memory_peak = 0;  // of keyspace_bytes
   uint64_t entry_bytes = 0;                       // of keyspace_bytes: keys and values
   uint64_t client_buffer_bytes = 0;               // of all clients, input and output
+  bool cluster_enabled = false;
+  uint64_t cluster_links = 0, cluster_link_bytes = 0, migrate_links = 0;
   uint64_t client_input_most = 0, client_output_most = 0;
   std::string maxmemory_policy, allocator;
 

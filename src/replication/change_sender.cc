@@ -266,7 +266,7 @@ void ChangeSender::tick(const Options& options, int64_t now_ms) {
   if (converts_ && !hands_over && !replicas_.is_empty() &&
       now_ms - pinged_ms_ >= options.repl_ping_replica_period * 1000) {
     pinged_ms_ = now_ms;
-    converter_.add_of_link({"PING"});
+    if (!parts_.server.pause.is_behind(Pause::Behind::kFailover)) converter_.add_of_link({"PING"});
     replicas_.send();
   }
   for (const auto& link : replicas_.links()) {

@@ -516,6 +516,13 @@ void Replicator::adopt(int fd, std::vector<std::string> said, std::vector<std::s
   });
 }
 
+void Replicator::with_final_offset(std::function<void(int64_t)> then) {
+  post_call([this, then = std::move(then)] {
+    sender_.read_changes();
+    then(sender_.offset());
+  });
+}
+
 class Replicator::MessageLetter final : public Message {
  public:
   MessageLetter(Replicator& to, ChannelKind kind, Bytes channel, Bytes message)

@@ -53,6 +53,10 @@ class Replicator final : public Replication,
   // What CONFIG SET has changed takes effect. Any thread.
   void follow_options(const Options& options);
 
+  // While writes are paused: calls `then`, on the replication thread, with the offset after the
+  // last change. Any thread.
+  void with_final_offset(std::function<void(int64_t)> then);
+
   // -- Replication
   bool follow(const std::string& host, int64_t port) override;
   void lead() override;

@@ -5,7 +5,6 @@
 #include "base/version.h"
 #include "command/table.h"
 #include "commands/families.h"
-#include "commands/server/absent_commands.h"
 #include "commands/server/command_reference.h"
 #include "config/flags.h"
 #include "config/manual.h"
@@ -28,12 +27,7 @@ CommandTable& commands() {
   return table;
 }
 
-Result<bool> rename_command(Bytes from, Bytes to) {
-  if (commands().find(from) == nullptr && is_absent_command(from)) return false;
-  const Status renamed = commands().rename(from, to);
-  if (!renamed.ok()) return Error{renamed.error()};
-  return true;
-}
+Status rename_command(Bytes from, Bytes to) { return commands().rename(from, to); }
 
 int run(std::span<const char* const> words) {
   Result<CommandLine> line = parse_command_line(words, rename_command);

@@ -6,14 +6,15 @@
 //   2  shards and loops are built, and the sockets listen. So a second server on the same port
 //      fails before it reads or writes any data
 //   3  the loops run, and clients get -LOADING
-//   4  the main thread reads the data. From then on clients are served
+//   4  the main thread reads the data, and the cluster bus starts. From then on clients are served
 //   5  the main thread waits for signals, and looks after memory, saves and the log
 //
 // It ends in this order:
 //
 //   1  Ending::attempt() takes all shards, syncs the data log and saves. If that fails, the server
 //      goes on
-//   2  the sockets stop listening, and all connections close: no command begins any more
+//   2  the sockets stop listening, and all connections close: no command begins any more. The
+//      cluster bus ends
 //   3  the shards are free again, and the threads of saves and of the log's collector end
 //   4  the loops end, and the log's writer last, since it gets what they still had to say
 #include "server/server.h"
@@ -33,9 +34,11 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "cluster/runtime/bus_thread.h"
 #include "command/table.h"
 #include "config/config_command.h"
 #include "executor/eviction.h"
+#include "executor/migrator.h"
 #include "executor/server.h"
 #include "memory/large.h"
 #include "memory/size_classes.h"
@@ -61,9 +64,27 @@ constexpr size_t kThreadsMax = 256;
 constexpr size_t kShardsMax = 4096;
 constexpr size_t kShardsPerThread = 8;  // so that two threads seldom want the same one
 
+// What works beside the loops.
+struct Services {
+  explicit Services(Server& server)
+      : saver(server),
+        feed(server),
+        keeper(server, feed),
+        replicator(server, feed, saver),
+        migrator(server) {}
+
+  DumpSaver saver;
+  data_log::ChangeFeed feed;
+  data_log::LogKeeper keeper;
+  replication::Replicator replicator;
+  Migrator migrator;
+  std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
+};
+
 // Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
 Status fit_descriptors(Options& options, size_t threads) {
-  const int64_t room = room_for_clients(options.maxclients, threads);
+  const int64_t links = options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0;
+  const int64_t room = room_for_clients(options.maxclients + links, threads);
   if (room >= options.maxclients) return Ok{};
   if (room == 0)
     return Error{"the limit of open files is too low for " + std::to_string(threads) +
@@ -86,7 +107,8 @@ void warn_of_threads(size_t threads, size_t cpus) {
 
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
-                     DataLog& data_log, replication::Replicator& replicator, size_t threads) {
+                     Services& services, size_t threads) {
+  DataLog& data_log = services.keeper;
   if (after.maxclients > before.maxclients) {
     const int64_t room = room_for_clients(after.maxclients, threads);
     if (room < after.maxclients) {
@@ -100,7 +122,8 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   const bool moves = after.bind != before.bind || after.port != before.port;
   const Status moved = moves ? acceptor.move(after) : Ok{};
   if (moved.ok()) {
-    replicator.follow_options(after);
+    services.replicator.follow_options(after);
+    if (services.bus != nullptr) services.bus->follow_options(before, after);
     return Ok{};
   }
   static_cast<void>(data_log.follow(after, before));
@@ -230,18 +253,20 @@ void await_stopped(Loops loops, int64_t most_ms) {
 }
 
 // From here there is no way back. A second Ctrl-C ends the process at once.
-void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, DumpSaver& saver,
-               data_log::LogKeeper& keeper, replication::Replicator& replicator) {
+void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& services) {
   const OnInterrupt exits(nullptr);
   loops[0]->begin_stop();
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
+  if (services.bus != nullptr) services.bus->stop();
   ending.finish();
-  replicator.stop_syncs();
-  saver.end();  // first, since a snapshot for replicas may wait for their thread
-  replicator.end();
-  keeper.begin_stop();
+  if (services.bus != nullptr) services.bus->await_jobs();
+  services.migrator.end();
+  services.replicator.stop_syncs();
+  services.saver.end();  // first, since a snapshot for replicas may wait for their thread
+  services.replicator.end();
+  services.keeper.begin_stop();
   for (const auto& loop : loops) loop->end();
   for (const auto& loop : loops) loop->join();
 }
@@ -269,6 +294,16 @@ Status load(const sigset_t& signals, const Background& background, const Options
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   });
   return keeper.load_at_start(saver);
+}
+
+// Master or replica: the options say it, or else nodes.conf.
+Status take_role(Server& server, Services& services, const Options& options) {
+  services.replicator.take_role();
+  if (!options.cluster_enabled) return Ok{};
+  auto opened = cluster::BusThread::open(server, services.replicator, options);
+  if (!opened.ok()) return Error{opened.error()};
+  services.bus = std::move(*opened);
+  return Ok{};
 }
 
 std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
@@ -324,41 +359,42 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
                  static_cast<long long>(options.port));
     return fail_start(options, listening.error());
   }
-  DumpSaver saver(server);
-  data_log::ChangeFeed feed(server);
-  data_log::LogKeeper keeper(server, feed);
-  replication::Replicator replicator(server, feed, saver);
-  Ending ending(server, saver, keeper, replicator);
+  Services services(server);
+  if (Status taken = take_role(server, services, options); !taken.ok()) {
+    if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+    return fail_start(options, taken.error());
+  }
+  Ending ending(server, services.saver, services.keeper, services.replicator);
   server.apply = [&, threads](const Options& before, const Options& after) {
-    return apply_options(before, after, acceptor, keeper, replicator, threads);
+    return apply_options(before, after, acceptor, services, threads);
   };
   background.write_pidfile();
   keep_functions(server.saving);
   server.lifecycle.enter(Phase::kReading);
-  replicator.take_role();
   acceptor.start();
   start_loops(loops, options, background);
   Ending::Outcome outcome = Ending::Outcome::kEnds;
-  Status loaded = load(signals, background, options, keeper, saver);
-  if (loaded.ok()) loaded = replicator.start(keeper.bookmark());
+  Status loaded = load(signals, background, options, services.keeper, services.saver);
+  if (loaded.ok()) loaded = services.replicator.start(services.keeper.bookmark());
+  if (loaded.ok() && services.bus != nullptr) loaded = services.bus->start();
   if (!loaded.ok()) {
     server.lifecycle.enter(Phase::kUnreadable);
   } else {
-    saver.end_loading();
+    services.saver.end_loading();
     server.lifecycle.enter(Phase::kServing);
     print_start(options, server, threads);
     if (!options.logfile.empty()) log::info("server", "ready to accept connections");
     background.ready();
-    Tender tender(server, saver, keeper);
+    Tender tender(server, services.saver, services.keeper);
     outcome = serve_until_stop(signals, tender, ending);
   }
   background.stopping();
   if (outcome == Ending::Outcome::kEndsAmidScripts)
-    end_amid_scripts(options, background, loops, keeper);
-  end_loops(loops, acceptor, ending, saver, keeper, replicator);
+    end_amid_scripts(options, background, loops, services.keeper);
+  end_loops(loops, acceptor, ending, services);
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   if (!loaded.ok()) return fail_start(options, loaded.error());
-  keeper.end();
+  services.keeper.end();
   log::info("server", "stopped, bye");
   return 0;
 }

@@ -152,7 +152,7 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk("id");
   cx.reply.integer(static_cast<int64_t>(cx.session->client.id));
   cx.reply.bulk("mode");
-  cx.reply.bulk("standalone");
+  cx.reply.bulk(cx.server.cluster.enabled() ? "cluster" : "standalone");
   cx.reply.bulk("role");
   cx.reply.bulk("master");
   cx.reply.bulk("modules");

@@ -18,6 +18,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
+#include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
 #include "executor/server.h"
@@ -272,10 +273,18 @@ void debug_protocol(Context& cx, Args args) {
 
 void debug_help(Context& cx, Args) {
   constexpr Bytes kLines[] = {
+      "CLOSE-CLUSTER-LINK-ON-PACKET-DROP <0|1>",
+      "    Whether a message that the filter drops also closes its link.",
+      "CLUSTERLINK KILL <TO|FROM|ALL> <node-id>",
+      "    Closes links with another node.",
       "DIGEST",
       "    A signature of all keys and values, equal for equal content.",
       "DIGEST-VALUE <key> [<key> ...]",
       "    A signature of each value.",
+      "DISABLE-CLUSTER-RANDOM-PING <0|1>",
+      "    Whether the ping of a random node, once a second, is left out.",
+      "DROP-CLUSTER-PACKET-FILTER <type>",
+      "    Messages of this type from other nodes are not read; -1: none; -2: all.",
       "ERROR <text>",
       "    Replies this error.",
       "LOADAOF",
@@ -316,8 +325,12 @@ struct Subcommand {
   Needs needs;
 };
 constexpr Subcommand kSubcommands[] = {
+    {"close-cluster-link-on-packet-drop", 3, 3, debug_close_cluster_link_on_drop, Needs::kNothing},
+    {"clusterlink", 5, 5, debug_clusterlink, Needs::kNothing},
     {"digest", 2, 2, debug_digest, Needs::kShards},
     {"digest-value", 2, SIZE_MAX, debug_digest_value, Needs::kKeys},
+    {"disable-cluster-random-ping", 3, 3, debug_disable_cluster_random_ping, Needs::kNothing},
+    {"drop-cluster-packet-filter", 3, 3, debug_drop_cluster_packets, Needs::kNothing},
     {"error", 3, 3, debug_error, Needs::kNothing},
     {"help", 2, 2, debug_help, Needs::kNothing},
     {"loadaof", 2, 2, debug_loadaof, Needs::kShards},

@@ -74,7 +74,7 @@ void cmd_memory_stats(Context& cx, Args) {
   reply_field(cx, "replication.backlog", 0);
   reply_field(cx, "clients.slaves", 0);
   reply_field(cx, "clients.normal", facts.client_buffer_bytes);
-  reply_field(cx, "cluster.links", 0);
+  reply_field(cx, "cluster.links", facts.cluster_link_bytes);
   reply_field(cx, "aof.buffer", facts.log_waiting_bytes);
   reply_field(cx, "lua.caches", facts.script_bytes);
   reply_field(cx, "functions.caches", 0);

@@ -12,6 +12,8 @@
 #include "base/numbers.h"
 #include "command/table.h"
 #include "config/option_table.h"
+#include "executor/cluster.h"
+#include "executor/migrator.h"
 #include "keyspace/collection.h"
 #include "keyspace/compaction.h"
 #include "memory/large.h"
@@ -143,6 +145,15 @@ void gather_replication(const Server& server, MetricFacts& facts) {
                    .announced = options.replica_announced,
                    .link_errors = now.link_errors,
                    .failed_commands = now.failed_commands};
+}
+
+void gather_cluster(const Server& server, MetricFacts& facts) {
+  if (server.cluster.migrator != nullptr) facts.migrate_links = server.cluster.migrator->links();
+  facts.cluster_enabled = server.cluster.enabled();
+  if (!facts.cluster_enabled) return;
+  const BusFacts bus = server.cluster.cluster->bus_facts();
+  facts.cluster_links = bus.links.size();
+  facts.cluster_link_bytes = bus.queued_bytes;
 }
 
 void gather_channels(Server& server, MetricFacts& facts) {
@@ -338,6 +349,7 @@ MetricFacts gather_metric_facts(Server& server) {
   gather_commands(server, facts);
   facts.clients_blocked = server.clients.blocked();
   gather_pause(server, facts);
+  gather_cluster(server, facts);
   gather_channels(server, facts);
   gather_loops(server, facts);
   facts.loading = !server.lifecycle.has_data();

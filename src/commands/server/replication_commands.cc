@@ -7,6 +7,8 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/cluster.h"
+#include "executor/cluster_errors.h"
 #include "executor/executor.h"
 #include "executor/server.h"
 #include "replication/peer.h"
@@ -154,6 +156,10 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
 // PSYNC and SYNC. The connection goes to the replication thread in the next turn: the replies to
 // earlier requests have left by then.
 void cmd_psync(Context& cx, Args args) {
+  if (const Cluster* const cluster = cx.server.cluster.cluster) {
+    if (takes_over(args)) return cx.reply.error(err::kFailoverInCluster);
+    if (cluster->refuses_replicas()) return cx.reply.error(err::kNoMasterLink);
+  }
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
   if (args.size() >= 3 && !integer_argument(cx, args[2])) return;
@@ -182,6 +188,7 @@ void cmd_psync(Context& cx, Args args) {
 void cmd_replicaof(Context& cx, Args args) {
   constexpr int64_t kPortMax = 65535;
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
+  if (cx.server.cluster.enabled()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
     if (replication != nullptr) replication->lead();
@@ -201,6 +208,7 @@ void cmd_replicaof(Context& cx, Args args) {
 
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 void cmd_failover(Context& cx, Args args) {
+  if (cx.server.cluster.enabled()) return cx.reply.error(err::kFailoverInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
   if (args.size() == 2 && equal_ignore_case(args[1], "abort")) {

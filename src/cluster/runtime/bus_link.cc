@@ -1,0 +1,120 @@
+#include "cluster/runtime/bus_link.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "loop/sockets.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kRoomLeast = 16 << 10;  // bytes; a heartbeat among 1,000 nodes has 13 KB
+constexpr size_t kInputKept = 64 << 10;  // bytes; a larger buffer is freed after its message
+constexpr size_t kPiecesMax = 64;        // messages in one system call
+
+}  // namespace
+
+BusLink::BusLink(Home& home, LinkId id, bool is_outgoing)
+    : home_(home), id_(id), is_outgoing_(is_outgoing), created_ms_(wall_clock_ms()) {}
+
+bool BusLink::open(Loop& loop, int fd) {
+  if (!stream_.open(loop, fd)) return false;
+  fd_ = fd;
+  connects_ = is_outgoing_;
+  if (connects_) stream_.await_writable();
+  return true;
+}
+
+std::string BusLink::peer_address() const { return peer_of(fd_, false).address; }
+
+void BusLink::fail(const char* why) {
+  if (is_closing()) return;
+  home_.on_broken(*this, why);
+  close();
+}
+
+// ---- reading
+
+// The buffer grows with the bytes that have come, and not with the length that a header claims.
+Stream::Owner::Room BusLink::on_room() {
+  if (input_.size() - input_bytes_ < kRoomLeast)
+    input_.resize(input_bytes_ + std::max(kRoomLeast, input_bytes_ / 2));
+  return {input_.data() + input_bytes_, input_.size() - input_bytes_};
+}
+
+void BusLink::on_read(size_t bytes) {
+  input_bytes_ += bytes;
+  const size_t used = read_messages({input_.data(), input_bytes_});
+  if (is_closing()) return;
+  if (used == 0) return home_.on_message(*this, {});
+  input_bytes_ -= used;
+  memmove(input_.data(), input_.data() + used, input_bytes_);
+  if (input_.size() <= kInputKept) return;
+  input_.resize(input_bytes_);
+  input_.shrink_to_fit();
+}
+
+// Returns the bytes of the whole messages at the front of `input`.
+size_t BusLink::read_messages(Bytes input) {
+  size_t used = 0;
+  while (!is_closing()) {
+    const Bytes left = input.substr(used);
+    const std::optional<size_t> length = message_bytes(left);
+    if (!length || *length > home_.message_bytes_max()) {
+      fail(length ? "a message is too long" : "the peer is no node of a cluster");
+      break;
+    }
+    if (*length == 0 || *length > left.size()) break;
+    home_.on_message(*this, left.substr(0, *length));
+    used += *length;
+  }
+  return used;
+}
+
+void BusLink::on_end(int error) { fail(error == 0 ? "the peer has closed it" : strerror(error)); }
+
+// ---- writing
+
+void BusLink::queue(std::shared_ptr<const std::string> message, bool is_publication) {
+  queued_bytes_ += message->size();
+  const size_t place = is_publication ? queue_.size() : urgent_++;
+  queue_.insert(queue_.begin() + static_cast<ptrdiff_t>(place), std::move(message));
+}
+
+// If connecting has failed, on_end() is called in place of this.
+void BusLink::on_writable() {
+  if (std::exchange(connects_, false)) home_.on_connected(*this);
+  flush();
+}
+
+void BusLink::flush() {
+  while (!queue_.empty() && !is_closing() && !stream_.awaits_writable()) {
+    std::array<iovec, kPiecesMax> pieces{};
+    const size_t count = std::min(queue_.size(), kPiecesMax);
+    for (size_t i = 0; i < count; i++) {
+      const Bytes left = Bytes(*queue_[i]).substr(i == 0 ? front_sent_ : 0);
+      pieces[i] = {const_cast<char*>(left.data()), left.size()};
+    }
+    int error = 0;
+    const int64_t sent = stream_.try_write({pieces.data(), count}, &error);
+    if (sent < 0) return fail(strerror(error));
+    if (sent == 0) return stream_.await_writable();
+    drop_sent(static_cast<size_t>(sent));
+  }
+}
+
+void BusLink::drop_sent(size_t bytes) {
+  queued_bytes_ -= bytes;
+  front_sent_ += bytes;
+  while (!queue_.empty() && front_sent_ >= queue_.front()->size()) {
+    front_sent_ -= queue_.front()->size();
+    queue_.pop_front();
+    if (urgent_ > 0) urgent_--;
+  }
+  if (front_sent_ > 0 && urgent_ == 0) urgent_ = 1;  // nothing may cut into a message
+}
+
+}  // namespace cobnut::cluster

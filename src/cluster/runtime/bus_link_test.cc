@@ -1,0 +1,89 @@
+#include "cluster/runtime/bus_link.h"
+
+#include "replication/test_loop.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kLongest = 1 << 20;
+
+std::string publication_of(size_t bytes) {
+  const std::string id(kNodeIdBytes, 'a'), slots(kSlotMapBytes, '\0');
+  const std::string data = write_publication({"news", std::string(bytes, 'x')});
+  return write_message({.type = MessageType::kPublish, .sender = id, .slots = slots, .data = data});
+}
+
+// A link on a loop, whose peer is the test.
+class LinkedPeer final : private BusLink::Home {
+ public:
+  LinkedPeer() {
+    loop_.run([this] { CHECK(link_.open(loop_.loop, sockets.theirs)); });
+  }
+  void send(const std::string& bytes, bool is_publication) {
+    loop_.run([&] {
+      link_.queue(std::make_shared<const std::string>(bytes), is_publication);
+      link_.flush();
+    });
+  }
+  // Ends the connection, and returns why the link has closed.
+  std::string end() {
+    shutdown(sockets.mine, SHUT_WR);
+    closed_.get_future().wait();
+    return why_;
+  }
+
+  replication::testing::Sockets sockets;
+  std::vector<std::string> messages;
+
+ private:
+  size_t message_bytes_max() const override { return kLongest; }
+  void on_connected(BusLink&) override {}
+  void on_message(BusLink&, Bytes raw) override {
+    if (!raw.empty()) messages.emplace_back(raw);
+  }
+  void on_broken(BusLink&, const char* why) override { why_ = why; }
+  void on_closed(BusLink&) override { closed_.set_value(); }
+
+  std::string why_;
+  std::promise<void> closed_;
+  BusLink link_{*this, 1, false};
+  replication::testing::TestLoop loop_;
+};
+
+TEST_CASE("a link finds the messages, however their bytes arrive") {
+  const std::vector<std::string> sent = {publication_of(1), publication_of(200'000),
+                                         publication_of(0)};
+  const std::string all = sent[0] + sent[1] + sent[2] + sent[0].substr(0, 100);
+  for (const size_t piece : {size_t{97}, size_t{2300}, all.size()}) {
+    LinkedPeer peer;
+    for (size_t at = 0; at < all.size(); at += piece) peer.sockets.write(all.substr(at, piece));
+    CHECK(peer.end() == "the peer has closed it");
+    CHECK(peer.messages == sent);
+  }
+}
+
+TEST_CASE("a link closes when a client or a message that is too long comes") {
+  LinkedPeer client, greedy;
+  client.sockets.write("*1\r\n$4\r\nPING\r\n");
+  CHECK(client.end() == "the peer is no node of a cluster");
+  greedy.sockets.write(publication_of(kLongest).substr(0, 100));
+  CHECK(greedy.end() == "a message is too long");
+}
+
+TEST_CASE("heartbeats overtake publications, but neither each other nor one that has begun") {
+  LinkedPeer peer;
+  const int buffer_bytes = 4096;
+  setsockopt(peer.sockets.theirs, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
+  const std::string begun(100'000, 'x');
+  peer.send(begun, true);
+  peer.send("a", true);
+  peer.send("1", false);
+  peer.send("b", true);
+  peer.send("2", false);
+  CHECK(peer.sockets.read(begun.size()).find_first_not_of('x') == std::string::npos);
+  CHECK(peer.sockets.read(4) == "12ab");
+  peer.end();
+}
+
+}  // namespace
+}  // namespace cobnut::cluster

@@ -1,0 +1,51 @@
+#include "cluster/runtime/bus_options.h"
+
+#include <algorithm>
+
+#include "config/option_checks.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr uint64_t kQueuedBytesMax = 1 << 30;  // if cluster-link-sendbuf-limit is 0
+constexpr size_t kBesideMessage = 1 << 20;     // bytes, for the header and the channel
+// Longer times are cut to this, so that sums and multiples of them cannot overflow.
+constexpr int64_t kTimeMax = INT32_MAX;
+
+uint16_t announced(int64_t option, int64_t real) {
+  return static_cast<uint16_t>(option != 0 ? option : real);
+}
+
+}  // namespace
+
+int64_t bus_port_of(const Options& options) {
+  return options.cluster_port != 0 ? options.cluster_port : options.port + kBusPortOffset;
+}
+
+BusSettings settings_of(const Options& options, int64_t bus_port) {
+  return {.announced_ip = options.cluster_announce_ip,
+          .hostname = options.cluster_announce_hostname,
+          .name = options.cluster_announce_human_nodename,
+          .port = announced(options.cluster_announce_port, options.port),
+          .bus_port = announced(options.cluster_announce_bus_port, bus_port),
+          .node_timeout_ms = std::min(options.cluster_node_timeout, kTimeMax),
+          .ping_interval_ms = std::min(options.cluster_ping_interval, kTimeMax),
+          .manual_failover_timeout_ms = options.cluster_manual_failover_timeout,
+          .forget_s = std::min(options.cluster_blacklist_ttl, kTimeMax),
+          .replica_validity_factor = options.cluster_replica_validity_factor,
+          .replica_ping_period_s = options.repl_ping_replica_period,
+          .migration_barrier = options.cluster_migration_barrier,
+          .allows_replica_migration = options.cluster_allow_replica_migration,
+          .requires_full_coverage = options.cluster_require_full_coverage,
+          .replica_no_failover = options.cluster_replica_no_failover};
+}
+
+LinkRules link_rules_of(const Options& options) {
+  const uint64_t limit = options.cluster_link_sendbuf_limit;
+  return {.queued_bytes_max = limit != 0 ? limit : kQueuedBytesMax,
+          .message_bytes_max = static_cast<size_t>(options.proto_max_bulk_len) + kBesideMessage,
+          .keepalive_s = options.tcp_keepalive,
+          .source_address = options.bind_source_addr};
+}
+
+}  // namespace cobnut::cluster

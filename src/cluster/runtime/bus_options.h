@@ -1,0 +1,24 @@
+// What the options mean for the bus. Pure, any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "cluster/bus_step.h"
+#include "config/options.h"
+
+namespace cobnut::cluster {
+
+struct LinkRules {
+  uint64_t queued_bytes_max = 0;
+  size_t message_bytes_max = 0;
+  int64_t keepalive_s = 0;
+  std::string source_address;  // of outgoing links; empty: the system chooses
+};
+
+int64_t bus_port_of(const Options& options);
+// `bus_port` is the one on which the bus has listened since the start.
+BusSettings settings_of(const Options& options, int64_t bus_port);
+LinkRules link_rules_of(const Options& options);
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,190 @@
+#include "cluster/runtime/bus_sockets.h"
+
+#include <unistd.h>
+
+#include <cstring>
+#include <utility>
+
+#include "base/log.h"
+#include "loop/connect.h"
+#include "loop/sockets.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kWarningPeriodMs = 60'000;
+constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
+constexpr int64_t kLookupConnectMs = 5000;
+
+// "::1" of "[::1]:7001". Empty: the peer has gone already.
+std::string ip_of(const std::string& address) {
+  const std::string host = address.substr(0, address.rfind(':'));
+  if (host == "?") return {};
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
+}  // namespace
+
+// ---- listeners
+
+Status BusSockets::listen(const Options& options) {
+  Listener::Owner& owner = *this;
+  for (const std::string& address : options.bind) {
+    Result<std::optional<int>> fd = listen_tcp(address, bus_port_of(options), options.tcp_backlog);
+    if (!fd.ok()) return Error{"the cluster bus (cluster-port): " + fd.error()};
+    if (*fd) listeners_.push_back(std::make_unique<Listener>(owner, **fd, false));
+  }
+  if (listeners_.empty()) return Error{"the cluster bus cannot listen: no address of bind exists"};
+  return Ok{};
+}
+
+void BusSockets::start() {
+  for (const auto& listener : listeners_) listener->start(loop_);
+}
+
+void BusSockets::stop() {
+  lookups_.clear();
+  for (const auto& listener : listeners_) listener->close();
+  for (const auto& [id, link] : links_) link->close();
+}
+
+void BusSockets::on_accept(int fd, bool) {
+  const Peer peer = peer_of(fd, false);
+  const std::string ip = ip_of(peer.address);
+  if (links_.size() < kLinksMax && !ip.empty())
+    return add(state_.accept(ip, ip_of(peer.local_address)), fd, false);
+  ::close(fd);
+  if (!ip.empty() && may_warn())
+    log::warning("cluster", "the bus has %zu links, so it refuses %s", links_.size(), ip.c_str());
+}
+
+void BusSockets::on_accept_error(int error) {
+  if (may_warn()) log::warning("cluster", "the bus cannot accept a link: %s", strerror(error));
+  listeners_rest_ = true;
+  for (const auto& listener : listeners_) listener->pause();
+}
+
+// Peers must not be able to fill the log.
+bool BusSockets::may_warn() {
+  if (loop_.now_ms() < next_warning_ms_) return false;
+  next_warning_ms_ = loop_.now_ms() + kWarningPeriodMs;
+  return true;
+}
+
+// ---- links
+
+void BusSockets::connect(const action::Connect& to) {
+  const ConnectTo place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
+  if (is_address(to.ip)) return add_outgoing(to, begin_connecting(place));
+  if (lookups_.size() == kLookupsMax)
+    return add_outgoing(to, Error{"too many names are looked up"});
+  const auto done = [this, to](Result<int> fd) {
+    Lookup& lookup = lookups_.at(to.link);
+    lookup.has_ended = true;
+    if (lookup.is_wanted) return add_outgoing(to, std::move(fd));
+    if (fd.ok()) ::close(*fd);
+  };
+  lookups_[to.link].connecting = replication::Connecting::begin(place, port_, done);
+}
+
+void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
+  if (fd.ok()) return add(to.link, *fd, true);
+  log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
+  state_.step(input::Closed{to.link});
+}
+
+void BusSockets::add(LinkId id, int fd, bool is_outgoing) {
+  tune_tcp(fd, rules_.keepalive_s);
+  BusLink::Home& home = *this;
+  auto link = std::make_unique<BusLink>(home, id, is_outgoing);
+  if (!link->open(loop_, fd)) return state_.step(input::Closed{id});
+  links_.emplace(id, std::move(link));
+  facts_changed_ = true;
+}
+
+BusLink* BusSockets::find(LinkId id) {
+  const auto found = links_.find(id);
+  return found == links_.end() || found->second->is_closing() ? nullptr : found->second.get();
+}
+
+void BusSockets::close(LinkId id) {
+  if (lookups_.contains(id)) lookups_.at(id).is_wanted = false;
+  if (BusLink* const link = find(id)) link->close();
+  facts_changed_ = true;
+}
+
+void BusSockets::fail(LinkId id, const char* why) {
+  if (BusLink* const link = find(id)) link->fail(why);
+}
+
+void BusSockets::on_broken(BusLink& link, const char* why) {
+  log::debug("cluster", "the link with %s ends: %s", link.peer_address().c_str(), why);
+  state_.step(input::Closed{link.id()});
+  facts_changed_ = true;
+}
+
+void BusSockets::on_message(BusLink& link, Bytes raw) {
+  if (raw.empty()) return state_.step(input::Received{link.id(), nullptr});
+  BusMessage message;
+  const ReadError error = read_message(raw, &message);
+  if (error == ReadError::kNotABus) return link.fail("the peer is no node of a cluster");
+  if (error == ReadError::kBroken && may_warn())
+    log::warning("cluster", "a malformed message of %s is skipped", link.peer_address().c_str());
+  if (error != ReadError::kNone) return;
+  state_.step(input::Received{link.id(), &message});
+  const bool publishes =
+      message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
+  if (publishes && channels_.is_full()) {  // it waits like a client that publishes (C3)
+    link.rest(true);
+    links_rest_ = true;
+  }
+}
+
+// All messages are queued first, so that a link needs one system call for many of them.
+void BusSockets::send(std::span<const action::Send> sends) {
+  for (const action::Send& send : sends) {
+    if (BusLink* const link = find(send.link)) link->queue(send.bytes, send.is_publication);
+  }
+  for (const action::Send& send : sends) {
+    BusLink* const link = find(send.link);
+    if (link == nullptr) continue;
+    link->flush();
+    check_queue(*link);
+  }
+}
+
+void BusSockets::check_queue(BusLink& link) {
+  if (link.is_closing() || link.queued_bytes() <= rules_.queued_bytes_max) return;
+  log::warning("cluster",
+               "the link with %s is closed, because %zu bytes wait for it: see "
+               "cluster-link-sendbuf-limit",
+               link.peer_address().c_str(), link.queued_bytes());
+  overflows_++;
+  link.fail("its queue is too long");
+}
+
+void BusSockets::tick() {
+  facts_changed_ = true;  // the lengths of the queues
+  if (!std::exchange(listeners_rest_, false)) return;
+  for (const auto& listener : listeners_) listener->resume();
+}
+
+void BusSockets::end_turn() {
+  std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
+  if (links_rest_ && !channels_.is_full()) {
+    links_rest_ = false;
+    for (const auto& [id, link] : links_) link->rest(false);
+  }
+  if (!std::exchange(facts_changed_, false)) return;
+  std::vector<OpenLink> open;
+  for (const auto& [id, link] : links_) {
+    if (link->is_closing()) continue;
+    open.push_back({id,
+                    {.is_outgoing = link->is_outgoing(),
+                     .created_ms = link->created_ms(),
+                     .queued_bytes = link->queued_bytes()}});
+  }
+  state_.set_links(std::move(open), overflows_);
+}
+
+}  // namespace cobnut::cluster

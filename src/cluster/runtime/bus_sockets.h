@@ -1,0 +1,78 @@
+// The listeners of the bus and all its links. What happens on them becomes inputs of the state.
+//
+// Owner: the bus thread; the main thread before that runs.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "clients/channels.h"
+#include "cluster/runtime/bus_link.h"
+#include "cluster/runtime/bus_options.h"
+#include "cluster/runtime/shared_state.h"
+#include "replication/connecting.h"
+
+namespace cobnut::cluster {
+
+class BusSockets final : private BusLink::Home, private Listener::Owner {
+ public:
+  // With so many links, two for each of 2,048 nodes, no further one is accepted.
+  static constexpr size_t kLinksMax = 4096;
+
+  BusSockets(Loop& loop, LoopPort& port, SharedState& state, const Channels& channels)
+      : loop_(loop), port_(port), state_(state), channels_(channels) {}
+
+  // The bus has no password, so it listens only on the addresses of `bind`.
+  Status listen(const Options& options);
+  void start();
+  void stop();  // the loop has to run once more before this object is destroyed
+  void set_rules(LinkRules rules) { rules_ = std::move(rules); }
+
+  void connect(const action::Connect& to);
+  void close(LinkId id);
+  void fail(LinkId id, const char* why);  // closes it, and tells the state
+  void send(std::span<const action::Send> sends);
+  void tick();
+  void end_turn();
+
+ private:
+  // A link to a node that announces a name in place of its address.
+  struct Lookup {
+    std::unique_ptr<replication::Connecting> connecting;
+    bool is_wanted = true;
+    bool has_ended = false;
+  };
+
+  void on_accept(int fd, bool unix_socket) override;
+  void on_accept_error(int error) override;
+
+  size_t message_bytes_max() const override { return rules_.message_bytes_max; }
+  void on_connected(BusLink& link) override { state_.step(input::Connected{link.id()}); }
+  void on_message(BusLink& link, Bytes raw) override;
+  void on_broken(BusLink& link, const char* why) override;
+  void on_closed(BusLink& link) override { links_.erase(link.id()); }
+
+  void add_outgoing(const action::Connect& to, Result<int> fd);
+  void add(LinkId id, int fd, bool is_outgoing);
+  BusLink* find(LinkId id);  // nullptr: it is closed
+  void check_queue(BusLink& link);
+  bool may_warn();
+
+  Loop& loop_;
+  LoopPort& port_;
+  SharedState& state_;
+  const Channels& channels_;
+  LinkRules rules_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::map<LinkId, std::unique_ptr<BusLink>> links_;
+  std::map<LinkId, Lookup> lookups_;
+  bool listeners_rest_ = false;
+  bool links_rest_ = false;
+  bool facts_changed_ = false;
+  uint64_t overflows_ = 0;
+  int64_t next_warning_ms_ = 0;
+};
+
+}  // namespace cobnut::cluster

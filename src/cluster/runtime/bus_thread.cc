@@ -1,0 +1,272 @@
+#include "cluster/runtime/bus_thread.h"
+
+#include <chrono>
+#include <future>
+#include <thread>
+#include <utility>
+
+#include "executor/held_shards.h"
+#include "executor/slot_control.h"
+#include "replication/replicator.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr std::chrono::milliseconds kPoll{1};
+
+void write_log(const action::Log& line) {
+  const auto write = line.level == log::Level::kDebug     ? log::debug
+                     : line.level == log::Level::kVerbose ? log::verbose
+                     : line.level == log::Level::kNotice  ? log::info
+                                                          : log::warning;
+  write("cluster", "%s", line.text.c_str());
+}
+
+}  // namespace
+
+// ---- the main thread
+
+Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
+                                                   replication::Replicator& replicator,
+                                                   const Options& options) {
+  auto file = std::make_unique<NodesFile>(options.cluster_config_file);
+  Result<std::optional<ClusterView>> read = file->open();
+  if (!read.ok()) return Error{read.error()};
+  const std::optional<ClusterView>& saved = *read;
+  std::unique_ptr<BusThread> bus(
+      new BusThread(server, replicator, options, std::move(file), saved ? &*saved : nullptr));
+  if (const Status listens = bus->sockets_.listen(options); !listens.ok()) {
+    log::warning("cluster", "Failed listening on port %lld (cluster), aborting.",
+                 static_cast<long long>(bus->bus_port_));
+    return Error{listens.error()};
+  }
+  enable_cluster(server, *bus);
+  if (saved) bus->local_.take_role(*saved);
+  return bus;
+}
+
+BusThread::BusThread(Server& server, replication::Replicator& replicator, const Options& options,
+                     std::unique_ptr<NodesFile> file, const ClusterView* saved)
+    : server_(server),
+      replicator_(replicator),
+      bus_port_(bus_port_of(options)),
+      state_(settings_of(options, bus_port_), saved),
+      local_(server),
+      file_(std::move(file)),
+      loop_(*this),
+      sockets_(loop_, *this, state_, server.channels) {
+  sockets_.set_rules(link_rules_of(options));
+}
+
+BusThread::~BusThread() { discard_all(); }
+
+// This thread performs the first actions itself, so a nodes.conf that cannot be written stops the
+// start.
+Status BusThread::start() {
+  Status looked = Ok{};
+  post_job([&](Effects* effects) {
+    Result<input::Start> start = local_.look_at_keys();
+    if (!start.ok()) {
+      looked = Error{start.error()};
+      return;
+    }
+    state_.start(std::move(*start));
+    tell_shards(effects);
+  });
+  await_jobs();
+  if (!looked.ok()) return looked;
+  if (Status saved = perform(state_.take_work()); !saved.ok()) return saved;
+  sockets_.start();
+  Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
+  if (!started.ok()) return Error{started.error()};
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+void BusThread::stop() {
+  if (thread_.joinable()) {
+    post_call([this] { ends_ = true; });
+    thread_.join();
+  } else {  // the start has failed, and may have opened links
+    sockets_.stop();
+    loop_.stop();
+    loop_.run();
+  }
+  state_.stop();
+}
+
+void BusThread::await_jobs() const {
+  while (jobs_.load() > 0) std::this_thread::sleep_for(kPoll);
+}
+
+// ---- any thread
+
+// Makes the bus thread look at the state. Unlike wake(), it is fine while shards are held (I2).
+void BusThread::nudge() {
+  if (!is_nudged_.exchange(true)) post_call([this] { is_nudged_.store(false); });
+}
+
+// The job runs on a loop that holds all shards. Jobs run in the order of their posting (I3).
+void BusThread::post_job(std::function<void(Effects*)> job) {
+  jobs_.fetch_add(1);
+  run_with_all_shards(server_, [this, job = std::move(job)] {
+    Effects effects;
+    effects.begin(server_.change_listeners, server_.shards.all());
+    job(effects.if_begun());
+    effects.finish();
+    for (Shard* shard : server_.shards) shard->publish_all_memory();
+    jobs_.fetch_sub(1);
+  });
+}
+
+void BusThread::follow_options(const Options& before, const Options& after) {
+  if (after.bind != before.bind)
+    log::warning("cluster", "the bus listens on the old addresses of bind until the next start");
+  state_.set_settings(settings_of(after, bus_port_));
+  post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
+}
+
+void BusThread::submit(ClusterOrder order, Done done) {
+  post_job([this, order = std::move(order), done = std::move(done)](Effects* effects) {
+    begin_order(order, done, effects);
+  });
+}
+
+// Its bytes count as a message on its way (C3) until the links have it.
+void BusThread::publish(bool is_sharded, Bytes channel, Bytes message) {
+  const size_t bytes = kHeaderBytes + channel.size() + message.size();
+  server_.channels.posted(bytes);
+  if (!state_.publish({is_sharded, {channel, message}}, bytes)) server_.channels.delivered(bytes);
+  nudge();
+}
+
+void BusThread::change_faults(const std::function<void(BusFaults&)>& change) {
+  state_.change_faults(change);
+  nudge();
+}
+
+void BusThread::close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) {
+  state_.close_links(is_chosen);
+  nudge();
+}
+
+// ---- all shards are held
+
+void BusThread::begin_order(ClusterOrder order, Done done, Effects* effects) {
+  local_.note_keys(order);
+  state_.order(std::move(order), std::move(done));
+  tell_shards(effects);
+}
+
+void BusThread::tell_shards(Effects* effects) {
+  local_.apply(state_.begin_change(), effects);
+  state_.end_change();
+  nudge();
+}
+
+// A message may change slots while this thread waits. The answer would then wait for the shards
+// that it holds, so it applies such changes itself.
+Cluster::Answer BusThread::carry_out(ClusterOrder order, Effects* effects) {
+  const auto promise = std::make_shared<std::promise<Answer>>();
+  std::future<Answer> answer = promise->get_future();
+  const auto done = [promise](const Answer& given) { promise->set_value(given); };
+  begin_order(std::move(order), done, effects);
+  while (answer.wait_for(kPoll) != std::future_status::ready) {
+    tell_shards(effects);
+    wake();
+  }
+  return answer.get();
+}
+
+// ---- the bus thread
+
+bool BusThread::before_poll() {
+  if (ends_) {
+    sockets_.stop();
+    loop_.stop();
+    return false;
+  }
+  const int64_t turn_ms = state_.next_turn_ms();
+  if (turn_ms <= monotonic_clock_ms()) return false;
+  loop_.set_alarm(turn_ms);
+  return prepare_sleep();
+}
+
+// The tick comes after the sockets were read, so an answer that was waiting there is not missed.
+void BusThread::after_poll() {
+  awake();
+  deliver_all();
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms >= state_.next_tick_ms()) tick(now_ms);
+  static_cast<void>(perform(state_.take_work()));  // the state hears of a failure
+  sockets_.end_turn();
+}
+
+void BusThread::tick(int64_t now_ms) {
+  state_.tick(local_.facts(now_ms));
+  sockets_.tick();
+  if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
+}
+
+// An error: nodes.conf could not be saved.
+Status BusThread::perform(const BusWork& work) {
+  perform_at_once(work.actions);
+  if (work.needs_shards) post_job([this](Effects* effects) { tell_shards(effects); });
+  Status saved = work.to_save != nullptr ? save(*work.to_save) : Ok{};
+  tell_others(work.actions, saved);
+  if (work.published_bytes > 0) server_.channels.delivered(work.published_bytes);
+  return saved;
+}
+
+void BusThread::perform_at_once(const Actions& actions) {
+  for (const action::Log& line : actions.logs) write_log(line);
+  for (const action::Connect& to : actions.connects) sockets_.connect(to);
+  for (const LinkId link : actions.closes) sockets_.close(link);
+  for (const action::Deliver& each : actions.deliveries) {
+    const ChannelKind kind = each.is_sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
+    server_.channels.publish(kind, each.channel, each.message);
+  }
+}
+
+Status BusThread::save(const ClusterView& view) {
+  Status saved = file_->save(view);
+  if (!saved.ok() && !save_failed_) log::warning("cluster", "%s", saved.error().c_str());
+  save_failed_ = !saved.ok();
+  state_.step(input::Saved{saved.ok()});
+  return saved;
+}
+
+void BusThread::tell_others(const Actions& actions, const Status& saved) {
+  if (actions.serve) {
+    refuses_replicas_.store(actions.serve->refuses_replicas);
+    set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
+  }
+  if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
+  if (saved.ok()) {
+    sockets_.send(actions.sends);
+  } else {
+    for (const action::Send& send : actions.sends) sockets_.fail(send.link, "a save has failed");
+  }
+  for (const action::Answer& answer : actions.answers) {
+    state_.answer(answer.ticket,
+                  saved.ok() || answer.is_error
+                      ? Answer{answer.is_error, answer.text}
+                      : Answer{true, "ERR error saving the cluster node config: " + saved.error()});
+  }
+}
+
+// The offset is final when no write runs any more, and the replication thread has read the last.
+void BusThread::pause_writes(int64_t until_ms) {
+  if (std::exchange(paused_until_ms_, until_ms) == 0 && until_ms == 0) return;
+  const auto report = [this, pause = ++pauses_](int64_t offset) {
+    post_call([this, pause, offset] {
+      if (pause == pauses_) state_.step(input::WritesPaused{static_cast<uint64_t>(offset)});
+    });
+  };
+  post_job([this, report, pauses = until_ms != 0](Effects*) {
+    local_.pause_writes(pauses);
+    if (pauses) replicator_.with_final_offset(report);
+  });
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,101 @@
+// The cluster as the server sees it: a thread with a loop, which owns the sockets of the bus and
+// performs the actions of BusState. An epoch or a vote is on disk before a message shows it.
+//
+// The thread enters no shard and waits for none. It posts jobs to the loops, so a slow script does
+// not make the node look dead.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+
+#include "base/thread.h"
+#include "cluster/runtime/bus_sockets.h"
+#include "cluster/runtime/local_node.h"
+#include "cluster/runtime/nodes_file.h"
+#include "shard/port.h"
+
+namespace cobnut::replication {
+class Replicator;
+}
+
+namespace cobnut::cluster {
+
+class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
+ public:
+  // -- the main thread, in this order
+  // Locks and reads nodes.conf, listens, and puts the server into cluster mode. REQUIRES: no loop
+  // runs yet.
+  static Result<std::unique_ptr<BusThread>> open(Server& server,
+                                                 replication::Replicator& replicator,
+                                                 const Options& options);
+  // When the data are loaded. It returns when the shards know their slots.
+  Status start();
+  // The thread ends, and neither slots nor the role change any more. The shards may be held.
+  void stop();
+  // Waits for the jobs on the loops. REQUIRES: the shards are free, and no command begins any more.
+  void await_jobs() const;
+  ~BusThread() override;
+
+  // What CONFIG SET has changed takes effect. Any thread.
+  void follow_options(const Options& before, const Options& after);
+
+  // -- Cluster
+  std::shared_ptr<const ClusterView> view() override { return state_.view(); }
+  std::shared_ptr<const ClusterView> newest_view() override { return state_.newest_view(); }
+  BusFacts bus_facts() override { return state_.bus_facts(); }
+  bool refuses_replicas() const override { return refuses_replicas_.load(); }
+  void submit(ClusterOrder order, Done done) override;
+  Answer carry_out(ClusterOrder order, Effects* effects) override;
+  void publish(bool is_sharded, Bytes channel, Bytes message) override;
+  void change_faults(const std::function<void(BusFaults&)>& change) override;
+  void close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) override;
+
+ private:
+  BusThread(Server& server, replication::Replicator& replicator, const Options& options,
+            std::unique_ptr<NodesFile> file, const ClusterView* saved);
+
+  // -- any thread
+  void wake() override { loop_.wake(); }
+  void nudge();
+  void post_job(std::function<void(Effects*)> job);
+
+  // -- REQUIRES: all shards are held
+  void begin_order(ClusterOrder order, Done done, Effects* effects);
+  void tell_shards(Effects* effects);
+
+  // -- the bus thread
+  bool before_poll() override;
+  void after_poll() override;
+  void on_timer() override {}
+  void on_alarm() override {}
+  void tick(int64_t now_ms);
+  Status perform(const BusWork& work);
+  void perform_at_once(const Actions& actions);
+  Status save(const ClusterView& view);
+  void tell_others(const Actions& actions, const Status& saved);
+  void pause_writes(int64_t until_ms);
+
+  Server& server_;
+  replication::Replicator& replicator_;
+  const int64_t bus_port_;
+  Thread thread_;
+  SharedState state_;
+  LocalNode local_;
+
+  // -- any thread
+  std::atomic<bool> refuses_replicas_{false};
+  std::atomic<bool> is_nudged_{false};
+  std::atomic<size_t> jobs_{0};  // that were posted and have not ended
+
+  // -- the bus thread
+  std::unique_ptr<NodesFile> file_;
+  Loop loop_;
+  BusSockets sockets_;
+  bool ends_ = false;
+  bool save_failed_ = false;
+  int64_t paused_until_ms_ = 0;  // 0: writes are not paused
+  uint64_t pauses_ = 0;          // counts their beginnings and ends
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,105 @@
+#include "cluster/runtime/local_node.h"
+
+#include <algorithm>
+
+#include "executor/held_shards.h"
+#include "executor/replay.h"
+#include "executor/slot_control.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// By the counters of INFO, which any thread may read.
+bool database_has_keys(const Server& server, size_t db) {
+  return std::ranges::any_of(server.shards.all(), [db](const Shard* shard) {
+    return shard->keyspace.stats().databases[db].keys.get() > 0;
+  });
+}
+
+bool slot_has_keys(const Server& server, uint32_t slot) {
+  return server.shards[server.shards.index_of_slot(slot)]->keyspace.keys_in_slot(0, slot) > 0;
+}
+
+}  // namespace
+
+void LocalNode::take_role(const ClusterView& saved) {
+  const NodeView* const master = saved.find(saved.myself().master_id);
+  if (master != nullptr) server_.replication.replication->follow(master->ip, master->port);
+}
+
+// ---- all shards are held
+
+Result<input::Start> LocalNode::look_at_keys() const {
+  const auto databases = static_cast<size_t>(server_.shards[0]->keyspace.databases());
+  for (size_t db = 1; db < databases; db++) {
+    if (!database_has_keys(server_, db)) continue;
+    return Error{"database " + std::to_string(db) +
+                 " has keys, but a cluster has only database 0: start with cluster-enabled no, "
+                 "and move or delete them"};
+  }
+  input::Start start;
+  for (uint32_t slot = 0; slot < kSlots; slot++) {
+    if (slot_has_keys(server_, slot)) start.slots_with_keys.push_back(static_cast<uint16_t>(slot));
+  }
+  return start;
+}
+
+void LocalNode::note_keys(ClusterOrder& order) const {
+  if (auto* const set = std::get_if<cluster_order::SetSlot>(&order)) {
+    set->has_keys = slot_has_keys(server_, set->slot);
+    return;
+  }
+  const auto note = [&](auto& any) {
+    if constexpr (requires { any.has_keys; }) any.has_keys = database_has_keys(server_, 0);
+  };
+  std::visit(note, order);
+}
+
+// The slots change while this server is a master: after it leads, and before it follows.
+void LocalNode::apply(const LocalChange& change, Effects* effects) {
+  Replication& replication = *server_.replication.replication;
+  const std::optional<action::SetRole>& role = change.role;
+  if (role && role->is_master) replication.lead();
+  if (role && role->drops_keys) drop_all_keys(effects);
+  std::vector<SlotChange> slots;
+  slots.reserve(change.slots.size());
+  for (const action::SetSlot& set : change.slots)
+    slots.push_back({set.slot, set.role, set.drops_keys});
+  if (!slots.empty()) change_slots(server_, slots, effects);
+  if (role && !role->is_master) replication.follow(role->master_ip, role->master_port);
+}
+
+// By a command, so that the data log gets its record.
+void LocalNode::drop_all_keys(Effects* effects) {
+  const Bytes words[] = {"flushdb"};
+  const Result<std::string> ran = Replay(server_).run_request(words, 0, effects);
+  if (!ran.ok()) log::warning("cluster", "the keys stay: %s", ran.error().c_str());
+  advance_clocks(server_.shards.all());
+}
+
+// No key expires meanwhile, because that would move the offset.
+void LocalNode::pause_writes(bool pauses) {
+  const bool holds_expiry = pauses || server_.replication.is_replica.load() ||
+                            server_.pause.is_behind(Pause::Behind::kHandover);
+  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(holds_expiry);
+  if (pauses) return server_.pause.begin_behind(Pause::Behind::kFailover);
+  server_.pause.end_behind(Pause::Behind::kFailover);
+  server_.resume_clients();
+}
+
+// ---- the bus thread
+
+input::Tick LocalNode::facts(int64_t now_ms) {
+  const uint64_t epoch = server_.replication.epoch.load();
+  const ReplicationFacts now = server_.replication.replication->facts();
+  if (std::exchange(role_epoch_, epoch) != epoch || server_.lifecycle.is_replacing())
+    link_was_up_ms_.reset();
+  if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;
+  const bool has_keys = database_has_keys(server_, 0);
+  const auto offset = static_cast<uint64_t>(now.offset);
+  if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
+  if (!link_was_up_ms_) return {.link_down_ms = kForever, .has_keys = has_keys};
+  return {.offset = offset, .link_down_ms = now_ms - *link_was_up_ms_, .has_keys = has_keys};
+}
+
+}  // namespace cobnut::cluster

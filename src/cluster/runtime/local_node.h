@@ -1,0 +1,43 @@
+// Makes this server do what the cluster has decided: it serves these slots, follows that master or
+// leads, and pauses writes for a manual failover. It also reports how far replication is.
+#pragma once
+
+#include <optional>
+
+#include "cluster/runtime/shared_state.h"
+
+namespace cobnut {
+struct Server;
+}
+
+namespace cobnut::cluster {
+
+class LocalNode {
+ public:
+  explicit LocalNode(Server& server) : server_(server) {}
+
+  // A saved replica is one before it loads its data, so that it can go on with a partial sync.
+  // REQUIRES: no loop runs yet.
+  void take_role(const ClusterView& saved);
+
+  // -- REQUIRES: all shards are held
+  Result<input::Start> look_at_keys() const;
+  void note_keys(ClusterOrder& order) const;  // sets its `has_keys`
+  // `effects` records the changes of keys; nullptr: nobody reads them.
+  void apply(const LocalChange& change, Effects* effects);
+  void pause_writes(bool pauses);
+
+  // -- the bus thread
+  input::Tick facts(int64_t now_ms);
+
+ private:
+  void drop_all_keys(Effects* effects);
+
+  Server& server_;
+
+  // -- the bus thread
+  uint64_t role_epoch_ = 0;
+  std::optional<int64_t> link_was_up_ms_;  // to the present master
+};
+
+}  // namespace cobnut::cluster

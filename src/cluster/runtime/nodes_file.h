@@ -1,0 +1,35 @@
+// nodes.conf on disk. After a crash the file has its old content or its new one, never a mixture.
+// A lock on a second file keeps two nodes from sharing one id. The file stays in the folder of the
+// start, also after CONFIG SET dir.
+//
+// Owner: the main thread at the start, then the bus thread.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/result.h"
+#include "executor/cluster_view.h"
+
+namespace cobnut::cluster {
+
+class NodesFile {
+ public:
+  explicit NodesFile(const std::string& path);
+  ~NodesFile();
+  NodesFile(const NodesFile&) = delete;
+  NodesFile& operator=(const NodesFile&) = delete;
+
+  // Takes the lock, and reads the file. Nothing: it is missing or empty, so the node is new.
+  Result<std::optional<ClusterView>> open();
+  // Returns when the disk has it.
+  Status save(const ClusterView& view) const;
+
+ private:
+  Status lock();
+
+  const std::string path_;  // absolute
+  int lock_ = -1;
+};
+
+}  // namespace cobnut::cluster

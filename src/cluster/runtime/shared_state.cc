@@ -1,0 +1,241 @@
+#include "cluster/runtime/shared_state.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/random.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr char kDoesNotRun[] = "ERR The cluster bus does not run: the server starts or stops";
+// Heartbeats that may wait for the shards, at 3 to 13 KB each. Channels limits the publications.
+constexpr size_t kWaitingSendsMax = 10'000;
+
+}  // namespace
+
+SharedState::SharedState(const BusSettings& settings, const ClusterView* saved)
+    : state_(settings, secure_random(), saved),
+      settings_(settings),
+      view_(std::make_shared<const ClusterView>(state_.view())) {}
+
+void SharedState::start(input::Start start) {
+  const MutexLock lock(mutex_);
+  runs_ = true;
+  step_locked(std::move(start));
+  step_settings();  // CONFIG SET works while the data are loaded
+  actions_.saves = true;
+}
+
+void SharedState::stop() {
+  MutexLock lock(mutex_);
+  runs_ = false;
+  actions_ = {};
+  const auto orders = std::exchange(orders_, {});
+  lock.unlock();
+  for (const auto& [ticket, done] : orders) done({true, kDoesNotRun});
+}
+
+// ---- inputs
+
+void SharedState::step_locked(const Input& input) {
+  if (!runs_) return;
+  state_.step(input, moment_at(monotonic_clock_ms()), &actions_);
+  view_is_old_ |= std::exchange(actions_.changes_view, false);
+  has_work_ = true;
+}
+
+void SharedState::step(const Input& input) {
+  const MutexLock lock(mutex_);
+  step_locked(input);
+}
+
+void SharedState::tick(input::Tick tick) {
+  const MutexLock lock(mutex_);
+  const bool gets_master = actions_.role ? !actions_.role->is_master : changes_role_ && !is_master_;
+  if (gets_master) {  // the facts are still those of the old stream
+    tick.offset = 0;
+    tick.link_down_ms = kForever;
+  }
+  step_locked(tick);
+  view_is_old_ = true;
+  if (awaits_shards()) limit_waiting_sends();
+}
+
+LinkId SharedState::accept(std::string peer_ip, std::string own_ip) {
+  const MutexLock lock(mutex_);
+  const LinkId link = state_.new_link_id();
+  step_locked(input::Accepted{link, std::move(peer_ip), std::move(own_ip)});
+  return link;
+}
+
+void SharedState::order(ClusterOrder order, Cluster::Done done) {
+  MutexLock lock(mutex_);
+  if (!runs_) {
+    lock.unlock();
+    return done({true, kDoesNotRun});
+  }
+  orders_.emplace(++last_ticket_, std::move(done));
+  step_locked(input::Order{last_ticket_, std::move(order)});
+}
+
+bool SharedState::publish(const input::Publish& publish, size_t bytes) {
+  const MutexLock lock(mutex_);
+  step_locked(publish);
+  if (runs_) published_bytes_ += bytes;
+  return runs_;
+}
+
+void SharedState::set_settings(const BusSettings& settings) {
+  const MutexLock lock(mutex_);
+  settings_ = settings;
+  step_settings();
+}
+
+void SharedState::change_faults(const std::function<void(BusFaults&)>& change) {
+  const MutexLock lock(mutex_);
+  change(faults_);
+  step_settings();
+}
+
+void SharedState::step_settings() {
+  settings_.dropped_type = faults_.dropped_type;
+  settings_.closes_link_on_drop = faults_.closes_link_on_drop;
+  settings_.pings_at_random = faults_.pings_at_random;
+  step_locked(settings_);
+  view_is_old_ = true;
+}
+
+void SharedState::close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) {
+  const MutexLock lock(mutex_);
+  for (const OpenLink& link : links_) {
+    if (!is_chosen(facts_of(link))) continue;
+    actions_.closes.push_back(link.id);
+    step_locked(input::Closed{link.id});
+  }
+}
+
+// ---- the shards know first
+
+// A replica owns no slot, so its heartbeats need not wait for a full sync that holds the shards.
+bool SharedState::awaits_shards() const {
+  return actions_.role || changes_role_ ||
+         (is_master_ && (!actions_.slots.empty() || changes_shards_));
+}
+
+// No client can see the new view beside old slot states, because the caller holds all shards.
+LocalChange SharedState::begin_change() {
+  const MutexLock lock(mutex_);
+  LocalChange change{std::exchange(actions_.role, {}), std::exchange(actions_.slots, {})};
+  asked_for_shards_ = false;
+  changes_shards_ = !change.slots.empty();
+  changes_role_ = change.role.has_value();
+  if (change.role) is_master_ = change.role->is_master;
+  if (changes_shards_ || changes_role_) renew_view();
+  return change;
+}
+
+void SharedState::end_change() {
+  const MutexLock lock(mutex_);
+  changes_shards_ = changes_role_ = false;
+  has_work_ = true;
+}
+
+// A link must not lose a message from its middle, so it is closed.
+void SharedState::limit_waiting_sends() {
+  const auto is_heartbeat = [](const action::Send& send) { return !send.is_publication; };
+  const auto waiting = static_cast<size_t>(std::ranges::count_if(actions_.sends, is_heartbeat));
+  if (waiting <= kWaitingSendsMax) return;
+  std::set<LinkId> links;
+  for (const action::Send& send : std::exchange(actions_.sends, {})) links.insert(send.link);
+  for (const LinkId link : links) {
+    actions_.closes.push_back(link);
+    step_locked(input::Closed{link});
+  }
+}
+
+// ---- the bus thread
+
+BusWork SharedState::take_work() {
+  const MutexLock lock(mutex_);
+  has_work_ = false;
+  BusWork work;
+  if (actions_.role || !actions_.slots.empty())
+    work.needs_shards = !std::exchange(asked_for_shards_, true);
+  if (awaits_shards()) {
+    work.actions.logs.swap(actions_.logs);
+    work.actions.connects.swap(actions_.connects);
+    work.actions.closes.swap(actions_.closes);
+    work.actions.deliveries.swap(actions_.deliveries);
+    return work;
+  }
+  work.actions = std::exchange(actions_, {});
+  work.actions.slots.swap(actions_.slots);
+  work.published_bytes = std::exchange(published_bytes_, 0);
+  if (work.actions.saves) {
+    renew_view();
+    work.to_save = view_;
+  }
+  return work;
+}
+
+int64_t SharedState::next_turn_ms() {
+  const MutexLock lock(mutex_);
+  return has_work_ ? 0 : state_.next_tick_ms();
+}
+
+int64_t SharedState::next_tick_ms() {
+  const MutexLock lock(mutex_);
+  return state_.next_tick_ms();
+}
+
+void SharedState::answer(uint64_t ticket, const Cluster::Answer& answer) {
+  MutexLock lock(mutex_);
+  const auto order = orders_.extract(ticket);
+  lock.unlock();
+  if (order) order.mapped()(answer);
+}
+
+void SharedState::set_links(std::vector<OpenLink> links, uint64_t overflows) {
+  const MutexLock lock(mutex_);
+  links_ = std::move(links);
+  overflows_ = overflows;
+}
+
+// ---- what commands read
+
+void SharedState::renew_view() {
+  view_ = std::make_shared<const ClusterView>(state_.view());
+  view_is_old_ = false;
+}
+
+std::shared_ptr<const ClusterView> SharedState::view() {
+  const MutexLock lock(mutex_);
+  if (view_is_old_ && !awaits_shards()) renew_view();
+  return view_;
+}
+
+std::shared_ptr<const ClusterView> SharedState::newest_view() {
+  const MutexLock lock(mutex_);
+  if (!awaits_shards()) renew_view();
+  return view_;
+}
+
+BusFacts::Link SharedState::facts_of(const OpenLink& link) const {
+  BusFacts::Link facts = link.facts;
+  facts.node = state_.node_of(link.id);
+  return facts;
+}
+
+BusFacts SharedState::bus_facts() {
+  const MutexLock lock(mutex_);
+  BusFacts facts{.queued_bytes = published_bytes_, .overflows = overflows_};
+  for (const OpenLink& link : links_) {
+    facts.links.push_back(facts_of(link));
+    facts.queued_bytes += link.facts.queued_bytes;
+  }
+  return facts;
+}
+
+}  // namespace cobnut::cluster
