@@ -64,11 +64,6 @@ void Migrator::send_strays(uint16_t slot) {
     log::warning("cluster", "keys of slot %d stay on this node: %s", slot, woken.error().c_str());
 }
 
-bool Migrator::has_strays() {
-  const MutexLock lock(mutex_);
-  return !strays_.empty();
-}
-
 void Migrator::end() {
   MutexLock lock(mutex_);
   ends_.store(true);

@@ -32,7 +32,6 @@ class Migrator {
   // Strays are keys that were left in a migrating slot when another master took it. They are sent
   // to the owner of the slot, again and again until it has them (I25). For a loop (I21).
   void send_strays(uint16_t slot);
-  bool has_strays();
 
   size_t links() const { return link_count_.load(); }  // that are kept for the next migration
   // What runs or waits fails. REQUIRES: the loops still run, and nobody keeps a shard for ever.

@@ -14,6 +14,7 @@
 #include "base/numbers.h"
 #include "command/table.h"
 #include "executor/executor.h"
+#include "executor/key_waits.h"
 #include "executor/multi.h"
 #include "memory/large.h"
 
@@ -91,6 +92,14 @@ inline void cmd_block(Context& cx, Args args) {
   wait_for_event(cx, {parse_int(args[1]).value_or(INT64_MAX), reply_seven});
 }
 
+// Waits until its key is there.
+inline void cmd_await(Context& cx, Args args) {
+  static constexpr KeyTaker kTaker{
+      Type::kString, [](Context& at, Args words, size_t) { return !!at.keys.peek(words.key()); },
+      [](Context& at, Args words, size_t) { cmd_get(at, words); }};
+  take_or_wait(cx, args, kTaker, INT64_MAX);
+}
+
 // Another thread could have written its reply.
 inline void cmd_later(Context& cx, Args) {
   cx.session->await_letter();
@@ -104,6 +113,12 @@ inline void cmd_multi(Context& cx, Args) {
 inline void cmd_exec(Context& cx, Args) { run_queue(cx); }
 
 inline constexpr CommandSpec kTestCommands[] = {
+    {.name = "await",
+     .run = cmd_await,
+     .arity = 2,
+     .flags = kWrite | kBlocking,
+     .keys = {1, 1, 1},
+     .route = Route::kKeys},
     {.name = "block", .run = cmd_block, .arity = 2, .flags = kSolo},
     {.name = "count", .run = cmd_count, .arity = 1, .flags = kReadonly, .route = Route::kAll},
     {.name = "drop",
@@ -198,6 +213,7 @@ struct Harness : Flusher {
 
   // Flusher: a socket that takes `room` bytes more.
   void flush(Session& session) override {
+    if (executor.lease_waits().hold(session)) return session.output.detach_from_arena();
     while (!session.output.empty() && room > 0) {
       const Output::Segment* first = session.output.segments();
       const size_t n = std::min(first->size, room);
