@@ -34,7 +34,8 @@ struct BusContext {
   uint64_t current_epoch = 0, last_vote_epoch = 0;
   BusMessageCounts sent{}, received{};
 
-  input::Tick replication;                // the newest facts
+  input::Tick replication;     // the newest facts
+  int64_t synced_ms = kNever;  // when this replica last had a link to its master, at any address
   std::optional<uint64_t> paused_offset;  // writes have stopped there, for CLUSTER FAILOVER
   std::optional<NodeId> next_master;      // it has taken the last slot of this master
   bool is_down = true;

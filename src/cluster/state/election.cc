@@ -39,8 +39,7 @@ Bytes obstacle_to_running(const BusContext& bus) {
   const int64_t down_ms_max = (settings.replica_validity_factor + 1) * bus.timeout_ms() +
                               settings.replica_ping_period_s * 1000;
   const bool has_more = bus.myself().master->lacks_data && bus.replication.has_keys;
-  if (settings.replica_validity_factor != 0 && bus.replication.link_down_ms > down_ms_max &&
-      !has_more)
+  if (settings.replica_validity_factor != 0 && bus.since(bus.synced_ms) > down_ms_max && !has_more)
     return "its data are too old for cluster-replica-validity-factor";
   const size_t silent = std::ranges::count_if(bus.members.failing(), [](const Node* node) {
     return node->is_voter() && node->awaited_ms != kNever;

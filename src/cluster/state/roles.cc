@@ -35,6 +35,7 @@ void follow(BusContext& bus, Node& master) {
   bus.lost_slots.clear();  // the master decides which keys stay
   bus.replication.offset = 0;
   bus.replication.link_down_ms = kForever;
+  bus.synced_ms = kNever;
   bus.announces = true;
 }
 

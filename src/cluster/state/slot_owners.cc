@@ -80,6 +80,17 @@ void pass_slots_on(BusContext& bus, Node& sender, Node* master, const BusMessage
   }
 }
 
+// The master of this node says that it follows this node. If it shows a newer epoch, this node was
+// elected and has then started from an older nodes.conf. The others must elect anew.
+void resign(BusContext& bus, const BusMessage& message) {
+  const Node& myself = bus.myself();
+  if (message.config_epoch <= myself.master->config_epoch) return;
+  BusMessage resignation = own_message(bus, MessageType::kFail, myself.id.bytes());
+  resignation.master = {};
+  resignation.lacks_data = true;
+  broadcast(bus, resignation);
+}
+
 // Two masters with one epoch could claim one slot for ever. That with the smaller id moves on.
 void resolve_collision(BusContext& bus, const Node& sender) {
   Node& myself = bus.myself();
@@ -109,6 +120,7 @@ void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
   }
   Node* master = bus.members.find(message.master);
   if (master == &sender || is_from_before_election(bus, sender, message)) return;
+  if (master == &bus.myself() && master->master == &sender) return resign(bus, message);
   if (sender.is_voter()) pass_slots_on(bus, sender, master, message);
   make_replica(bus, sender, master);
 }

@@ -1,0 +1,276 @@
+// The machines and links of the simulator. SIMULATION_LOG=1 prints the logs of all nodes.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <utility>
+
+#include "cluster/nodes_text.h"
+#include "cluster/simulator/test_network.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kUnixStartMs = 1'700'000'000'000;
+constexpr uint16_t kFirstPort = 7000;  // a machine has one number for both of its ports
+
+// Leaves out what differs between nodes that agree.
+std::string common_text(ClusterView view) {
+  for (NodeView& node : view.nodes) {
+    node.flags &= ~node_flag::kMyself;
+    node.ping_sent_ms = node.pong_received_ms = 0;
+  }
+  std::ranges::sort(view.nodes, {}, &NodeView::id);
+  view.last_vote_epoch = 0;
+  return write_nodes_conf(view);
+}
+
+}  // namespace
+
+Network::Network(size_t machines, uint64_t seed, const BusSettings& settings)
+    : machines_(machines), random_(seed) {
+  for (size_t i = 0; i < machines; i++) {
+    machines_[i].ip = "192.0.2.1";
+    machines_[i].settings = settings;
+    machines_[i].settings.port = machines_[i].settings.bus_port = kFirstPort + i;
+  }
+}
+
+bool Network::serves(size_t machine, uint16_t slot) const {
+  const Machine::Process& process = machines_[machine].process;
+  return is_owned(process.slots[slot]) && process.is_writable(now_ms_);
+}
+
+bool Network::has_equal_tables() const {
+  std::string first;
+  for (size_t i = 0; i < size(); i++) {
+    if (!machines_[i].is_alive()) continue;
+    const std::string text = common_text(view(i));
+    if (first.empty()) first = text;
+    if (text != first) return false;
+  }
+  return true;
+}
+
+void Network::at(int64_t due_ms, size_t machine, std::function<void()> run) {
+  events_.emplace(std::max(due_ms, now_ms_),
+                  Event{machine, machines_[machine].life, std::move(run)});
+}
+
+void Network::run_for(int64_t ms) {
+  const int64_t end_ms = now_ms_ + ms;
+  while (!events_.empty() && events_.begin()->first <= end_ms) {
+    const auto entry = events_.extract(events_.begin());
+    Event& event = entry.mapped();
+    now_ms_ = entry.key();
+    Machine& machine = machines_[event.machine];
+    if (event.life != machine.life) continue;
+    machine.process.held.push_back(std::move(event.run));
+    if (now_ms_ < machine.process.paused_until_ms) continue;
+    for (const auto& run : std::exchange(machine.process.held, {})) run();
+  }
+  now_ms_ = end_ms;
+}
+
+bool Network::run_until(const std::function<bool()>& is_met, int64_t limit_ms, int64_t step_ms) {
+  for (const int64_t end_ms = now_ms_ + limit_ms; !is_met(); run_for(step_ms))
+    if (now_ms_ >= end_ms) return false;
+  return true;
+}
+
+std::string Network::order(size_t machine, const ClusterOrder& order) {
+  return step(machine, input::Order{1, order}).answers.at(0).text;
+}
+
+void Network::start(size_t machine) {
+  Machine& self = machines_[machine];
+  Result<ClusterView> saved = read_nodes_conf(self.disk);
+  REQUIRE((saved.ok() || self.disk.empty()));
+  self.process.state =
+      std::make_unique<BusState>(self.settings, random_(), saved ? &*saved : nullptr);
+  const NodeView myself = view(machine).myself();
+  if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
+  input::Start start;
+  if (self.offset > 0 && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  self.process.serve =
+      step(machine, start).serve.value();  // it holds before the first client comes
+}
+
+void Network::kill(size_t machine) {
+  Machine& self = machines_[machine];
+  while (!self.process.links.empty()) close(machine, self.process.links.begin()->first);
+  self.process = {};
+  self.life++;
+}
+
+void Network::pause(size_t machine, int64_t ms) {
+  machines_[machine].process.paused_until_ms = now_ms_ + ms;
+  at(now_ms_ + ms, machine, [] {});
+}
+
+void Network::cut(size_t from, size_t to, int64_t ms) { cuts_[{from, to}] = now_ms_ + ms; }
+
+void Network::break_links(size_t machine) {
+  const auto& links = machines_[machine].process.links;
+  while (!links.empty()) {
+    const LinkId link = links.begin()->first;
+    close(machine, link);
+    at(now_ms_, machine, [=, this] { step(machine, input::Closed{link}); });
+  }
+}
+
+Actions Network::step(size_t machine, const Input& input) {
+  static const bool prints = std::getenv("SIMULATION_LOG") != nullptr;
+  Machine& self = machines_[machine];
+  Machine::Process& process = self.process;
+  Actions actions;
+  process.state->step(input, {now_ms_, kUnixStartMs + now_ms_ + self.clock_error_ms}, &actions);
+  for (const action::Log& line : actions.logs)
+    if (prints)
+      std::printf("%ld #%zu %.6s %s\n", now_ms_, machine, self.id.c_str(), line.text.c_str());
+  for (const action::Connect& wanted : actions.connects) connect(machine, wanted);
+  for (const LinkId link : actions.closes) close(machine, link);
+  if (actions.role) {
+    process.role = *actions.role;
+    process.synced_ms = 0;
+    if (actions.role->is_master && std::holds_alternative<input::Received>(input))
+      REQUIRE_MESSAGE(winners.emplace(view(machine).myself().config_epoch, machine).second,
+                      "an epoch has two winners");
+  }
+  for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
+
+  // Saves that wait for the disk share its next sync.
+  int64_t& done_ms = process.disk_busy_until_ms;
+  if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
+  std::string conf = actions.saves && fills_disks ? write_nodes_conf(view(machine)) : "";
+  if (actions.saves || actions.serve || actions.pause_writes_until_ms || !actions.sends.empty())
+    at(done_ms, machine,
+       [this, machine, actions, conf = std::move(conf)] { finish(machine, actions, conf); });
+
+  const int64_t tick_ms = process.state->next_tick_ms();
+  if (std::exchange(process.tick_ms, tick_ms) != tick_ms)
+    at(tick_ms, machine, [=, this] { tick(machine); });
+  return actions;
+}
+
+void Network::finish(size_t machine, const Actions& actions, const std::string& conf) {
+  Machine& self = machines_[machine];
+  const bool has_failed = actions.saves && self.has_broken_disk;
+  if (actions.saves && !has_failed) self.disk = conf;
+  if (actions.saves) step(machine, input::Saved{!has_failed});
+  if (actions.serve) self.process.serve = *actions.serve;
+  if (actions.pause_writes_until_ms) {
+    self.process.writes_paused_until_ms = *actions.pause_writes_until_ms;
+    if (*actions.pause_writes_until_ms != 0) step(machine, input::WritesPaused{self.offset});
+  }
+  for (const action::Send& send : actions.sends) {
+    if (has_failed) {
+      close(machine, send.link);
+      step(machine, input::Closed{send.link});
+    }
+    transmit(machine, send);
+  }
+}
+
+void Network::tick(size_t machine) {
+  Machine& self = machines_[machine];
+  Machine::Process& process = self.process;
+  if (now_ms_ < process.tick_ms) return;
+  process.tick_ms = kForever;
+  input::Tick facts;
+  if (process.role.is_master) {
+    if (self.takes_writes && process.is_writable(now_ms_)) self.offset++;
+  } else {
+    const Machine* master = machine_at(process.role.master_ip, process.role.master_port);
+    if (master != nullptr && !master->process.serve.refuses_replicas &&
+        now_ms_ >= master->process.paused_until_ms &&
+        now_ms_ >= cut_until_ms(master - machines_.data(), machine)) {
+      self.offset = master->offset;
+      process.synced_ms = now_ms_;
+    }
+    facts.link_down_ms = process.synced_ms == 0 ? kForever : now_ms_ - process.synced_ms;
+  }
+  facts.offset = facts.link_down_ms == kForever ? 0 : self.offset;
+  facts.has_keys = self.offset > 0;
+  step(machine, facts);
+}
+
+int64_t Network::cut_until_ms(size_t from, size_t to) const {
+  const auto found = cuts_.find({from, to});
+  return found == cuts_.end() ? 0 : found->second;
+}
+
+int64_t Network::arrival_ms(size_t from, size_t to) {
+  return std::max(now_ms_, cut_until_ms(from, to)) + 1 + random_below(delay_ms_max);
+}
+
+Machine* Network::machine_at(const std::string& ip, uint16_t port) {
+  if (port < kFirstPort || port >= kFirstPort + size()) return nullptr;
+  Machine& machine = machines_[port - kFirstPort];
+  return machine.is_alive() && machine.ip == ip ? &machine : nullptr;
+}
+
+void Network::connect(size_t machine, const action::Connect& wanted) {
+  const LinkId link = wanted.link;
+  Machine* callee = machine_at(wanted.ip, wanted.bus_port);
+  if (callee == nullptr)
+    return at(now_ms_ + 1, machine, [=, this] { step(machine, input::Closed{link}); });
+  const size_t peer = callee - machines_.data();
+  const LinkId peer_link = callee->process.state->new_link_id();
+  const int64_t open_ms = std::max(arrival_ms(machine, peer), arrival_ms(peer, machine));
+  machines_[machine].process.links[link] = {peer, peer_link, callee->life, open_ms};
+  callee->process.links[peer_link] = {machine, link, machines_[machine].life, open_ms};
+  const input::Accepted accepted = {peer_link, machines_[machine].ip, callee->ip};
+  at(open_ms, peer, [=, this] { step(peer, accepted); });
+  at(open_ms, machine, [=, this] { step(machine, input::Connected{link}); });
+}
+
+// Runs `arrive` at the other end of a link, after all that was sent before.
+void Network::carry(size_t machine, LinkId link, const Arrival& arrive) {
+  const auto found = machines_[machine].process.links.find(link);
+  if (found == machines_[machine].process.links.end()) return;
+  Machine::LinkEnd& end = found->second;
+  if (end.peer_life != machines_[end.peer].life) return;
+  end.last_arrival_ms = std::max(end.last_arrival_ms, arrival_ms(machine, end.peer));
+  at(end.last_arrival_ms, end.peer, [=] { arrive(end.peer, end.peer_link); });
+}
+
+void Network::close(size_t machine, LinkId link) {
+  carry(machine, link, [this](size_t peer, LinkId peer_link) {
+    machines_[peer].process.links.erase(peer_link);
+    step(peer, input::Closed{peer_link});
+  });
+  machines_[machine].process.links.erase(link);
+}
+
+void Network::transmit(size_t machine, const action::Send& send) {
+  messages++;
+  BusMessage sent;
+  if (send.bytes->size() == kHeaderBytes && read_message(*send.bytes, &sent) == ReadError::kNone &&
+      sent.type == MessageType::kVote) {
+    const uint64_t before = std::exchange(machines_[machine].voted_epoch, sent.current_epoch);
+    REQUIRE_MESSAGE(before < sent.current_epoch, "a node votes twice in an epoch");
+  }
+  carry(machine, send.link, [this, bytes = send.bytes](size_t peer, LinkId peer_link) {
+    BusMessage message;
+    if (read_message(*bytes, &message) != ReadError::kNone) FAIL("a message cannot be read");
+    machines_[peer].deliveries +=
+        step(peer, input::Received{peer_link, &message}).deliveries.size();
+  });
+}
+
+TEST_CASE("simulator: a seed repeats its run") {
+  const auto run = [](uint64_t seed) {
+    Network network(2, seed, {.node_timeout_ms = 1000});
+    network.start(0);
+    network.start(1);
+    network.order(0, cluster_order::Meet{network[1].ip, kFirstPort + 1, kFirstPort + 1});
+    network.run_for(3000);
+    return nodes_reply(network.view(0));
+  };
+  CHECK(run(1) == run(1));
+  CHECK(run(1) != run(2));
+}
+
+}  // namespace cobnut::cluster

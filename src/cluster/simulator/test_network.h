@@ -1,0 +1,118 @@
+// Simulated machines that run BusState, with links, disks and clocks. One seed decides all, and one
+// thread runs it.
+//
+// Links behave like TCP: they keep their order, and a cut holds their bytes back until it ends. The
+// data of a node are only an offset, which rises while a master serves, and which replicas copy.
+//
+// These rules are checked all the time: a node votes once in an epoch, also across restarts; no
+// epoch has two winners; and every message and nodes.conf that a node writes can be read.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <random>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "cluster/bus_state.h"
+
+namespace cobnut::cluster {
+
+struct Machine {
+  struct LinkEnd {
+    size_t peer;
+    LinkId peer_link;
+    uint64_t peer_life;
+    int64_t last_arrival_ms = 0;
+  };
+  // What is lost when the machine dies.
+  struct Process {
+    std::unique_ptr<BusState> state;
+    std::unordered_map<LinkId, LinkEnd> links;
+    std::vector<SlotState> slots = std::vector<SlotState>(kSlots);
+    action::SetRole role = {.is_master = true};
+    action::Serve serve;
+    int64_t tick_ms = kForever, disk_busy_until_ms = 0, writes_paused_until_ms = 0;
+    int64_t synced_ms = 0;  // 0: never, with this master
+    int64_t paused_until_ms = 0;
+    std::vector<std::function<void()>> held;  // the events that came during the pause
+
+    bool is_writable(int64_t now_ms) const {
+      return !serve.is_down && now_ms < serve.until_ms && now_ms >= writes_paused_until_ms;
+    }
+  };
+
+  std::string id, ip;
+  BusSettings settings;
+  std::string disk;  // nodes.conf
+  bool has_broken_disk = false;
+  int64_t clock_error_ms = 0;
+  bool takes_writes = false;
+  uint64_t offset = 0;
+  size_t deliveries = 0;
+  uint64_t life = 0;  // events for an earlier process are dropped
+  uint64_t voted_epoch = 0;
+  Process process;
+
+  bool is_alive() const { return process.state != nullptr; }
+};
+
+class Network {
+ public:
+  Network(size_t machines, uint64_t seed, const BusSettings& settings);
+
+  Machine& operator[](size_t machine) { return machines_[machine]; }
+  size_t size() const { return machines_.size(); }
+  int64_t now_ms() const { return now_ms_; }
+  int64_t random_below(uint64_t limit) { return static_cast<int64_t>(random_() % limit); }
+  ClusterView view(size_t machine) const { return machines_[machine].process.state->view(); }
+  bool serves(size_t machine, uint16_t slot) const;
+  // All living nodes agree on each node's address, role, health, epoch, group and slots.
+  bool has_equal_tables() const;
+
+  void run_for(int64_t ms);
+  // False: the condition was not met within the limit.
+  bool run_until(const std::function<bool()>& is_met, int64_t limit_ms, int64_t step_ms = 10);
+  std::string order(size_t machine, const ClusterOrder& order);  // returns the answer
+  Actions step(size_t machine, const Input& input);
+
+  void start(size_t machine);
+  void kill(size_t machine);
+  void pause(size_t machine, int64_t ms);
+  void cut(size_t from, size_t to, int64_t ms);  // one way
+  void break_links(size_t machine);
+
+  bool fills_disks = true;  // false saves time, if no machine will restart
+  int64_t delay_ms_max = 2, save_ms = 2;
+  std::map<uint64_t, size_t> winners;  // by epoch
+  uint64_t messages = 0;
+
+ private:
+  using Arrival = std::function<void(size_t peer, LinkId peer_link)>;
+  struct Event {
+    size_t machine;
+    uint64_t life;
+    std::function<void()> run;
+  };
+
+  void at(int64_t due_ms, size_t machine, std::function<void()> run);
+  int64_t cut_until_ms(size_t from, size_t to) const;
+  int64_t arrival_ms(size_t from, size_t to);
+  Machine* machine_at(const std::string& ip, uint16_t port);
+  void tick(size_t machine);
+  void finish(size_t machine, const Actions& actions, const std::string& conf);
+  void connect(size_t machine, const action::Connect& wanted);
+  void carry(size_t machine, LinkId link, const Arrival& arrive);
+  void close(size_t machine, LinkId link);
+  void transmit(size_t machine, const action::Send& send);
+
+  std::vector<Machine> machines_;
+  std::mt19937_64 random_;
+  int64_t now_ms_ = 1000;
+  std::multimap<int64_t, Event> events_;               // those of one time keep their order
+  std::map<std::pair<size_t, size_t>, int64_t> cuts_;  // when they end
+};
+
+}  // namespace cobnut::cluster
