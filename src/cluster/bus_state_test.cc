@@ -182,6 +182,16 @@ TEST_CASE("bus: a master that restarts empty hands over to its replica") {
   }
 }
 
+TEST_CASE("bus: a replaced master that is elected right after its start serves at once") {
+  SimulatedCluster cluster(4, 3);
+  cluster.kill(0);
+  REQUIRE(cluster.settles());
+  cluster.start(0);
+  cluster.run_for(kT / 2);
+  cluster.order(0, Failover{Failover::How::kAgreed});
+  CHECK(comes_to_serve(cluster, 0, 0, 50));
+}
+
 TEST_CASE("bus: a node that restarts at another address is found") {
   SimulatedCluster cluster(4, 3);
   cluster.kill(0);

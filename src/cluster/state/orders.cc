@@ -36,7 +36,8 @@ std::string canonical_ip(const std::string& text) {
 
 bool is_port(int64_t number) { return number > 0 && number <= UINT16_MAX; }
 
-// `owner` is this node or nullptr.
+// `owner` is this node or nullptr. Like BUMPEPOCH, this is not announced before the next heartbeat:
+// `redis-cli --cluster fix` takes a slot so, and only then protects the old owner's keys.
 Outcome assign_ranges(BusContext& bus, const std::vector<SlotRange>& ranges, Node* owner) {
   std::bitset<kSlots> named;
   for (const SlotRange& range : ranges) {
@@ -56,7 +57,6 @@ Outcome assign_ranges(BusContext& bus, const std::vector<SlotRange>& ranges, Nod
       bus.slots.assign(slot, owner);
     }
   }
-  bus.announces = owner != nullptr;
   return done();
 }
 

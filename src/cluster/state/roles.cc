@@ -85,7 +85,6 @@ bool bump_epoch(BusContext& bus) {
   bus.note("This node takes epoch " + std::to_string(myself.config_epoch) + " without a vote",
            log::Level::kVerbose);
   bus.changed();
-  bus.announces = true;
   return true;
 }
 

@@ -107,6 +107,7 @@ void Serving::yield_to_replicas(BusContext& bus) {
 }
 
 Bytes Serving::reason_to_be_down(const BusContext& bus) {
+  if (!bus.myself().is_master()) down_until_ms_ = kNever;  // it has had the news
   size_t away = 0;
   bool is_covered = bus.slots.assigned() == kSlots;
   for (const Node* node : bus.members.failing()) {
@@ -123,8 +124,7 @@ Bytes Serving::reason_to_be_down(const BusContext& bus) {
   if (!is_covered && bus.settings.requires_full_coverage)
     return "At least one hash slot is not served by any available node";
   if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
-  if (bus.myself().is_master() && bus.now_ms < down_until_ms_)
-    return "This master waits for news of its slots";
+  if (bus.now_ms < down_until_ms_) return "This master waits for news of its slots";
   return {};
 }
 
