@@ -1,7 +1,7 @@
 // All that a node decides about its cluster, as a state machine. It has no socket, clock, disk or
 // source of randomness, so the simulator runs the same code as the server. README.md has the rules.
 //
-// One thread owns it: the bus thread.
+// One thread uses it at a time: runtime/shared_state.h has the mutex.
 #pragma once
 
 #include <cstdint>

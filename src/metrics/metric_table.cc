@@ -94,7 +94,8 @@ const Metric kTable[] = {
      "this program's own version"},
     {"Server", "redis_build_id", kInfo, field<&Facts::build_id>,
      "of this program: the linker's number, another for each build"},
-    {"Server", "redis_mode", kInfo, [](const Facts& f) -> Value { return std::string(f.cluster_enabled ? "cluster" : "standalone"); },
+    {"Server", "redis_mode", kInfo,
+     [](const Facts& f) -> Value { return std::string(f.cluster_enabled ? "cluster" : "standalone"); },
      "standalone or cluster"},
     {"Server", "os", kInfo, field<&Facts::os>, "kernel, its release, the machine"},
     {"Server", "arch_bits", kInfo,
@@ -134,7 +135,8 @@ const Metric kTable[] = {
      "parts of the keyspace that are locked separately"},
     // -- Clients
     {"Clients", "connected_clients", kGauge, field<&Facts::clients>, "connections now"},
-    {"Clients", "cluster_connections", kGauge, field<&Facts::cluster_links>, "links to and from other nodes"},
+    {"Clients", "cluster_connections", kGauge, field<&Facts::cluster_links>,
+     "links to and from other nodes"},
     {"Clients", "maxclients", kGauge, field<&Facts::clients_max>, "connections at most"},
     {"Clients", "client_recent_max_input_buffer", kGauge, field<&Facts::client_input_most>,
      "the most that a client has sent and is not yet executed"},
@@ -236,7 +238,8 @@ const Metric kTable[] = {
      "the same: all replicas read the same bytes"},
     {"Memory", "mem_clients_normal", kGauge, field<&Facts::client_buffer_bytes>,
      "what clients have sent and is not yet executed, and what they are owed"},
-    {"Memory", "mem_cluster_links", kGauge, field<&Facts::cluster_link_bytes>, "messages that wait to be sent to other nodes"},
+    {"Memory", "mem_cluster_links", kGauge, field<&Facts::cluster_link_bytes>,
+     "messages that wait to be sent to other nodes"},
     {"Memory", "mem_not_counted_for_evict", kGauge, zero,
      "the part of used_memory that maxmemory does not limit: none"},
     {"Memory", "mem_aof_buffer", kGauge, field<&Facts::log_waiting_bytes>,
@@ -387,7 +390,8 @@ const Metric kTable[] = {
      "shard channels with a subscriber"},
     {"Stats", "latest_fork_usec", kGauge, zero, "the process never forks"},
     {"Stats", "total_forks", kCounter, zero, "the process never forks"},
-    {"Stats", "migrate_cached_sockets", kGauge, field<&Facts::migrate_links>, "connections that are kept for the next MIGRATE"},
+    {"Stats", "migrate_cached_sockets", kGauge, field<&Facts::migrate_links>,
+     "connections that are kept for the next MIGRATE"},
     {"Stats", "active_defrag_hits", kCounter, field<&Facts::blocks_moved>,
      "entries that were moved together"},
     {"Stats", "active_defrag_misses", kCounter, field<&Facts::keys_not_moved>,
@@ -530,7 +534,9 @@ const Metric kTable[] = {
     {"CPU", "used_cpu_user_children", kCounter, field<&Facts::cpu_user_children_s>,
      "seconds of ended child processes", 6},
     // -- Cluster
-    {"Cluster", "cluster_enabled", kGauge, [](const Facts& f) -> Value { return uint64_t{f.cluster_enabled}; }, "option cluster-enabled"},
+    {"Cluster", "cluster_enabled", kGauge,
+     [](const Facts& f) -> Value { return uint64_t{f.cluster_enabled}; },
+     "option cluster-enabled"},
 };
 
 }  // namespace

@@ -1,8 +1,8 @@
 // The cluster as the server sees it: a thread with a loop, which owns the sockets of the bus and
-// performs the actions of BusState. An epoch or a vote is on disk before a message shows it.
+// performs the actions of BusState. An epoch or a vote is on disk before a message shows it (I26).
 //
-// The thread enters no shard and waits for none. It posts jobs to the loops, so a slow script does
-// not make the node look dead.
+// The thread enters no shard and waits for none (I27). It posts jobs to the loops, so a slow script
+// does not make the node look dead.
 #pragma once
 
 #include <atomic>

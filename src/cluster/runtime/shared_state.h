@@ -3,7 +3,7 @@
 // command of a client sees the result.
 //
 // This class keeps the order of the stages of Actions. While the shards of a master have not
-// followed a change, nothing is saved or sent, and the view stays the old one.
+// followed a change, nothing is saved or sent, and the view stays the old one (I22).
 //
 // Any thread. The mutex is never held during I/O, nor while a shard is entered or left (I17).
 #pragma once
