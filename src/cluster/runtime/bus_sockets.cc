@@ -125,19 +125,28 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
 
 void BusSockets::on_message(BusLink& link, Bytes raw) {
   if (raw.empty()) return state_.step(input::Received{link.id(), nullptr});
+  if (postponed_.empty() && take(link, raw)) return;
+  postponed_.emplace_back(link.id(), raw);
+  rest(link);
+}
+
+// False: the state takes no message now.
+bool BusSockets::take(BusLink& link, Bytes raw) {
   BusMessage message;
   const ReadError error = read_message(raw, &message);
-  if (error == ReadError::kNotABus) return link.fail("the peer is no node of a cluster");
+  if (error == ReadError::kNotABus) link.fail("the peer is no node of a cluster");
   if (error == ReadError::kBroken && may_warn())
     log::warning("cluster", "a malformed message of %s is skipped", link.peer_address().c_str());
-  if (error != ReadError::kNone) return;
-  state_.step(input::Received{link.id(), &message});
+  if (error != ReadError::kNone) return true;
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
-  if (publishes && channels_.is_full()) {  // it waits like a client that publishes (C3)
-    link.rest(true);
-    links_rest_ = true;
-  }
+  if (publishes && channels_.is_full()) rest(link);  // it waits like a client that publishes (C3)
+  return state_.receive({link.id(), &message});
+}
+
+void BusSockets::rest(BusLink& link) {
+  link.rest(true);
+  links_rest_ = true;
 }
 
 // All messages are queued first, so that a link needs one system call for many of them.
@@ -163,6 +172,15 @@ void BusSockets::check_queue(BusLink& link) {
   link.fail("its queue is too long");
 }
 
+// ---- turns of the loop
+
+void BusSockets::begin_turn() {
+  for (; !postponed_.empty(); postponed_.pop_front()) {
+    BusLink* const link = find(postponed_.front().first);
+    if (link != nullptr && !take(*link, postponed_.front().second)) return;
+  }
+}
+
 void BusSockets::tick() {
   facts_changed_ = true;  // the lengths of the queues
   if (!std::exchange(listeners_rest_, false)) return;
@@ -171,7 +189,7 @@ void BusSockets::tick() {
 
 void BusSockets::end_turn() {
   std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
-  if (links_rest_ && !channels_.is_full()) {
+  if (links_rest_ && postponed_.empty() && !channels_.is_full()) {
     links_rest_ = false;
     for (const auto& [id, link] : links_) link->rest(false);
   }

@@ -3,6 +3,7 @@
 // Owner: the bus thread; the main thread before that runs.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <span>
@@ -34,6 +35,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void close(LinkId id);
   void fail(LinkId id, const char* why);  // closes it, and tells the state
   void send(std::span<const action::Send> sends);
+  void begin_turn();
   void tick();
   void end_turn();
 
@@ -57,6 +59,8 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void add_outgoing(const action::Connect& to, Result<int> fd);
   void add(LinkId id, int fd, bool is_outgoing);
   BusLink* find(LinkId id);  // nullptr: it is closed
+  bool take(BusLink& link, Bytes raw);
+  void rest(BusLink& link);
   void check_queue(BusLink& link);
   bool may_warn();
 
@@ -68,6 +72,8 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
   std::map<LinkId, Lookup> lookups_;
+  // Messages that came during a transaction. Their links rest, so it is one read of each at most.
+  std::deque<std::pair<LinkId, std::string>> postponed_;
   bool listeners_rest_ = false;
   bool links_rest_ = false;
   bool facts_changed_ = false;

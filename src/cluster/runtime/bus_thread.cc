@@ -164,9 +164,15 @@ void BusThread::tell_shards(Effects* effects) {
   nudge();
 }
 
-// A message may change slots while this thread waits. The answer would then wait for the shards
+// Another input may change slots while this thread waits. The answer would then wait for the shards
 // that it holds, so it applies such changes itself.
 Cluster::Answer BusThread::carry_out(ClusterOrder order, Effects* effects) {
+  if (state_.begin_transaction()) {
+    post_job([this](Effects*) {  // it gets the shards when the transaction has ended
+      state_.end_transaction();
+      nudge();
+    });
+  }
   const auto promise = std::make_shared<std::promise<Answer>>();
   std::future<Answer> answer = promise->get_future();
   const auto done = [promise](const Answer& given) { promise->set_value(given); };
@@ -196,6 +202,7 @@ bool BusThread::before_poll() {
 void BusThread::after_poll() {
   awake();
   deliver_all();
+  sockets_.begin_turn();
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms >= state_.next_tick_ms()) tick(now_ms);
   static_cast<void>(perform(state_.take_work()));  // the state hears of a failure

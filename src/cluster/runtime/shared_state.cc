@@ -51,8 +51,15 @@ void SharedState::step(const Input& input) {
   step_locked(input);
 }
 
+bool SharedState::receive(const input::Received& received) {
+  const MutexLock lock(mutex_);
+  if (!in_transaction_) step_locked(received);
+  return !in_transaction_;
+}
+
 void SharedState::tick(input::Tick tick) {
   const MutexLock lock(mutex_);
+  if (in_transaction_) return;
   const bool gets_master = actions_.role ? !actions_.role->is_master : changes_role_ && !is_master_;
   if (gets_master) {  // the facts are still those of the old stream
     tick.offset = 0;
@@ -142,6 +149,16 @@ void SharedState::end_change() {
   has_work_ = true;
 }
 
+bool SharedState::begin_transaction() {
+  const MutexLock lock(mutex_);
+  return !std::exchange(in_transaction_, true);
+}
+
+void SharedState::end_transaction() {
+  const MutexLock lock(mutex_);
+  in_transaction_ = false;
+}
+
 // A link must not lose a message from its middle, so it is closed.
 void SharedState::limit_waiting_sends() {
   const auto is_heartbeat = [](const action::Send& send) { return !send.is_publication; };
@@ -182,7 +199,8 @@ BusWork SharedState::take_work() {
 
 int64_t SharedState::next_turn_ms() {
   const MutexLock lock(mutex_);
-  return has_work_ ? 0 : state_.next_tick_ms();
+  if (has_work_) return 0;
+  return in_transaction_ ? kForever : state_.next_tick_ms();
 }
 
 int64_t SharedState::next_tick_ms() {

@@ -48,6 +48,7 @@ class SharedState {
 
   // -- inputs
   void step(const Input& input);
+  bool receive(const input::Received& received);  // false: not now, a transaction runs
   void tick(input::Tick tick);
   LinkId accept(std::string peer_ip, std::string own_ip);
   void order(ClusterOrder order, Cluster::Done done);
@@ -59,6 +60,10 @@ class SharedState {
   // -- for the thread that holds all shards, which applies the change between the two calls
   LocalChange begin_change();
   void end_change();
+  // Neither a message nor a tick comes between the orders of one transaction. Else the old owner
+  // could claim a slot back between DELSLOTS and ADDSLOTS. False: it has begun already.
+  bool begin_transaction();
+  void end_transaction();
 
   // -- for the bus thread
   BusWork take_work();
@@ -86,6 +91,7 @@ class SharedState {
   BusSettings settings_ GUARDED_BY(mutex_);
   BusFaults faults_ GUARDED_BY(mutex_);
   bool runs_ GUARDED_BY(mutex_) = false;
+  bool in_transaction_ GUARDED_BY(mutex_) = false;
 
   Actions actions_ GUARDED_BY(mutex_);
   bool has_work_ GUARDED_BY(mutex_) = false;

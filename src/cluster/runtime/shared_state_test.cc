@@ -41,6 +41,19 @@ TEST_CASE_FIXTURE(StartedState, "a new slot is neither shown nor saved before th
   CHECK(work.actions.answers.size() == 1);
 }
 
+TEST_CASE_FIXTURE(StartedState, "no message and no tick comes into a transaction") {
+  const LinkId link = state.accept("127.0.0.1", "127.0.0.1");
+  state.take_work();
+  CHECK(state.begin_transaction());
+  CHECK(!state.begin_transaction());
+  CHECK(!state.receive({link, nullptr}));
+  state.tick({});
+  CHECK(state.next_turn_ms() == kForever);
+  state.end_transaction();
+  CHECK(state.next_turn_ms() < kForever);
+  CHECK(state.receive({link, nullptr}));
+}
+
 TEST_CASE_FIXTURE(StartedState, "after the stop each order has an answer, and no slot changes") {
   add_slot(7);
   CHECK(answers.empty());
