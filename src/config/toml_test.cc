@@ -187,9 +187,9 @@ TEST_CASE("values that are nearly TOML are told with what to write, all at once"
 TEST_CASE("commands are renamed in a table of their own") {
   std::string renamed;
   ConfigReading reading;
-  reading.rename_command = [&](Bytes from, Bytes to) -> Result<bool> {
+  reading.rename_command = [&](Bytes from, Bytes to) -> Status {
     renamed += std::string(from) + ">" + std::string(to) + " ";
-    return true;
+    return Ok{};
   };
   read_toml("[rename-command]\nFLUSHALL = \"\"\nconfig = \"b840\"\nget = 1\n", "c.toml", reading);
   CHECK(renamed == "FLUSHALL> config>b840 ");
