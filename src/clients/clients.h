@@ -54,6 +54,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::atomic<uint64_t> output_bytes{0};  // not yet taken by the socket
   std::atomic<bool> no_evict{false};
   std::atomic<bool> no_touch{false};
+  std::atomic<bool> reads_replica{false};
   std::atomic<bool> monitor{false};
   std::atomic<bool> authenticated{true};
   std::atomic<int> queued{-1};             // commands since MULTI; -1: not between MULTI and EXEC

@@ -74,6 +74,10 @@ class Session : public SessionState {
     info_->no_touch.store(no_touch, std::memory_order_relaxed);
     look_for_modes();
   }
+  void set_reads_replica(bool reads_replica) {
+    client.reads_replica = reads_replica;
+    info_->reads_replica.store(reads_replica, std::memory_order_relaxed);
+  }
   // Between MULTI and EXEC (transaction.h).
   bool queueing() const { return queueing_; }
   void set_queueing(bool queueing) {

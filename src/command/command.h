@@ -24,6 +24,8 @@ struct Client {
   int db = 0;
   int resp = 2;
   bool authenticated = true;
+  bool routed = false;         // it may be sent to another server (executor/redirects.h)
+  bool reads_replica = false;  // READONLY: a replica answers its reads all the same
   bool no_touch = false;
   bool local = true;        // connected from this machine
   bool monitor = false;     // after MONITOR: it may not use keys any more

@@ -1,5 +1,7 @@
 #include "executor/admission.h"
 
+#include <cstddef>
+#include <cstring>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -8,6 +10,7 @@
 #include "base/text.h"
 #include "clients/transaction.h"
 #include "executor/eviction.h"
+#include "executor/redirects.h"
 
 namespace cobnut {
 namespace {
@@ -89,6 +92,16 @@ Bytes may_be_queued(const Question& q) {
   return (q.flags() & kNoMulti) ? err::kNotInMulti : Bytes();
 }
 
+[[gnu::noinline]] Bytes redirect_error(Way way, const Question& q) {
+  std::string error = redirect(way, q);
+  return error.empty() ? Bytes() : say(std::move(error));
+}
+
+template <Way way>
+[[gnu::always_inline]] inline Bytes belongs_here(const Question& q) {
+  return q.client.routed ? redirect_error(way, q) : Bytes();
+}
+
 [[gnu::always_inline]] inline Bytes has_memory(const Question& q) {
   if (!(q.flags() & kDenyOom) || q.client.over_limit) return {};
   if (q.server.options.current().maxmemory == 0) return {};
@@ -166,13 +179,17 @@ constexpr uint32_t kWriting = ways({kRun, kQueue, kTransaction, kInTransaction, 
 struct Check {
   uint32_t ways;
   Bytes (*error)(const Question&);
+  bool passes_plain = false;  // a plain client always passes it: see is_plain()
 };
 constexpr Check kChecks[] = {
     {ways({kScript}), script_may_call},
     {~ways({kScript, kTransaction}), is_known},
     {~ways({kScript, kTransaction}), has_arity},
-    {kForClients, is_authenticated},
+    {kForClients, is_authenticated, true},
     {ways({kQueue}), may_be_queued},
+    {ways({kRun, kServe}), belongs_here<kRun>, true},
+    {ways({kQueue}), belongs_here<kQueue>},
+    {ways({kScript}), belongs_here<kScript>},
     {ways({kScript}), script_declared_keys},
     {kNeedingMemory, has_memory},
     {ways({kQueue}), queue_has_memory},
@@ -185,13 +202,14 @@ constexpr Check kChecks[] = {
 };
 
 // The checks of one way, one after the other and without a loop or a call.
-template <Way way, size_t... I>
+template <Way way, bool kPlain, size_t... I>
 [[gnu::always_inline]] inline Bytes first_error(const Question& question,
                                                 std::index_sequence<I...>) {
   Bytes error;
   const auto passes = [&]<size_t i>(std::integral_constant<size_t, i>)
       __attribute__((always_inline)) {
-    if constexpr ((kChecks[i].ways & static_cast<uint32_t>(way)) != 0)
+    if constexpr ((kChecks[i].ways & static_cast<uint32_t>(way)) != 0 &&
+                  !(kPlain && kChecks[i].passes_plain))
       error = kChecks[i].error(question);
     return error.empty();
   };
@@ -199,9 +217,17 @@ template <Way way, size_t... I>
   return error;
 }
 
-template <Way way>
+template <Way way, bool kPlain = false>
 [[gnu::always_inline]] inline Bytes first_error(const Question& question) {
-  return first_error<way>(question, std::make_index_sequence<std::size(kChecks)>());
+  return first_error<way, kPlain>(question, std::make_index_sequence<std::size(kChecks)>());
+}
+
+// Whether the client is authenticated and not routed. One instruction compares both flags.
+[[gnu::always_inline]] inline bool is_plain(const Client& client) {
+  constexpr size_t kAt = offsetof(Client, authenticated);
+  static_assert(offsetof(Client, routed) == kAt + 1);
+  constexpr bool kPlain[] = {true, false};
+  return std::memcmp(reinterpret_cast<const char*>(&client) + kAt, kPlain, sizeof kPlain) == 0;
 }
 
 }  // namespace
@@ -229,10 +255,15 @@ Bytes refusal(Way way, const Question& question) {
   return {};
 }
 
-Bytes refusal_to_run(const Question& question) { return first_error<kRun>(question); }
+Bytes refusal_to_run(const Question& question) {
+  if (is_plain(question.client)) [[likely]]
+    return first_error<kRun, true>(question);
+  return refusal(kRun, question);
+}
 
 void reply_refusal(const Request& request, Bytes error, Reply& reply) {
-  if (request.spec == nullptr || request.spec->route != Route::kQueued) return reply.error(error);
+  if (request.spec == nullptr || request.spec->route != Route::kQueued || is_redirect(error))
+    return reply.error(error);
   constexpr Bytes kPrefix = "ERR ";
   if (error.starts_with(kPrefix)) error.remove_prefix(kPrefix.size());
   reply.error("EXECABORT Transaction discarded because of: " + std::string(error));
@@ -257,13 +288,21 @@ uint32_t all_flags(const Request& request) {
   return flags_of(*request.spec, request.args.words()) | queued_flags(request);
 }
 
+// During FAILOVER both servers are replicas for a moment, and would send a client to and fro.
+bool awaits_new_master(const Question& q) {
+  return q.client.routed && !q.client.reads_replica && (q.flags() & kReadonly) &&
+         q.server.pause.is_behind(Pause::Behind::kHandover) &&
+         q.server.replication.is_replica.load();
+}
+
 }  // namespace
 
 // A request that will be refused does not wait.
 bool is_paused(const Request& request, int64_t now_ms, Server& server) {
   const uint32_t flags = all_flags(request);
   const Question question{request, request.session->client, server, nullptr, flags};
-  return is_authenticated(question).empty() && server.pause.stops(flags, now_ms);
+  if (!is_authenticated(question).empty()) return false;
+  return server.pause.stops(flags, now_ms) || awaits_new_master(question);
 }
 
 bool must_publish_later(const Request& request, const Server& server) {

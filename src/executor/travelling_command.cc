@@ -9,6 +9,7 @@
 #include "executor/held_shards.h"
 #include "executor/key_waits.h"
 #include "executor/log_needs.h"
+#include "executor/multi.h"
 
 namespace cobnut {
 namespace {
@@ -81,6 +82,7 @@ void Completion::deliver() {
   const std::vector<std::string>* const words = shown_words_ ? &*shown_words_ : nullptr;
   home_.clock().account(request, {outcome_, took_ns_, error_code_, words});
   if (home_.clock().weighs()) home_.clock().weigh(request, output_.bytes(), words);
+  if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
   if (tells_of_keys(*spec_)) session_.need_log(log_needs_);
   if (session_.info().key_wait != nullptr) {
     home_.begin_wait(session_);

@@ -26,8 +26,12 @@ void cmd_client_id(Context& cx, Args) {
   cx.reply.integer(static_cast<int64_t>(cx.session->client.id));
 }
 
-// With "redirect", a replica may answer with the address of its master. This server never does.
-void cmd_client_capa(Context& cx, Args) { cx.reply.ok(); }
+// With "redirect", a replica answers with the address of its master. Other words are ignored.
+void cmd_client_capa(Context& cx, Args args) {
+  for (const Bytes word : args.words().subspan(2))
+    cx.session->client.routed |= equal_ignore_case(word, "redirect");
+  cx.reply.ok();
+}
 
 void cmd_client_getname(Context& cx, Args) {
   const std::string name = cx.server.clients.name(cx.session->info());
@@ -178,7 +182,7 @@ constexpr Bytes kHelp[] = {
     "CACHING (YES|NO)",
     "    Whether the keys of the next command are tracked, after TRACKING with OPTIN or OPTOUT.",
     "CAPA <capability> ...",
-    "    Tells what the client is able to do. \"redirect\" has no effect.",
+    "    Tells what the client is able to do. \"redirect\": a replica sends it to its master.",
     "GETNAME",
     "    The name of this connection.",
     "GETREDIR",

@@ -62,6 +62,7 @@ std::string flags_of(const ClientInfo& info, const Session& asking) {
   if (info.id == asking.client.id && asking.closing) flags += 'c';
   if (info.killed.load(std::memory_order_relaxed)) flags += 'A';
   if (info.unix_socket) flags += 'U';
+  if (info.reads_replica.load(std::memory_order_relaxed)) flags += 'r';
   if (info.no_evict.load(std::memory_order_relaxed)) flags += 'e';
   if (info.no_touch.load(std::memory_order_relaxed)) flags += 'T';
   return flags.empty() ? "N" : flags;

@@ -38,6 +38,12 @@ void cmd_select(Context& cx, Args args) {
   cx.reply.ok();
 }
 
+template <bool kReadsReplica>
+void cmd_read_mode(Context& cx, Args) {
+  cx.session->set_reads_replica(kReadsReplica);
+  cx.reply.ok();
+}
+
 void cmd_quit(Context& cx, Args) {
   cx.session->close_after_reply();
   cx.reply.ok();
@@ -160,6 +166,7 @@ void cmd_reset(Context& cx, Args) {
   set_protocol(cx, 2);
   set_authenticated(session, cx.server.options.current().requirepass.empty());
   session.set_no_touch(false);
+  session.set_reads_replica(false);
   if (session.replies() != Session::Replies::kSkip) session.set_replies(Session::Replies::kOn);
   session.info().no_evict.store(false, std::memory_order_relaxed);
   cx.server.clients.set_name(session.info(), {});
@@ -227,6 +234,24 @@ constexpr CommandSpec kTable[] = {
      .summary = "Closes the connection.",
      .deprecated_since = "7.2.0",
      .replaced_by = "just closing the connection"},
+    {.name = "readonly",
+     .run = cmd_read_mode<true>,
+     .arity = 1,
+     .flags = kLoading | kStale | kFast,
+     .acl = "@connection",
+     .group = "cluster",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .summary = "Lets a replica answer the client's reads instead of redirecting them."},
+    {.name = "readwrite",
+     .run = cmd_read_mode<false>,
+     .arity = 1,
+     .flags = kLoading | kStale | kFast,
+     .acl = "@connection",
+     .group = "cluster",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .summary = "Ends READONLY."},
     {.name = "reset",
      .run = cmd_reset,
      .arity = 1,

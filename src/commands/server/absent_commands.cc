@@ -7,8 +7,7 @@
 namespace cobnut {
 namespace {
 
-constexpr Bytes kNames[] = {"asking",   "cluster",   "migrate",
-                            "readonly", "readwrite", "restore-asking"};
+constexpr Bytes kNames[] = {"asking", "cluster", "migrate", "restore-asking"};
 
 }  // namespace
 
