@@ -79,8 +79,15 @@ void WaitingClients::wake(uint64_t client, Wake how) {
     if (session->blocked->keys == nullptr) executor_.counters().errors.add();
   }
   output.close();
-  if (const auto keys = session->blocked->keys) forget_keys(server_, keys, executor_.port());
-  end_wait(*session, output, 0, reply.error_code());
+  Bytes error_code = reply.error_code();
+  if (const auto keys = session->blocked->keys) {
+    forget_keys(server_, keys, executor_.port());
+    if (how == Wake::kRoleChanged) {  // it counts as rejected, and not as failed
+      executor_.clock().account({session, &keys->spec, keys->words.args()},
+                                {Outcome::kRejected, 0, std::exchange(error_code, {})});
+    }
+  }
+  end_wait(*session, output, 0, error_code);
 }
 
 void WaitingClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns,
