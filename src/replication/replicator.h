@@ -3,6 +3,11 @@
 //
 // The role changes on the thread that holds all shards, since no command may see half of it. The
 // replication thread hears of it by a message. It first ends what it does in the old role.
+//
+//   replicator.cc           the thread, and what INFO tells
+//   replicator_roles.cc     REPLICAOF and FAILOVER
+//   replicator_history.cc   ids, and bookmarks for the next start
+//   replicator_waits.cc     WAIT, and the wait for replicas before the process ends
 #pragma once
 
 #include <atomic>
@@ -70,6 +75,7 @@ class Replicator final : public Replication,
 
  private:
   static constexpr int64_t kTickMs = 100;
+  static constexpr size_t kIdDigits = Bookmark::kIdDigits;
   struct Role {
     std::optional<MasterLink::Master> master;  // nothing: this server is the master
     uint64_t epoch = 0;

@@ -1,0 +1,201 @@
+// The role of a Replicator: how it changes, and what clients may do in each.
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "executor/executor.h"
+#include "executor/held_shards.h"
+#include "replication/replicator.h"
+
+namespace cobnut::replication {
+
+// ---- roles. REQUIRES: all shards are held, or no loop runs.
+
+void Replicator::change_role(bool is_replica) {
+  ReplicationState& state = server_.replication;
+  state.epoch.fetch_add(1);
+  state.is_replica.store(is_replica);
+  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
+  const MutexLock lock(mutex_);
+  judge();
+}
+
+void Replicator::follow_options(const Options& options) {
+  const MutexLock lock(mutex_);
+  rules_ = {.read_only = options.replica_read_only,
+            .serves_stale = options.replica_serve_stale_data,
+            .replicas_least = options.min_replicas_to_write,
+            .lag_most_ms = options.min_replicas_max_lag * 1000};
+  judge();
+}
+
+void Replicator::judge() {
+  ReplicationState& state = server_.replication;
+  const Rules rules = rules_;
+  const bool is_replica = state.is_replica.load();
+  state.is_read_only.store(is_replica && rules.read_only);
+  const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaFacts& replica) {
+    return replica.state == ReplicaState::kOnline && replica.silent_ms <= rules.lag_most_ms;
+  });
+  state.lacks_replicas.store(!is_replica && rules.lag_most_ms > 0 && good < rules.replicas_least);
+  server_.saving.watch_writes(Saving::kReplicationWatches,
+                              state.is_read_only.load() || state.lacks_replicas.load());
+  const bool is_stale = is_replica && facts_.link != LinkState::kConnected;
+  state.refuses_stale.store(is_stale && !rules.serves_stale);
+  server_.pause.set_stale(state.refuses_stale.load());
+}
+
+bool Replicator::follow(const std::string& host, int64_t port) { return follow(host, port, false); }
+
+bool Replicator::follow(const std::string& host, int64_t port, bool takes_over) {
+  const bool was_master = !server_.replication.is_replica.load();
+  {
+    const MutexLock lock(mutex_);
+    if (!was_master && facts_.master_host == host && facts_.master_port == port) return false;
+    facts_.link = LinkState::kConnect;
+    facts_.master_host = host;
+    facts_.master_port = port;
+  }
+  change_role(true);
+  for (const auto& client : server_.clients.all()) {
+    if (was_master) wake_client(*client, Wake::kRoleChanged);
+  }
+  static_cast<void>(server_.options.update([&](Options& options) -> Status {
+    options.replicaof = host + " " + std::to_string(port);
+    return Ok{};
+  }));
+  log::info("replication", "this server is a replica of %s:%lld from now on", host.c_str(),
+            static_cast<long long>(port));
+  post_role({MasterLink::Master{host, port, 0, takes_over}});
+  return true;
+}
+
+void Replicator::lead() {
+  if (!server_.replication.is_replica.load()) return;
+  {
+    const MutexLock lock(mutex_);
+    facts_.link = LinkState::kNone;
+    facts_.second_id = std::exchange(facts_.id, random_hex(kIdDigits));
+    facts_.second_offset = applier_.offset() + 1;
+    offset_.store(applier_.offset());
+  }
+  if (!history().empty()) sender_.begin_leading();
+  change_role(false);
+  static_cast<void>(server_.options.update([](Options& options) -> Status {
+    options.replicaof.clear();
+    return Ok{};
+  }));
+  log::info("replication", "MASTER MODE enabled: this server is a master from now on");
+  post_role({});
+}
+
+void Replicator::post_role(Role role) {
+  role.epoch = server_.replication.epoch.load();
+  if (role.master) role.master->epoch = role.epoch;
+  post_call([this, role = std::move(role)] {
+    next_role_ = role;
+    settle_role();
+  });
+}
+
+// ---- roles, on the replication thread
+
+// What the old master has sent is applied or dropped before that.
+void Replicator::settle_role() {
+  if (!next_role_ || !applier_.is_idle()) return;
+  const Role role = *std::exchange(next_role_, std::nullopt);
+  if (role.epoch != server_.replication.epoch.load()) return;  // it has changed once more
+  role.master ? begin_link(*role.master) : begin_leading();
+  publish_facts();
+}
+
+void Replicator::begin_link(MasterLink::Master master) {
+  if (link_ == nullptr) {
+    sender_.follow();
+    applier_.begin(sender_.offset(), applier_.database());
+    const MutexLock lock(mutex_);
+    has_history_ = sender_.counts();
+  }
+  tell_history();
+  sender_.close_replicas("this server has another master");
+  MasterLink::Home& home = *this;
+  link_ = std::make_unique<MasterLink>(home, std::move(master));
+  link_->tick(monotonic_clock_ms());
+}
+
+void Replicator::begin_leading() {
+  link_.reset();
+  tell_history();
+  sender_.close_replicas("this server is a master now");
+  sender_.lead(!history().empty());
+}
+
+// ---- FAILOVER
+
+// REQUIRES: all shards are held, as for abort_handover().
+Bytes Replicator::hand_over(const HandoverOrder& order) {
+  if (server_.replication.is_replica.load()) return err::kFailoverOnReplica;
+  const MutexLock lock(mutex_);
+  if (handover_.state() != Handover::State::kNone) return err::kFailoverRuns;
+  const Bytes refused = Handover::refusal(order, facts_.replicas);
+  if (!refused.empty()) return refused;
+  handover_.begin(order, monotonic_clock_ms());
+  server_.pause.begin_behind(Pause::Behind::kHandover);
+  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+  return {};
+}
+
+Bytes Replicator::abort_handover() {
+  {
+    const MutexLock lock(mutex_);
+    if (handover_.state() == Handover::State::kNone) return err::kFailoverNone;
+  }
+  end_handover();
+  return {};
+}
+
+// A replica that was to take over, and did not, leaves this server as it was: the master. REQUIRES:
+// all shards are held.
+void Replicator::end_handover() {
+  bool begun = false;
+  {
+    const MutexLock lock(mutex_);
+    begun = handover_.state() == Handover::State::kHandsOver;
+    handover_.end();
+  }
+  if (begun) lead();
+  const bool is_replica = server_.replication.is_replica.load();
+  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
+  server_.pause.end_behind(Pause::Behind::kHandover);
+  server_.resume_clients();
+}
+
+void Replicator::tend_handover(int64_t now_ms) {
+  std::optional<ReplicaFacts> chosen;
+  {
+    const MutexLock lock(mutex_);
+    chosen = handover_.choose(facts_.replicas, sender_.offset(), now_ms);
+    if (!chosen && !handover_.is_late(now_ms)) return;
+  }
+  if (chosen) {
+    log::info("replication", "Failover target %s:%d is synced, failing over.",
+              chosen->address.c_str(), chosen->port);
+    run_with_all_shards(server_, [this, to = *chosen] { follow(to.address, to.port, true); });
+  } else {
+    log::info("replication", "Failover aborted: no replica had everything in time");
+    run_with_all_shards(server_, [this] { abort_handover(); });
+  }
+}
+
+void Replicator::handed_over(bool done) {
+  log::info("replication", done ? "Failover complete" : "Failover failed: this server goes on");
+  if (done) {
+    const MutexLock lock(mutex_);
+    handover_.end();
+  }
+  run_with_all_shards(server_, [this] { end_handover(); });
+}
+
+}  // namespace cobnut::replication
