@@ -1,6 +1,8 @@
 #include "replication/converter.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdlib>
 #include <cstring>
 #include <iterator>
 
@@ -40,6 +42,32 @@ std::string in_resp(std::span<const Bytes> words) {
   for (const Bytes word : words)
     text.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
   return text;
+}
+
+// The words of a command that are scores, or bounds of scores.
+struct ScoreWords {
+  size_t first = 0, end = 0, step = 1;
+  bool has(size_t word) const { return word >= first && word < end && (word - first) % step == 0; }
+};
+
+ScoreWords score_words(std::span<const Bytes> words) {
+  if (equal_ignore_case(words[0], "zincrby")) return {2, 3};
+  if (equal_ignore_case(words[0], "zremrangebyscore")) return {2, 4};
+  if (!equal_ignore_case(words[0], "zadd")) return {};
+  size_t first = 2;
+  while (first < words.size() && !parse_double(words[first])) first++;  // options
+  return {first, words.size(), 2};
+}
+
+// Another spelling of a score that only strtod() reads. Empty: every server reads it as it is.
+std::string respelled(Bytes score) {
+  const Bytes bracket = score.substr(0, score.starts_with('(') ? 1 : 0);
+  score.remove_prefix(bracket.size());
+  double value = 0;
+  const char* const end = score.data() + score.size();
+  const std::from_chars_result read = std::from_chars(score.data(), end, value);
+  if (read.ec == std::errc() && read.ptr == end) return {};
+  return std::string(bracket) + format_double(std::strtod(std::string(score).c_str(), nullptr));
 }
 
 struct ExpiryWords {
@@ -103,11 +131,23 @@ void Converter::convert(const Record& record, bool more) {
 
 void Converter::write_words(std::span<const Bytes> words) {
   const Known known = who_knows(words[0]);
-  if (known == Known::kByAll) return command(words);
+  if (known == Known::kByAll) {
+    const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
+    return is_of_zset ? write_with_scores(words) : command(words);
+  }
   if (known == Known::kByCobnut || !know_field_deadlines_)
     return command({"ECHO", std::string(kHiddenMark) + in_resp(words)});
   bare_field_deadlines_++;
   command(words);
+}
+
+void Converter::write_with_scores(std::span<const Bytes> words) {
+  const ScoreWords scores = score_words(words);
+  count('*', words.size());
+  for (size_t i = 0; i < words.size(); i++) {
+    const std::string other = scores.has(i) ? respelled(words[i]) : std::string();
+    word(other.empty() ? words[i] : other);
+  }
 }
 
 // A payload is the value, its version, and the sum of both.

@@ -9,6 +9,7 @@
 //   what only Cobnut knows     ECHO, whose word is kHiddenMark and the command in RESP. Cobnut runs
 //                              that, and other servers ignore it. They would drop a whole
 //                              transaction for one command that they do not know.
+//   scores like 0x10           in decimal, since Valkey 9 reads no other spelling
 //   copies of the log's cycles nothing
 //
 // Memory: values with deadlines are built anew, so one of them is in memory a second time. All
@@ -52,6 +53,7 @@ class Converter {
   // Somebody begins to read here, who does not know what was selected before. So the next command
   // gets a SELECT.
   void forget_database() { db_ = kNone; }
+  int database() const { return db_ == kNone ? 0 : db_; }  // that readers have selected
 
   // Whether all replicas know HPEXPIREAT and HPERSIST. Otherwise these are hidden.
   void set_know_field_deadlines(bool know) { know_field_deadlines_ = know; }
@@ -68,6 +70,7 @@ class Converter {
   static bool read(Bytes* records, Parsed* parsed);
   void convert(const Record& record, bool more);
   void write_words(std::span<const Bytes> words);
+  void write_with_scores(std::span<const Bytes> words);
   void write_value(const Record& record, Bytes body);
   void write_timed_value(const Record& record);
   void select(int db);

@@ -60,6 +60,18 @@ struct Conversion {
   std::string run() { return shown(bytes()); }
 };
 
+TEST_CASE("converter: scores that only strtod() reads are sent in decimal") {
+  Conversion c;
+  c.add({"zadd", "0x1", "XX", "CH", "0x10", "0x2", "1.50", "0x3", "-0X.8", "c"});
+  c.add({"zincrby", "z", "0x1p2", "0x4"});
+  c.add({"zremrangebyscore", "z", "(0x10", "1e999"});
+  c.add({"zremrangebyscore", "z", "", " 5"});
+  c.add({"ZREM", "z", "0x10"});
+  CHECK(c.run() ==
+        "SELECT 0; zadd 0x1 XX CH 16 0x2 1.50 0x3 -0.5 c; zincrby z 4 0x4; "
+        "zremrangebyscore z (16 inf; zremrangebyscore z 0 5; ZREM z 0x10");
+}
+
 TEST_CASE("converter: words stay, and SELECT stands where the database changes") {
   Conversion to;
   to.add({"set", "k", "v"}, 3);
