@@ -20,7 +20,7 @@ struct Function {
   std::string name;
   std::string description;
   std::vector<std::string> flag_names;
-  ScriptFlags flags;
+  ScriptFlags flags{.declared = true};  // also if it names none
 };
 
 struct Library {
