@@ -101,8 +101,9 @@ struct Options {
   bool rdbcompression = true;
   bool rdbchecksum = true;
   bool stop_writes_on_bgsave_error = true;
-  int64_t key_load_delay = 0;  // us for each key; negative: one for so many keys
-  bool appendonly = false;     // the data log
+  int64_t key_load_delay = 0;      // us for each key; negative: one for so many keys
+  int64_t rdb_key_save_delay = 0;  // the same
+  bool appendonly = false;         // the data log
   AppendFsync appendfsync = AppendFsync::kEverysec;
   uint64_t auto_aof_rewrite_min_size = 64 << 20;  // bytes
   int64_t auto_aof_rewrite_percentage = 100;      // 0: never

@@ -125,7 +125,6 @@ const Option kTable[] = {
            {.hidden = true}),
     yes_no("no-appendfsync-on-rewrite", "no", kOwnLog),
     yes_no("rdb-del-sync-files", "no", kOneSync),
-    number("rdb-key-save-delay", "0", INT_MIN, INT_MAX, kOwnTests, {.hidden = true}),
     name_of(kVersionCheck, "rdb-version-check", "strict", kKnownFiles),
     yes_no("rdb-save-incremental-fsync", "yes", kSyncsInPieces),
     name_of(kSanitize, "sanitize-dump-payload", "no", kSanitizesAlways),

@@ -146,6 +146,15 @@ const Option kTable[] = {
      .runtime = true,
      .doc = "What a replica does if a command of its master fails: it logs that and goes on, or "
             "it ends the process."},
+    {.table = "redis",
+     .name = "rdb-key-save-delay",
+     .field = &Options::rdb_key_save_delay,
+     .min = INT_MIN,
+     .max = INT_MAX,
+     .runtime = true,
+     .hidden = true,
+     .doc = "For tests: BGSAVE and a full sync wait so many microseconds for each key; negative: "
+            "one microsecond for so many keys."},
 };
 
 }  // namespace

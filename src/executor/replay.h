@@ -44,6 +44,7 @@ class Replay {
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of all shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
   Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
+  const CommandSpec* row_of(std::span<const Bytes> words);  // nullptr: there is no such command
 
   // Whether what is applied next ran when nothing was due, whatever its time.
   void set_nothing_due(bool nothing_due) { nothing_due_ = nothing_due; }
@@ -66,7 +67,6 @@ class Replay {
              std::span<Shard* const> shards, int64_t now_ms);
   std::string execute_here(const CommandSpec& spec, Args args, int db, int64_t now_ms,
                            std::span<Shard* const> shards, Effects* effects = nullptr);
-  const CommandSpec* row_of(std::span<const Bytes> words);
   static std::string shown(const Record& record);
 
   Server& server_;

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@
 namespace cobnut {
 
 class Effects;
+struct Bookmark;
 struct ClientInfo;
 
 // A replica's link to its master, in Redis's order.
@@ -41,6 +43,7 @@ struct ReplicaFacts {
   // Positions in the stream of changes (persist/change_feed.h) up to which it has all; -1: not
   // known.
   int64_t position = -1, position_on_disk = -1;
+  std::shared_ptr<const ClientInfo> client = nullptr;  // its entry in CLIENT LIST
 };
 
 // What INFO and ROLE tell.
@@ -56,8 +59,7 @@ struct ReplicationFacts {
   bool has_backlog = false;
   int64_t backlog_begin = 0, backlog_bytes = 0;
   uint64_t backlog_memory = 0;
-  uint64_t syncs_full = 0, syncs_partial = 0, syncs_refused = 0;
-  uint64_t output_bytes = 0;
+  int64_t stop_left_ms = -1;  // that the end of the process still waits for them; -1: it does not
 
   // -- of a replica
   LinkState link = LinkState::kNone;
@@ -71,7 +73,17 @@ struct ReplicationFacts {
   int64_t sync_silent_s = -1;    // since some of them came
   uint64_t link_errors = 0;      // attempts that failed, and links that broke
   uint64_t failed_commands = 0;  // of the master, which could not be repeated here
-  uint64_t input_bytes = 0;      // from masters, since the start
+};
+
+// For INFO stats. The replication thread adds, and CONFIG RESETSTAT clears.
+struct ReplicationCounts {
+  std::atomic<uint64_t> syncs_full{0}, syncs_partial{0}, syncs_refused{0};
+  std::atomic<uint64_t> input_bytes{0}, output_bytes{0};  // from masters, and to replicas
+
+  void clear() {
+    for (auto* count : {&syncs_full, &syncs_partial, &syncs_refused, &input_bytes, &output_bytes})
+      count->store(0);
+  }
 };
 
 // FAILOVER. No host: any replica will do.
@@ -94,6 +106,12 @@ class Replication {
   // FAILOVER, and its end by ABORT: an error reply, or nothing. REQUIRES: the same.
   virtual Bytes hand_over(const HandoverOrder& order) = 0;
   virtual Bytes abort_handover() = 0;
+  // The history and the offset that the keys belong to now, for dump.rdb. A master knows that only
+  // in its last save. REQUIRES: the same.
+  virtual std::optional<Bookmark> bookmark_of_keys() const = 0;
+  // The keys were replaced without records. So every link of this server needs a full sync.
+  // REQUIRES: the same.
+  virtual void forget_history() = 0;
 
   // -- any thread
   virtual ReplicationFacts facts() const = 0;
@@ -103,6 +121,8 @@ class Replication {
   // A message for subscribers of the replicas. `effects`: what this thread has changed before,
   // which they get first; nullptr: nothing.
   virtual void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) = 0;
+  // DEBUG REPLICATE: replicas get these words as a command.
+  virtual void send(std::vector<std::string> words) = 0;
 
   // The data log has more on disk. With appendfsync always, replicas get only that.
   virtual void disk_moved() = 0;
@@ -131,6 +151,7 @@ struct ReplicationState {
   std::atomic<bool> has_replicas{false};    // that want messages for subscribers
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
+  ReplicationCounts counts;
 
   // Why a client may not write now: an error reply. Empty: it may.
   Bytes write_refusal() const {

@@ -64,8 +64,10 @@ struct Saving {
   std::atomic<uint64_t> loading_bytes{0}, loaded_bytes{0};
   std::atomic<uint64_t> loading_used_memory{0};  // of the server that wrote dump.rdb; 0: unknown
   std::atomic<int64_t> loading_began_s{0};       // Unix time, as the others
+  std::atomic<uint64_t> keys_loaded{0}, keys_expired{0};  // of the last dump that was loaded
 
-  std::atomic<bool> running{false};  // BGSAVE
+  std::atomic<bool> running{false};        // BGSAVE
+  std::atomic<bool> snapshot_runs{false};  // all keys are written for replicas
   std::atomic<int64_t> began_s{0};
   std::atomic<int64_t> last_save_s{0};   // successful, or the start
   std::atomic<int64_t> last_took_s{-1};  // BGSAVE; -1: there was none

@@ -82,6 +82,7 @@ struct MetricFacts {
   int64_t loading_began_s = 0;
   uint64_t loading_bytes = 0, loaded_bytes = 0, loading_used_memory = 0;
   uint64_t changes_since_save = 0, saves = 0;
+  uint64_t last_load_keys = 0, last_load_expired = 0;
   int64_t last_save_s = 0, last_save_took_s = -1, save_takes_s = -1;
 
   // the data log, and its cycles, which write all keys anew
@@ -118,7 +119,9 @@ struct MetricFacts {
   uint64_t backlog_size = 0, backlog_memory = 0;
   int64_t replicas_wanted = 0, replicas_good = 0;  // min-replicas-to-write
   uint64_t syncs_full = 0, syncs_partial = 0, syncs_refused = 0;
-  uint64_t replication_input_bytes = 0;
+  uint64_t replication_input_bytes = 0, replication_output_bytes = 0;
+  uint64_t replicas_memory = 0;  // the part of backlog_memory that only slow replicas need
+  int64_t stop_left_ms = -1;
 
   // databases, by number
   struct Database {

@@ -98,6 +98,7 @@ class FileParser {
 
   Status key(uint8_t type) {
     next_.type = type;
+    next_.has_origin = facts_.origin.is_whole();
     next_.name = in_.text(&name_);
     if (in_.failed()) return Ok{};
     if (!is_known_type(type)) return unknown_type();
@@ -191,6 +192,7 @@ class FileParser {
     if (name == "redis-ver" || name == "valkey-ver") facts_.written_by = value;
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
     if (name == kNoEvictFact) next_.stays = true;
+    facts_.origin.read(name, value);
     return Ok{};
   }
 

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "keyspace/keyspace.h"
+#include "rdb/origin.h"
 #include "rdb/reader.h"
 
 namespace cobnut::rdb {
@@ -32,7 +33,8 @@ struct FileKey {
   uint8_t type = 0;        // of the value
   int64_t expiry_ms = -1;  // -1: none
   PastUse use;
-  bool stays = false;  // eviction spares it
+  bool stays = false;       // eviction spares it
+  bool has_origin = false;  // the file has named one before this key
 };
 
 struct FileFacts {
@@ -41,6 +43,7 @@ struct FileFacts {
   std::string written_by;              // the version of the server
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
+  Origin origin;
 };
 
 // Calls `key` for each key; it reads the value from `in`, and returns false if it can't. After it

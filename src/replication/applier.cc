@@ -1,5 +1,7 @@
 #include "replication/applier.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +10,7 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "base/ticks.h"
 #include "command/record_content.h"
 #include "executor/held_shards.h"
 #include "executor/key_waits.h"
@@ -20,6 +23,12 @@ bool is(Bytes word, Bytes name) { return equal_ignore_case(word, name); }
 
 // A command that only Cobnut knows comes as an ECHO of one word, which others pass over.
 constexpr Bytes kWrapped("\0cobnut", 7);
+
+// Alerts look for Redis's mark.
+void tell_failure(const std::string& failure) {
+  log::warning("replication", "== CRITICAL == a command of the master failed here: %s",
+               failure.c_str());
+}
 
 }  // namespace
 
@@ -53,8 +62,10 @@ bool Applier::is_over() const {
          epoch_ != server_.replication.epoch.load();
 }
 
-void Applier::execute(LoopPort&) {
+void Applier::execute(LoopPort& me) {
   if (is_over()) return;
+  loop_ = static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
+  ASSERT_OP(loop_, <, server_.loops.size());
   const std::span<Shard* const> shards = server_.shards.all();
   advance_clocks(shards);
   Effects effects;
@@ -72,10 +83,14 @@ void Applier::execute(LoopPort&) {
 void Applier::run_slice(Effects* effects) {
   constexpr size_t kRequestsPerLook = 16;
   const int64_t until_us = monotonic_clock_us() + kSliceUs;
+  const uint64_t scale = tick_scale();
+  uint64_t began = ticks();
   for (size_t ran = 1; next_ < part_.requests.size(); ran++) {
     const StreamPart::Request& request = part_.requests[next_++];
     take(part_.words_of(request), effects);
     if (!problem_.empty()) return;
+    const uint64_t ended = std::max(ticks(), began);
+    count(part_.words_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
     offset_.store(request.end, std::memory_order_relaxed);
     if (in_transaction_ || ran % kRequestsPerLook != 0) continue;
     if (monotonic_clock_us() >= until_us) return;
@@ -85,7 +100,8 @@ void Applier::run_slice(Effects* effects) {
 
 void Applier::take(std::span<const Bytes> words, Effects* effects) {
   const Bytes name = words[0];
-  if (is(name, "ping") || is(name, "replconf")) return;
+  // They change no key. Valkey sends CLUSTER SETSLOT and its kin.
+  if (is(name, "ping") || is(name, "replconf") || is(name, "cluster")) return;
   if (is(name, "multi")) {
     in_transaction_ = true;
     if (effects != nullptr) effects->begin_transaction();
@@ -148,17 +164,40 @@ void Applier::run_wrapped(Bytes text, Effects* effects) {
 
 void Applier::repeat(std::span<const Bytes> words, Effects* effects) {
   Result<std::string> ran = replay_.run_request(words, db_, effects);
-  const std::string& why = ran.ok() ? *ran : ran.error();
-  if (!why.empty()) failed(words, why);
+  if (!ran.ok()) return failed(words, "-ERR " + ran.error());
+  if (!ran->empty()) failed(words, *ran);
 }
 
 // The master has carried it out, so from here on the two may differ.
-void Applier::failed(std::span<const Bytes> words, const std::string& why) {
+void Applier::failed(std::span<const Bytes> words, Bytes reply) {
   constexpr size_t kShown = 128;  // bytes
+  if (reply.starts_with('-')) reply.remove_prefix(1);
   failures_.fetch_add(1, std::memory_order_relaxed);
-  if (told_.size() >= kToldMax) return;
+  error_code_ = reply.substr(0, std::min(reply.find(' '), ErrorStats::kCodeMax));
   const std::string key = words.size() > 1 ? " " + quoted(words[1].substr(0, kShown)) : "";
-  told_.push_back(printable(words[0], kShown) + key + ": " + why);
+  std::string failure = printable(words[0], kShown) + key + ": " + printable(reply, 2 * kShown);
+  // The clients of a writable replica may have made it differ on purpose.
+  const Options& options = server_.options.current();
+  if (options.propagation_error_behavior != PropagationErrors::kIgnore &&
+      options.replica_read_only) {
+    tell_failure(failure);
+    log::warning("replication", "the process ends, as propagation-error-behavior asks");
+    _exit(1);
+  }
+  if (told_.size() < kToldMax) told_.push_back(std::move(failure));
+}
+
+void Applier::count(std::span<const Bytes> words, uint64_t ns) {
+  LoopStats& stats = server_.stats[loop_];
+  const CommandSpec* const spec = replay_.row_of(words);
+  if (spec != nullptr) {
+    stats.ran(spec->number, std::min(ns, DurationHistogram::kMostNs),
+              server_.options.current().latency_tracking);
+  }
+  if (error_code_.empty()) return;
+  if (spec != nullptr) stats.command(spec->number).failed.add();
+  stats.errors.add(std::exchange(error_code_, {}));
+  server_.counters[loop_].errors.add();
 }
 
 void Applier::finished(LoopPort& me) {
@@ -169,8 +208,7 @@ void Applier::finished(LoopPort& me) {
 // ---- the replication thread
 
 void Applier::end_part() {
-  for (const std::string& failure : std::exchange(told_, {}))
-    log::warning("replication", "a command of the master failed here: %s", failure.c_str());
+  for (const std::string& failure : std::exchange(told_, {})) tell_failure(failure);
   const StreamPart part = std::exchange(part_, {});
   idle_ = true;
   const auto begin = part.end - static_cast<int64_t>(part.bytes->size());

@@ -4,6 +4,7 @@
 //
 // Nothing is due for these commands: a replica deletes a key only when its master says so. Their
 // changes go to the data log, to notifications and to client tracking, as those of clients do.
+// INFO counts them with the commands of the loop on which they ran.
 //
 // Owner: the replication thread. The job runs on a loop; the two hand the part to each other.
 #pragma once
@@ -39,6 +40,9 @@ class Applier final : private MultiShardJob {
   // The next part begins at this offset, in this database. REQUIRES: all shards are held, or
   // is_idle().
   void begin(int64_t offset, int db);
+  // The same for a server that was a master. Its successor begins with a SELECT. REQUIRES:
+  // is_idle().
+  void set_offset(int64_t offset) { offset_.store(offset); }
   // Whose offsets these are. The data log notes how far the server is in it. REQUIRES: is_idle().
   void set_history(const std::string& id) { history_ = id; }
 
@@ -62,7 +66,8 @@ class Applier final : private MultiShardJob {
   void run_wrapped(Bytes text, Effects* effects);
   void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
   void repeat(std::span<const Bytes> words, Effects* effects);
-  void failed(std::span<const Bytes> words, const std::string& why);
+  void failed(std::span<const Bytes> words, Bytes reply);
+  void count(std::span<const Bytes> words, uint64_t ns);
 
   Server& server_;
   LoopPort& home_;
@@ -76,6 +81,8 @@ class Applier final : private MultiShardJob {
   int db_ = 0;       // that the master has selected
   bool in_transaction_ = false;
   uint64_t epoch_ = 0;
+  size_t loop_ = 0;         // on which the slice runs
+  std::string error_code_;  // of the request that has just run; empty: it has not failed
   std::vector<std::string> told_;
   std::string problem_;
   std::string history_;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "executor/held_shards.h"
 #include "persist/log/log_format.h"
+#include "rdb/origin.h"
 
 namespace cobnut::replication {
 namespace {
@@ -63,6 +64,7 @@ void ChangeSender::read_changes() {
   if (!converts_) return;
   const uint64_t before = backlog_.end();
   const std::vector<data_log::Chunk> chunks = reader_.take();
+  close_killed();  // they get no change that was made after CLIENT KILL
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
   for (const data_log::Chunk& chunk : chunks) convert(chunk);
   if (is_begun_at(position_)) begin_sync();
@@ -113,10 +115,10 @@ void ChangeSender::convert(data_log::Chunk chunk) {
   }
 }
 
-void ChangeSender::publish(ChannelKind kind, Bytes channel, Bytes message) {
+void ChangeSender::send(std::span<const Bytes> words) {
   if (!converts_ || !counts_) return;
   read_changes();
-  converter_.add({kind == ChannelKind::kShardChannel ? "SPUBLISH" : "PUBLISH", channel, message});
+  converter_.add(words);
   replicas_.send();
 }
 
@@ -134,7 +136,8 @@ void ChangeSender::order_snapshot(const Snapshot::Order& order) {
   syncing_ = true;
   last_facts_ = std::make_shared<LastFacts>();
   Snapshot::Order whole = order;
-  whole.last_facts = [facts = last_facts_] { return facts->wait(); };
+  if (order.with_keys && order.with_functions)  // nobody can go on from a part of the data
+    whole.last_facts = [facts = last_facts_] { return facts->wait(); };
   whole.on_change = [this] {
     if (is_nudged_.exchange(true)) return;
     parts_.port.post_call([this] {
@@ -160,7 +163,7 @@ void ChangeSender::begin_snapshot(const Snapshot::Order& order, uint64_t epoch) 
   if (holds && !is_replica) turn_on();
   begun_ = {holds ? parts_.saver.begin_snapshot(order) : nullptr,
             is_replica ? static_cast<uint64_t>(parts_.applier.offset()) : parts_.feed.appended(),
-            epoch};
+            epoch, is_replica ? parts_.applier.database() : 0};
   is_begun_.store(true);
   parts_.port.post_call([this] {
     if (!converts_ && is_begun_at(backlog_.end())) begin_sync();
@@ -183,9 +186,7 @@ void ChangeSender::begin_sync() {
   if (begun.snapshot != nullptr) counts_ = true;
   note_mark();
   converter_.forget_database();
-  last_facts_->set({{"repl-stream-db", std::to_string(converts_ ? 0 : parts_.applier.database())},
-                    {"repl-id", replicas_.history().id},
-                    {"repl-offset", std::to_string(backlog_.end())}});
+  last_facts_->set(rdb::Origin{replicas_.history().id, offset(), begun.db}.facts());
   replicas_.begin_sync(std::move(begun.snapshot));
 }
 
@@ -198,12 +199,14 @@ void ChangeSender::lead(bool counted) {
   converter_.forget_database();
   marks_.clear();
   read_changes();
+  note_mark();
 }
 
 void ChangeSender::follow() {
   read_changes();
   converts_ = false;
-  if (is_begun_at(backlog_.end())) begin_sync();
+  show_durable();  // a replica holds nothing back
+  drop_begun();
   if (is_on_.load()) end_stream();
 }
 
@@ -256,22 +259,27 @@ void ChangeSender::list_replicas() {
   listed_ = std::move(listed);
 }
 
+void ChangeSender::close_killed() {
+  for (const auto& link : replicas_.links()) {
+    if (!link->is_closing() && listed_.at(link.get())->is_killed()) link->close("CLIENT KILL");
+  }
+}
+
 // ---- ten times a second
 
 void ChangeSender::tick(const Options& options, int64_t now_ms) {
   backlog_.set_size(options.repl_backlog_size);
   converter_.set_know_field_deadlines(replicas_.know_field_deadlines());
-  // Without them the replicas can come to the same offset.
-  const bool hands_over = parts_.server.pause.is_behind(Pause::Behind::kHandover);
-  if (converts_ && !hands_over && !replicas_.is_empty() &&
+  // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
+  const bool rests = parts_.server.pause.is_behind(Pause::Behind::kHandover) ||
+                     parts_.server.lifecycle.phase() == Phase::kLastSave;
+  if (converts_ && !rests && !replicas_.is_empty() &&
       now_ms - pinged_ms_ >= options.repl_ping_replica_period * 1000) {
     pinged_ms_ = now_ms;
     converter_.add_of_link({"PING"});
     replicas_.send();
   }
-  for (const auto& link : replicas_.links()) {
-    if (!link->is_closing() && listed_.at(link.get())->is_killed()) link->close("CLIENT KILL");
-  }
+  close_killed();
   // Below this the data log soon has too little room.
   replicas_.tick(options.repl_timeout * 1000, 2 * options.min_free_disk);
   end_if_unused(options, now_ms);
@@ -305,22 +313,35 @@ void ChangeSender::tell(ReplicationFacts& facts) const {
     facts.replicas.push_back(
         {.address = link->address(),
          .port = link->peer().port,
-         .state = link->state() == State::kWaits      ? ReplicaState::kWaits
+         .state = link->awaits_keys()                 ? ReplicaState::kWaits
                   : link->state() == State::kReceives ? ReplicaState::kReceives
                                                       : ReplicaState::kOnline,
          .offset = static_cast<int64_t>(link->acknowledged()),
          .silent_ms = link->silent_ms(),
          .position = position_of(link->acknowledged()),
-         .position_on_disk = link->on_disk() == 0 ? -1 : position_of(link->on_disk())});
+         .position_on_disk = link->on_disk() == 0 ? -1 : position_of(link->on_disk()),
+         .client = listed_.at(link.get())->info()});
   }
   facts.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
   facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
   facts.backlog_memory = backlog_.memory();
   facts.has_backlog = counts_;
-  const Replicas::Counts& counts = replicas_.counts();
-  facts.syncs_full = counts.full;
-  facts.syncs_partial = counts.partial;
-  facts.syncs_refused = counts.partial_refused;
+}
+
+Bookmark ChangeSender::bookmark() const {
+  return {replicas_.history().id, offset(), static_cast<uint16_t>(converter_.database())};
+}
+
+void ChangeSender::publish_counts() {
+  const Replicas::Counts now = replicas_.counts(), before = std::exchange(published_, now);
+  const auto add = [](std::atomic<uint64_t>& count, uint64_t more) {
+    if (more != 0) count.fetch_add(more);
+  };
+  ReplicationCounts& counts = parts_.server.replication.counts;
+  add(counts.syncs_full, now.full - before.full);
+  add(counts.syncs_partial, now.partial - before.partial);
+  add(counts.syncs_refused, now.partial_refused - before.partial_refused);
+  add(counts.output_bytes, now.sent_bytes - before.sent_bytes);
 }
 
 }  // namespace cobnut::replication

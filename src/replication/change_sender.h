@@ -21,9 +21,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "command/record_content.h"
 #include "config/options.h"
 #include "executor/replication.h"
 #include "executor/server.h"
@@ -54,7 +56,6 @@ class ChangeSender final : private Replicas::Host {
     replicas_.adopt(fd, peer, request);
   }
   void set_history(const History& history) { replicas_.set_history(history); }
-  const std::string& history() const { return replicas_.history().id; }
   void close_replicas(const char* why) { replicas_.close_all(why); }
   void tick(const Options& options, int64_t now_ms);
   void stop_syncs();  // no full sync begins any more
@@ -63,8 +64,8 @@ class ChangeSender final : private Replicas::Host {
   // -- a master
   void read_changes();               // of clients: in each turn
   void nudge() { reader_.nudge(); }  // a turn is needed. Any thread
-  // A message for subscribers, after all changes that were made before.
-  void publish(ChannelKind kind, Bytes channel, Bytes message);
+  // A command without a record, as PUBLISH, after all changes that were made before.
+  void send(std::span<const Bytes> words);
   void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
   // Whether offset() stands for all changes since the history began.
   bool counts() const { return counts_; }
@@ -84,7 +85,9 @@ class ChangeSender final : private Replicas::Host {
 
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
   uint64_t position() const { return position_; }  // of a master: that of offset()
+  Bookmark bookmark() const;                       // of a master, at offset()
   void tell(ReplicationFacts& facts) const;
+  void publish_counts();  // for INFO stats
 
  private:
   // Where a position of the stream is in the bytes that replicas get.
@@ -96,12 +99,14 @@ class ChangeSender final : private Replicas::Host {
     std::shared_ptr<Snapshot> snapshot;  // nullptr: there is none now
     uint64_t position = 0;
     uint64_t epoch = 0;  // of the role
+    int db = 0;          // that the master of a replica has selected there
   };
   struct LastFacts;
 
   void order_snapshot(const Snapshot::Order& order) override;
   void on_replicas_changed() override;
   void list_replicas();
+  void close_killed();
 
   void turn_on();
   void begin_snapshot(const Snapshot::Order& order, uint64_t epoch);
@@ -122,6 +127,7 @@ class ChangeSender final : private Replicas::Host {
   Converter converter_{backlog_};
   Replicas replicas_;
   std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed_;
+  Replicas::Counts published_;
 
   bool converts_ = true;  // a master
   bool counts_ = false;

@@ -16,6 +16,7 @@ class ListedPeer {
   ListedPeer(const ListedPeer&) = delete;
   ListedPeer& operator=(const ListedPeer&) = delete;
 
+  std::shared_ptr<const ClientInfo> info() const { return info_; }
   bool is_killed() const { return info_->killed.load(std::memory_order_relaxed); }
 
  private:

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "config/option_table.h"
 #include "loop/sockets.h"
+#include "rdb/origin.h"
 
 namespace cobnut::replication {
 namespace {
@@ -39,7 +40,7 @@ LinkState MasterLink::state() const {
   if (stage_ == Stage::kWaits) return LinkState::kConnect;
   if (stage_ == Stage::kConnecting) return LinkState::kConnecting;
   if (stage_ == Stage::kStream) return LinkState::kConnected;
-  return stage_ < Stage::kSnapshot ? LinkState::kHandshake : LinkState::kSync;
+  return stage_ < Stage::kSync ? LinkState::kHandshake : LinkState::kSync;
 }
 
 void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
@@ -48,7 +49,7 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
   facts.master_port = master_.port;
   facts.read_offset = follows_ ? stream_.received() : facts.offset;
   const bool is_up = stage_ == Stage::kStream;
-  if (is_up) facts.silent_s = (now_ms - heard_ms_) / 1000;
+  facts.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
   if (!is_up && broke_ms_ != 0) facts.down_s = (now_ms - broke_ms_) / 1000;
   if (snapshot_ != nullptr) {
     facts.sync_bytes = snapshot_->size();
@@ -56,7 +57,6 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
     facts.sync_silent_s = (now_ms - heard_sync_ms_) / 1000;
   }
   facts.link_errors = errors_;
-  facts.input_bytes = input_bytes_;
 }
 
 // ---- time
@@ -211,17 +211,21 @@ void MasterLink::answered(const std::string& line) {
 
 void MasterLink::psync_answered(const std::string& line) {
   const std::vector<std::string> words = split_words(line);
-  if (master_.takes_over && words[0] != "+CONTINUE") return fail("it can't take over: " + line);
+  if (words.empty()) return fail("it answered PSYNC by blanks");
+  if (master_.takes_over && !line.starts_with('+'))
+    return fail("Failover target rejected psync request: " + line);
   if (words[0] == "+FULLRESYNC" && words.size() == 3) {
     const auto offset = parse_int(words[2]);
-    if (words[1].size() != 40 || !offset || *offset < 0) return fail("it answered " + line);
+    if (!rdb::Origin::is_id(words[1]) || !offset || *offset < 0) return fail("it answered " + line);
     log::info("replication", "Full resync from master: %s:%s", words[1].c_str(), words[2].c_str());
     sync_id_ = words[1];
     sync_offset_ = *offset;
     stage_ = Stage::kSync;
+    // After FORCE it may have taken over without the last changes.
+    if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
   } else if (words[0] == "+CONTINUE") {
     log::info("replication", "Successful partial resynchronization with master.");
-    if (words.size() > 1 && words[1].size() == 40) home_.rename_history(words[1]);
+    if (words.size() > 1 && rdb::Origin::is_id(words[1])) home_.rename_history(words[1]);
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
     begin_stream(home_.applier().offset());
   } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
@@ -239,7 +243,7 @@ void MasterLink::psync_answered(const std::string& line) {
 
 void MasterLink::on_bytes(Bytes bytes) {
   heard_ms_ = monotonic_clock_ms();
-  input_bytes_ += bytes.size();
+  home_.counts().input_bytes.fetch_add(bytes.size());
   if (stage_ < Stage::kSnapshot) bytes = read_lines(bytes);
   if (stage_ == Stage::kSnapshot && !bytes.empty()) bytes = read_snapshot(bytes);
   if (stage_ != Stage::kLoading && stage_ != Stage::kStream) return;
@@ -294,27 +298,25 @@ void MasterLink::begin_loading() {
             static_cast<long long>(snapshot_->received()));
   const int file = snapshot_->release_file();
   snapshot_.reset();
-  if (Status begun = home_.loader().begin(file, master_.epoch); !begun.ok()) fail(begun.error());
+  const Status begun = home_.loader().begin(file, sync_id_, sync_offset_, master_.epoch);
+  if (!begun.ok()) fail(begun.error());
 }
 
 void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
-  using enum SnapshotLoader::Outcome;
-  if (outcome == kHalf) home_.begin_history("", 0);
-  if (outcome != kLoaded) {
+  if (outcome != SnapshotLoader::Outcome::kLoaded) {
     wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs);
     return fail("its keys can't be loaded: " + why);
   }
   wait_ms_ = 0;
   follows_ = true;
-  home_.begin_history(sync_id_, sync_offset_);
   log_marks_.clear();
   on_disk_ = 0;
   note_log();
   if (stage_ != Stage::kLoading) return;  // the link broke meanwhile
   stage_ = Stage::kStream;
   log::info("replication", "MASTER <-> REPLICA sync: Finished with success");
+  home_.link_changed();  // ROLE says so before the master hears of it
   send_ack(sync_offset_);
-  home_.link_changed();
   apply_more();
 }
 
@@ -325,8 +327,8 @@ void MasterLink::begin_stream(int64_t offset) {
   follows_ = true;
   wait_ms_ = 0;
   stream_.begin(offset);
-  send_ack(offset);
   home_.link_changed();
+  send_ack(offset);
 }
 
 void MasterLink::send_ack(int64_t offset) {

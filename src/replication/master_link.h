@@ -44,12 +44,11 @@ class MasterLink final : private PeerSocket::Owner {
     virtual LoopPort& port() = 0;
     virtual Clients& clients() = 0;
     virtual const DataLogState& data_log() = 0;
+    virtual ReplicationCounts& counts() = 0;
     virtual Applier& applier() = 0;
     virtual SnapshotLoader& loader() = 0;
     // The history that this server has, for PSYNC; empty: its keys belong to none.
     virtual std::string history() = 0;
-    // All keys are those of this history at this offset; empty: of none.
-    virtual void begin_history(const std::string& id, int64_t offset) = 0;
     // The history goes on under this id.
     virtual void rename_history(const std::string& id) = 0;
     virtual bool may_apply() = 0;     // false: changes have to wait, as those of clients
@@ -82,7 +81,7 @@ class MasterLink final : private PeerSocket::Owner {
     kCapabilities,
     kVersion,
     kPsync,
-    kSync,  // for masters that do not know PSYNC
+    kSync,  // all keys are to come; SYNC asks masters that do not know PSYNC
     kSnapshot,
     kLoading,
     kStream,
@@ -141,7 +140,6 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t broke_ms_ = 0;       // 0: never
   int64_t wait_ms_ = 0;        // before the next attempt
   uint64_t errors_ = 0;
-  uint64_t input_bytes_ = 0;
 };
 
 }  // namespace cobnut::replication

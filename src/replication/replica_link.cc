@@ -139,6 +139,7 @@ bool ReplicaLink::write_some() {
   const auto bytes = static_cast<uint64_t>(wrote);
   is_text ? static_cast<void>(text_at_ += bytes) : reader_->advance(bytes);
   wrote_ += bytes;
+  owner_.on_sent(bytes);
   wrote_ms_ = loop_->now_ms();
   return true;
 }

@@ -31,6 +31,7 @@ class ReplicaLink final : private Stream::Owner {
   class Owner {
    public:
     virtual ~Owner() = default;
+    virtual void on_sent(uint64_t bytes) = 0;
     virtual void on_acknowledged(ReplicaLink& link) = 0;
     virtual void on_closed(ReplicaLink& link) = 0;  // it may be destroyed now
   };
@@ -61,6 +62,11 @@ class ReplicaLink final : private Stream::Owner {
   const std::string& name() const { return name_; }  // "10.0.0.1:7001", for the log
   const std::string& address() const { return address_; }
   State state() const { return state_; }
+  // Its snapshot is still being written, or has not begun.
+  bool awaits_keys() const {
+    return state_ == State::kWaits ||
+           (snapshot_ != nullptr && snapshot_->state() == Snapshot::State::kGrows);
+  }
   uint64_t acknowledged() const { return acknowledged_; }  // an offset
   uint64_t on_disk() const { return on_disk_; }            // an offset; 0: it has not told one
   int64_t silent_ms() const { return loop_->now_ms() - heard_ms_; }

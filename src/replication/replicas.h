@@ -36,6 +36,7 @@ class Replicas final : private ReplicaLink::Owner {
   };
   struct Counts {
     uint64_t full = 0, partial = 0, partial_refused = 0;  // syncs
+    uint64_t sent_bytes = 0;
   };
 
   Replicas(Loop& loop, Host& host, Backlog& backlog)
@@ -94,6 +95,7 @@ class Replicas final : private ReplicaLink::Owner {
   void look_at_kinds();
   void drop_useless_sync();
   void give_snapshots();
+  void on_sent(uint64_t bytes) override { counts_.sent_bytes += bytes; }
   void on_acknowledged(ReplicaLink&) override { host_.on_replicas_changed(); }
   void on_closed(ReplicaLink& link) override;
 

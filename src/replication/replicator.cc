@@ -6,12 +6,9 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/numbers.h"
 #include "base/random.h"
 #include "config/option_table.h"
-#include "executor/executor.h"
-#include "executor/held_shards.h"
 #include "loop/sockets.h"
 
 namespace cobnut::replication {
@@ -30,10 +27,11 @@ Replicator::Replicator(Server& server, data_log::ChangeFeed& feed, DumpSaver& sa
       feed_(feed),
       loop_(*this),
       applier_(server, *this, [this](Bytes bytes, int64_t end) { applied(bytes, end); }),
-      loader_(server, *this,
-              [this](uint64_t epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
-                if (link_ != nullptr && link_->master().epoch == epoch) link_->loaded(outcome, why);
-              }),
+      loader_(
+          server, *this, [this](const Bookmark& bookmark) { begin_history(bookmark); },
+          [this](uint64_t epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
+            if (link_ != nullptr && link_->master().epoch == epoch) link_->loaded(outcome, why);
+          }),
       sender_({server, feed, saver, applier_, loop_, *this}, [this] { acknowledged(); }) {
   facts_.id = random_hex(kIdDigits);
   facts_.second_id = std::string(kIdDigits, '0');
@@ -65,12 +63,13 @@ void Replicator::take_role() {
 }
 
 Status Replicator::start(const std::optional<Bookmark>& bookmark) {
-  if (bookmark) go_on_from(*bookmark);
+  if (bookmark && bookmark->db < server_.shards[0]->keyspace.databases()) go_on_from(*bookmark);
   Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   const ReadsOptions reads(server_.options);
   if (auto master = master_of(server_.options.current())) post_role({std::move(master)});
+  if (!server_.replication.is_replica.load()) release_expiry(bookmark.has_value());
   return Ok{};
 }
 
@@ -95,6 +94,7 @@ void Replicator::end() {
 // ---- the replication thread
 
 bool Replicator::before_poll() {
+  sender_.publish_counts();
   if (ends_ && applier_.is_idle() && sender_.has_ended()) {
     loop_.stop();
     return false;
@@ -119,12 +119,16 @@ void Replicator::on_timer() {
   if (link_ == nullptr) tend_handover(now_ms);
   sender_.tick(now, now_ms);
   if (counted && !sender_.counts()) {  // from here on changes are not counted
-    const MutexLock lock(mutex_);
-    facts_.id = random_hex(kIdDigits);
-    facts_.second_id = std::string(kIdDigits, '0');
-    facts_.second_offset = -1;
+    {
+      const MutexLock lock(mutex_);
+      set_history("");
+    }
+    tell_history();
   }
-  if (counted && !sender_.counts()) tell_history();
+  {
+    const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
+    own_keys_.expire();
+  }
   acknowledged();
   if (now_ms - bookmarked_ms_ < 1000) return;
   bookmarked_ms_ = now_ms;
@@ -184,6 +188,9 @@ ReplicationFacts Replicator::facts() const {
   const MutexLock lock(mutex_);
   ReplicationFacts facts = facts_;
   facts.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
+  std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->killed.load(); });
+  if (const int64_t at_ms = stops_at_ms_.load(); at_ms != 0)
+    facts.stop_left_ms = std::max<int64_t>(at_ms - monotonic_clock_ms(), 0);
   facts.read_offset = std::max(facts.read_offset, facts.offset);
   constexpr const char* kHandovers[] = {"no-failover", "waiting-for-sync", "failover-in-progress"};
   facts.handover = kHandovers[static_cast<size_t>(handover_.state())];
@@ -204,7 +211,9 @@ class Replicator::MessageLetter final : public Message {
   }
   void deliver() override {
     to_.server_.channels.delivered(bytes());
-    if (to_.link_ == nullptr) to_.sender_.publish(kind_, channel_, message_);
+    const Bytes name = kind_ == ChannelKind::kShardChannel ? "SPUBLISH" : "PUBLISH";
+    const Bytes words[] = {name, channel_, message_};
+    to_.sender_.send(words);
     delete this;
   }
 
@@ -219,6 +228,12 @@ class Replicator::MessageLetter final : public Message {
 void Replicator::publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) {
   auto* const letter = new MessageLetter(*this, kind, channel, message);
   effects == nullptr ? post(letter) : effects->post_later(*this, letter);
+}
+
+void Replicator::send(std::vector<std::string> words) {
+  post_call([this, words = std::move(words)] {
+    sender_.send(std::vector<Bytes>(words.begin(), words.end()));
+  });
 }
 
 }  // namespace cobnut::replication

@@ -26,6 +26,7 @@
 #include "replication/change_sender.h"
 #include "replication/handover.h"
 #include "replication/master_link.h"
+#include "replication/own_keys.h"
 
 namespace cobnut::replication {
 
@@ -41,13 +42,14 @@ class Replicator final : public Replication,
   // Before the data are loaded: a server that the options call a replica is one from then on.
   void take_role();
   // After that: connects to the master, if there is one. `bookmark`: where the replication of these
-  // data has stopped, so that it can go on there.
+  // data has stopped, so that it can go on there. A master ends the hold on expiry that the load
+  // has begun.
   Status start(const std::optional<Bookmark>& bookmark);
-  // Before the end: waits until the replicas have all changes, but not longer than that. False:
-  // some do not. Then the process ends, or else let_clients_write() is called.
-  bool await_replicas(int64_t most_ms, const std::function<bool()>& goes_on);
+  // Before the end: waits until the replicas have all changes, but not longer than that. The log
+  // names those that lag. Then the process ends, or else let_clients_write() is called.
+  void await_replicas(int64_t most_ms, const std::function<bool()>& goes_on);
   void let_clients_write();
-  // While all shards are held before the end: the data log notes how far this server is.
+  // While all shards are held before the end: the data log and the last save note the offset.
   void note_end();
   // A sync that replaces all keys ends, so that the server can stop.
   void stop_loading() { loader_.stop(); }
@@ -63,9 +65,12 @@ class Replicator final : public Replication,
   void lead() override;
   Bytes hand_over(const HandoverOrder& order) override;
   Bytes abort_handover() override;
+  std::optional<Bookmark> bookmark_of_keys() const override;
+  void forget_history() override;
   ReplicationFacts facts() const override;
   void adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) override;
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
+  void send(std::vector<std::string> words) override;
   void disk_moved() override {
     if (server_.replication.has_replicas.load()) sender_.nudge();
   }
@@ -78,6 +83,7 @@ class Replicator final : public Replication,
   static constexpr size_t kIdDigits = Bookmark::kIdDigits;
   struct Role {
     std::optional<MasterLink::Master> master;  // nothing: this server is the master
+    bool has_history = false;                  // a master goes on from the offset that it has
     uint64_t epoch = 0;
   };
 
@@ -96,10 +102,10 @@ class Replicator final : public Replication,
   LoopPort& port() override { return *this; }
   Clients& clients() override { return server_.clients; }
   const DataLogState& data_log() override { return server_.data_log; }
+  ReplicationCounts& counts() override { return server_.replication.counts; }
   Applier& applier() override { return applier_; }
   SnapshotLoader& loader() override { return loader_; }
   std::string history() override;
-  void begin_history(const std::string& id, int64_t offset) override;
   void rename_history(const std::string& id) override;
   bool may_apply() override;
   void link_changed() override;
@@ -113,16 +119,24 @@ class Replicator final : public Replication,
   void post_role(Role role);
   void settle_role();
   void begin_link(MasterLink::Master master);
-  void begin_leading();
+  void begin_leading(bool has_history);
+  void show_master(const std::string& replicaof);
   void applied(Bytes bytes, int64_t end);
   void adopt_now(int fd, const std::vector<std::string>& said,
                  const std::vector<std::string>& request);
   void acknowledged();
   void wake_waiting();
   void publish_facts();
+  bool pause_writes(const std::function<bool()>& may_wait);
+  bool have_all(uint64_t position) const;
+  void tell_who_lags(uint64_t position) const;
+  void set_history(const std::string& id) NEEDS(mutex_);
+  void continue_history(const std::string& id) NEEDS(mutex_);
+  void begin_history(const Bookmark& bookmark);
   void tell_history();
   void go_on_from(const Bookmark& bookmark);
-  void bookmark();
+  void release_expiry(bool removes_due);
+  std::optional<Bookmark> bookmark();
 
   Server& server_;
   data_log::ChangeFeed& feed_;
@@ -133,6 +147,7 @@ class Replicator final : public Replication,
   Applier applier_;
   SnapshotLoader loader_;
   ChangeSender sender_;
+  OwnKeys own_keys_{server_};
   std::unique_ptr<MasterLink> link_;  // nullptr: this server is a master
   std::optional<Role> next_role_;
   bool ends_ = false;
@@ -142,10 +157,12 @@ class Replicator final : public Replication,
   // any thread
   std::atomic<int64_t> offset_{0};  // of a master
   std::atomic<bool> awaits_replicas_{false};
+  std::atomic<int64_t> stops_at_ms_{0};  // monotonic: when that wait ends; 0: there is none
   mutable Mutex mutex_;
   ReplicationFacts facts_ GUARDED_BY(mutex_);
   Handover handover_ GUARDED_BY(mutex_);
-  // Whether the keys are those of facts_.id at the offset of this server.
+  std::optional<Bookmark> last_bookmark_ GUARDED_BY(mutex_);  // of a master, from note_end()
+  // Whether the keys of a replica are those of facts_.id at the offset of the applier.
   bool has_history_ GUARDED_BY(mutex_) = false;
   struct Rules {  // options: what clients may do
     bool read_only = true, serves_stale = true;

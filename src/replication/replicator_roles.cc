@@ -35,6 +35,7 @@ void Replicator::judge() {
   ReplicationState& state = server_.replication;
   const Rules rules = rules_;
   const bool is_replica = state.is_replica.load();
+  if (is_replica && !rules.read_only) own_keys_.begin();
   state.is_read_only.store(is_replica && rules.read_only);
   const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaFacts& replica) {
     return replica.state == ReplicaState::kOnline && replica.silent_ms <= rules.lag_most_ms;
@@ -54,6 +55,7 @@ bool Replicator::follow(const std::string& host, int64_t port, bool takes_over) 
   {
     const MutexLock lock(mutex_);
     if (!was_master && facts_.master_host == host && facts_.master_port == port) return false;
+    if (was_master) has_history_ = false;  // until the thread knows the last offset
     facts_.link = LinkState::kConnect;
     facts_.master_host = host;
     facts_.master_port = port;
@@ -62,10 +64,7 @@ bool Replicator::follow(const std::string& host, int64_t port, bool takes_over) 
   for (const auto& client : server_.clients.all()) {
     if (was_master) wake_client(*client, Wake::kRoleChanged);
   }
-  static_cast<void>(server_.options.update([&](Options& options) -> Status {
-    options.replicaof = host + " " + std::to_string(port);
-    return Ok{};
-  }));
+  show_master(host + " " + std::to_string(port));
   log::info("replication", "this server is a replica of %s:%lld from now on", host.c_str(),
             static_cast<long long>(port));
   post_role({MasterLink::Master{host, port, 0, takes_over}});
@@ -74,21 +73,28 @@ bool Replicator::follow(const std::string& host, int64_t port, bool takes_over) 
 
 void Replicator::lead() {
   if (!server_.replication.is_replica.load()) return;
+  offset_.store(applier_.offset());
+  change_role(false);  // first, so that the old link can't rename the history any more
+  own_keys_.end();
+  bool has_history = false;
   {
     const MutexLock lock(mutex_);
     facts_.link = LinkState::kNone;
-    facts_.second_id = std::exchange(facts_.id, random_hex(kIdDigits));
-    facts_.second_offset = applier_.offset() + 1;
-    offset_.store(applier_.offset());
+    has_history = has_history_;
+    has_history ? continue_history(random_hex(kIdDigits)) : set_history("");
   }
-  if (!history().empty()) sender_.begin_leading();
-  change_role(false);
-  static_cast<void>(server_.options.update([](Options& options) -> Status {
-    options.replicaof.clear();
+  if (has_history) sender_.begin_leading();
+  show_master("");
+  log::info("replication", "MASTER MODE enabled: this server is a master from now on");
+  post_role({.has_history = has_history});
+}
+
+// CONFIG GET and CONFIG REWRITE tell the role that the server has now.
+void Replicator::show_master(const std::string& replicaof) {
+  static_cast<void>(server_.options.update([&](Options& options) -> Status {
+    options.replicaof = replicaof;
     return Ok{};
   }));
-  log::info("replication", "MASTER MODE enabled: this server is a master from now on");
-  post_role({});
 }
 
 void Replicator::post_role(Role role) {
@@ -107,29 +113,31 @@ void Replicator::settle_role() {
   if (!next_role_ || !applier_.is_idle()) return;
   const Role role = *std::exchange(next_role_, std::nullopt);
   if (role.epoch != server_.replication.epoch.load()) return;  // it has changed once more
-  role.master ? begin_link(*role.master) : begin_leading();
+  role.master ? begin_link(*role.master) : begin_leading(role.has_history);
   publish_facts();
 }
 
+// The replicas of a replica stay connected: the next master may go on with the same history.
 void Replicator::begin_link(MasterLink::Master master) {
-  if (link_ == nullptr) {
-    sender_.follow();
-    applier_.begin(sender_.offset(), applier_.database());
+  const bool was_master = link_ == nullptr;
+  sender_.follow();
+  if (was_master) {
+    applier_.set_offset(sender_.offset());
     const MutexLock lock(mutex_);
     has_history_ = sender_.counts();
   }
   tell_history();
-  sender_.close_replicas("this server has another master");
+  if (was_master || history().empty()) sender_.close_replicas("this server has another master");
   MasterLink::Home& home = *this;
   link_ = std::make_unique<MasterLink>(home, std::move(master));
   link_->tick(monotonic_clock_ms());
 }
 
-void Replicator::begin_leading() {
+void Replicator::begin_leading(bool has_history) {
   link_.reset();
   tell_history();
-  sender_.close_replicas("this server is a master now");
-  sender_.lead(!history().empty());
+  sender_.close_replicas("the history of the keys has a new id");
+  sender_.lead(has_history);
 }
 
 // ---- FAILOVER
@@ -180,9 +188,16 @@ void Replicator::tend_handover(int64_t now_ms) {
     if (!chosen && !handover_.is_late(now_ms)) return;
   }
   if (chosen) {
-    log::info("replication", "Failover target %s:%d is synced, failing over.",
-              chosen->address.c_str(), chosen->port);
-    run_with_all_shards(server_, [this, to = *chosen] { follow(to.address, to.port, true); });
+    log::info("replication", "Failover target %s:%d: %s, failing over.", chosen->address.c_str(),
+              chosen->port,
+              chosen->offset == sender_.offset() ? "it is synced" : "time out exceeded");
+    run_with_all_shards(server_, [this, to = *chosen] {
+      {
+        const MutexLock lock(mutex_);
+        if (handover_.state() != Handover::State::kHandsOver) return;  // ABORT came first
+      }
+      follow(to.address, to.port, true);
+    });
   } else {
     log::info("replication", "Failover aborted: no replica had everything in time");
     run_with_all_shards(server_, [this] { abort_handover(); });

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "executor/executor.h"
 #include "executor/held_shards.h"
 #include "replication/replicator.h"
@@ -17,18 +18,21 @@ namespace {
 constexpr std::chrono::milliseconds kPoll{5};
 constexpr int64_t kBlockedAfterMs = 10'000;  // a client that is not blocked by then has gone on
 
+// Whether the replica has acknowledged all changes up to a position of the stream.
+bool has(const ReplicaFacts& replica, uint64_t position, bool on_disk = false) {
+  return replica.state == ReplicaState::kOnline &&
+         (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
+}
+
 }  // namespace
 
 // ---- WAIT and WAITAOF
 
 size_t Replicator::count_with(uint64_t position, bool on_disk) const {
   const MutexLock lock(mutex_);
-  return static_cast<size_t>(
-      std::ranges::count_if(facts_.replicas, [&](const ReplicaFacts& replica) {
-        return replica.state == ReplicaState::kOnline &&
-               (on_disk ? replica.position_on_disk : replica.position) >=
-                   static_cast<int64_t>(position);
-      }));
+  return static_cast<size_t>(std::ranges::count_if(
+      facts_.replicas,
+      [&](const ReplicaFacts& replica) { return has(replica, position, on_disk); }));
 }
 
 void Replicator::await(Wanted wanted) {
@@ -66,13 +70,27 @@ void Replicator::wake_waiting() {
 
 // ---- the end of the process
 
-// Clients that write wait from here on, until let_clients_write(). False: it takes too long, or is
-// not worth it any more.
-bool Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& goes_on) {
-  const auto online = [this] { return count_with(0, false); };
-  if (server_.replication.is_replica.load() || online() == 0 || most_ms <= 0) return true;
+void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& goes_on) {
+  const ReplicationState& state = server_.replication;
+  if (state.is_replica.load() || !state.has_replicas.load() || most_ms <= 0) return;
   const int64_t until_ms = monotonic_clock_ms() + most_ms;
   const auto may_wait = [&] { return goes_on() && monotonic_clock_ms() < until_ms; };
+  stops_at_ms_.store(until_ms);
+  const bool paused = pause_writes(may_wait);
+  const uint64_t last = feed_.appended();
+  post_call([this, last] {
+    sender_.read_changes();
+    publish_facts();
+    if (!have_all(last)) sender_.ask_for_acks();
+  });
+  while (paused && !have_all(last) && may_wait()) std::this_thread::sleep_for(kPoll);
+  stops_at_ms_.store(0);
+  if (goes_on()) tell_who_lags(last);
+}
+
+// Clients that write wait from here on, until let_clients_write(). False: the shards are busy for
+// too long.
+bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   awaits_replicas_.store(true);
   const std::future<void> paused = run_with_all_shards(server_, [this] {
     if (!awaits_replicas_.load()) return;
@@ -82,13 +100,29 @@ bool Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& go
   while (paused.wait_for(kPoll) != std::future_status::ready) {
     if (!may_wait()) return false;
   }
-  const uint64_t last = feed_.appended();
-  post_call([this] { sender_.ask_for_acks(); });
-  while (count_with(last, false) < online()) {
-    if (!may_wait()) return false;
-    std::this_thread::sleep_for(kPoll);
-  }
   return true;
+}
+
+// Nobody waits for replicas that are still in a full sync.
+bool Replicator::have_all(uint64_t position) const {
+  const MutexLock lock(mutex_);
+  return std::ranges::none_of(facts_.replicas, [&](const ReplicaFacts& replica) {
+    return replica.state == ReplicaState::kOnline && !has(replica, position);
+  });
+}
+
+void Replicator::tell_who_lags(uint64_t position) const {
+  const ReplicationFacts now = facts();
+  size_t lagging = 0;
+  for (const ReplicaFacts& replica : now.replicas) {
+    if (has(replica, position)) continue;
+    lagging++;
+    log::warning("replication", "Lagging replica %s:%d has offset %lld of %lld",
+                 printable(replica.address).c_str(), replica.port,
+                 static_cast<long long>(replica.offset), static_cast<long long>(now.offset));
+  }
+  log::info("replication", "%zu of %zu replicas are in sync", now.replicas.size() - lagging,
+            now.replicas.size());
 }
 
 void Replicator::let_clients_write() {

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -43,7 +44,8 @@ class Refusing {
 
 }  // namespace
 
-Status SnapshotLoader::begin(int file, uint64_t epoch) {
+Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t epoch) {
+  bookmark_ = {id, offset, 0};
   stops_.store(false);
   auto started = start_thread("sync-load", [this, file, epoch] { run(file, epoch); });
   if (!started.ok()) {
@@ -110,6 +112,7 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file) {
     drop_all();
     refusing.stay();
   }
+  replaced_(loaded.ok() ? bookmark_ : Bookmark());
   advance_clocks(server_.shards.all());
   for (Shard* shard : server_.shards) shard->publish_all_memory();
   Effects effects;
@@ -133,10 +136,14 @@ Status SnapshotLoader::load_keys(int file) {
   const int64_t began_ms = monotonic_clock_ms();
   auto bytes = FileBytes::take(dup(file));
   if (!bytes.ok()) return Error{bytes.error()};
+  rdb::Origin origin;
   auto keys = load_dump(server_, **bytes,
                         {.progress = [&](size_t read) { server_.saving.loaded_bytes.store(read); },
-                         .goes_on = [&] { return !stops_.load(); }});
+                         .goes_on = [&] { return !stops_.load(); },
+                         .origin = &origin});
   if (!keys.ok()) return Error{keys.error()};
+  // A master that is a replica itself goes on without a SELECT.
+  bookmark_.db = static_cast<uint16_t>(std::max(origin.db, 0));
   log::info("replication", "the keys of the master are loaded keys=%llu ms=%lld",
             static_cast<unsigned long long>(*keys),
             static_cast<long long>(monotonic_clock_ms() - began_ms));

@@ -5,7 +5,9 @@
 //   2. All shards are held. From here on clients get -LOADING.
 //   3. The old keys are dropped, and the new ones loaded. Keys that are due stay: only the master
 //      deletes them.
-//   4. The data log begins anew, clients that track keys are told, and the shards are left.
+//   4. The data log begins anew, and the server takes the history of these keys. So no command
+//      sees the new keys with the old id.
+//   5. Clients that track keys are told, and the shards are left.
 //
 // Owner: the replication thread.
 #pragma once
@@ -17,6 +19,7 @@
 #include <utility>
 
 #include "base/thread.h"
+#include "command/record_content.h"
 #include "executor/server.h"
 
 namespace cobnut::replication {
@@ -31,14 +34,18 @@ class SnapshotLoader {
   };
   // Called on `home` with what has become of it, and why.
   using Done = std::function<void(uint64_t epoch, Outcome, const std::string& why)>;
+  // Called on the thread of the load while all shards are held: the keys are now those of this
+  // history. An empty id stands for none.
+  using Replaced = std::function<void(const Bookmark&)>;
 
-  SnapshotLoader(Server& server, LoopPort& home, Done done)
-      : server_(server), home_(home), done_(std::move(done)) {}
+  SnapshotLoader(Server& server, LoopPort& home, Replaced replaced, Done done)
+      : server_(server), home_(home), replaced_(std::move(replaced)), done_(std::move(done)) {}
   ~SnapshotLoader() { end(); }
 
   bool runs() const { return thread_.joinable(); }
-  // Takes over the file. `epoch`: of the role that the server has. REQUIRES: !runs().
-  Status begin(int file, uint64_t epoch);
+  // Takes over the file, which has the keys of history `id` at `offset`. `epoch`: of the role that
+  // the server has. REQUIRES: !runs().
+  Status begin(int file, const std::string& id, int64_t offset, uint64_t epoch);
   // Any thread: it ends as soon as it can, in kAbandoned or kHalf.
   void stop() { stops_.store(true); }
   void end();  // stops it, and waits for its end
@@ -57,7 +64,9 @@ class SnapshotLoader {
 
   Server& server_;
   LoopPort& home_;
+  const Replaced replaced_;
   const Done done_;
+  Bookmark bookmark_;  // of the file; the thread adds the database
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

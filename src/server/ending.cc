@@ -82,7 +82,7 @@ Ending::Outcome Ending::try_to_end() {
   if (saved.ok()) await_replicas();
   while (saved.ok()) {
     const Outcome outcome = await_shards();
-    if (outcome == Outcome::kGoesOn) log::info("server", "the stop was aborted");
+    if (outcome == Outcome::kGoesOn) log::info("server", "Shutdown manually aborted");
     if (outcome != Outcome::kEnds) return outcome;
     if (has_new_log()) {
       release();
@@ -125,9 +125,7 @@ void Ending::await_replicas() {
     const MutexLock lock(mutex_);
     if (wish_.now) return;
   }
-  const auto is_patient = [this] { return server_.lifecycle.is_patient(); };
-  if (!replicator_.await_replicas(most_ms, is_patient) && is_patient())
-    log::warning("server", "some replicas do not have the last changes");
+  replicator_.await_replicas(most_ms, [this] { return server_.lifecycle.is_patient(); });
 }
 
 // kGoesOn: it was aborted.

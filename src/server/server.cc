@@ -359,7 +359,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   if (!loaded.ok()) return fail_start(options, loaded.error());
   keeper.end();
-  log::info("server", "stopped, bye");
+  log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
   return 0;
 }
 

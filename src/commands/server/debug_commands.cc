@@ -21,6 +21,7 @@
 #include "commands/families.h"
 #include "commands/values.h"
 #include "executor/server.h"
+#include "keyspace/nothing_due.h"
 #include "rdb/codec.h"
 #include "rdb/digest.h"
 #include "script/script_host.h"
@@ -67,6 +68,8 @@ size_t serialized_bytes(const Entry& entry, int64_t now_ms) {
 
 void debug_object(Context& cx, Args args) {
   const Key key(args[2]);
+  // A replica shows a key that has expired, until its master removes it.
+  const NothingDue still(cx.keys.at(key), cx.server.replication.is_replica.load());
   const Found found = cx.keys.peek(key);
   if (!found) return cx.reply.error(err::kNoSuchKey);
   const uint32_t idle_s = found->idle_seconds(cx.keys.at(key).clock_ms());
@@ -177,6 +180,13 @@ void debug_loadaof(Context& cx, Args) {
     if (effects->if_begun() != nullptr) effects->reloaded();
   }
   loaded.ok() ? cx.reply.ok() : cx.reply.error("ERR " + loaded.error());
+}
+
+void debug_replicate(Context& cx, Args args) {
+  const std::span<const Bytes> words = args.words().subspan(2);
+  Replication* const replication = cx.server.replication.replication;
+  if (replication != nullptr) replication->send({words.begin(), words.end()});
+  cx.reply.ok();
 }
 
 // Redis answers nobody for so long. Here the shards are held for that time, which stops every
@@ -295,6 +305,8 @@ void debug_help(Context& cx, Args) {
       "RELOAD [NOSAVE] [NOFLUSH] [MERGE]",
       "    Saves all keys, drops them, and reads them from the file. NOSAVE: of what was saved",
       "    before; NOFLUSH: drops none; MERGE: keys of the file replace those that are there.",
+      "REPLICATE <word> [<word> ...]",
+      "    Sends the words to the replicas as a command, and does not run it here.",
       "SEGFAULT",
       "    Ends the process by SIGSEGV.",
       "SET-ACTIVE-EXPIRE <0|1>",
@@ -328,6 +340,7 @@ constexpr Subcommand kSubcommands[] = {
     {"protocol", 3, 3, debug_protocol, Needs::kNothing},
     {"quicklist-packed-threshold", 3, 3, debug_packed_threshold, Needs::kNothing},
     {"reload", 2, 5, debug_reload, Needs::kShards},
+    {"replicate", 3, SIZE_MAX, debug_replicate, Needs::kNothing},
     {"segfault", 2, 2, debug_segfault, Needs::kNothing},
     {"set-active-expire", 3, 3, debug_set_active_expire, Needs::kShards},
     {"set-disable-deny-scripts", 3, 3, debug_allow_all_in_scripts, Needs::kNothing},

@@ -66,7 +66,9 @@ void gather_saving(const Saving& saving, MetricFacts& facts) {
   facts.loading_bytes = saving.loading_bytes.load();
   facts.loaded_bytes = facts.loading ? saving.loaded_bytes.load() : facts.loading_bytes;
   facts.loading_used_memory = saving.loading_used_memory.load();
-  facts.saving = saving.running.load();
+  facts.saving = saving.running.load() || saving.snapshot_runs.load();
+  facts.last_load_keys = saving.keys_loaded.load();
+  facts.last_load_expired = saving.keys_expired.load();
   facts.last_save_ok = saving.last_ok.load();
   facts.last_save_s = saving.last_save_s.load();
   facts.last_save_took_s = saving.last_took_s.load();
@@ -105,7 +107,7 @@ void gather_replication(const Server& server, MetricFacts& facts) {
   facts.second_replication_id = now.second_id;
   facts.replication_offset = now.offset;
   facts.second_replication_offset = now.second_offset;
-  facts.replication_input_bytes = now.input_bytes;
+  facts.stop_left_ms = now.stop_left_ms;
   // In the order of ReplicaState.
   constexpr const char* kStates[] = {"wait_bgsave", "send_bulk", "online"};
   for (const ReplicaFacts& replica : now.replicas) {
@@ -124,9 +126,14 @@ void gather_replication(const Server& server, MetricFacts& facts) {
   facts.backlog_bytes = now.backlog_bytes;
   facts.backlog_size = options.repl_backlog_size;
   facts.backlog_memory = now.backlog_memory;
-  facts.syncs_full = now.syncs_full;
-  facts.syncs_partial = now.syncs_partial;
-  facts.syncs_refused = now.syncs_refused;
+  if (!now.replicas.empty())
+    facts.replicas_memory = now.backlog_memory - std::min(now.backlog_memory, facts.backlog_size);
+  const ReplicationCounts& counts = server.replication.counts;
+  facts.syncs_full = counts.syncs_full.load();
+  facts.syncs_partial = counts.syncs_partial.load();
+  facts.syncs_refused = counts.syncs_refused.load();
+  facts.replication_input_bytes = counts.input_bytes.load();
+  facts.replication_output_bytes = counts.output_bytes.load();
   if (now.link == LinkState::kNone) return;
   facts.replica = {.master_host = now.master_host,
                    .master_port = now.master_port,
@@ -350,6 +357,7 @@ MetricFacts gather_metric_facts(Server& server) {
 
 void reset_metrics(Server& server) {
   script_store().reset_evicted();
+  server.replication.counts.clear();
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,

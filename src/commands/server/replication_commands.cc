@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
 #include "command/arguments.h"
@@ -133,6 +134,7 @@ void cmd_waitaof(Context& cx, Args args) {
 void cmd_replconf(Context& cx, Args args) {
   constexpr size_t kWordsMax = 64;  // that are kept of one client
   if (args.size() % 2 == 0) return cx.reply.error(err::kSyntax);
+  if (args.size() == 1) return cx.reply.ok();
   if (equal_ignore_case(args[1], "ack") || equal_ignore_case(args[1], "getack")) return;
   const std::span<const Bytes> words = args.words().subspan(1);
   const std::string wrong = replication::ReplicaPeer().say(words);
@@ -156,7 +158,11 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
 void cmd_psync(Context& cx, Args args) {
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
-  if (args.size() >= 3 && !integer_argument(cx, args[2])) return;
+  if (args.size() >= 3 && !integer_argument(cx, args[2])) {
+    return log::warning("replication",
+                        "Replica %s asks for synchronization but with a wrong offset",
+                        cx.session->info().address.c_str());
+  }
   const ReplicationFacts facts = replication->facts();
   const bool is_replica = cx.server.replication.is_replica.load();
   if (takes_over(args)) {
@@ -183,6 +189,8 @@ void cmd_replicaof(Context& cx, Args args) {
   constexpr int64_t kPortMax = 65535;
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
   Replication* const replication = cx.server.replication.replication;
+  if (replication != nullptr && Bytes(replication->facts().handover) != "no-failover")
+    return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
   if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
     if (replication != nullptr) replication->lead();
     return cx.reply.ok();

@@ -233,11 +233,13 @@ void cmd_shutdown(Context& cx, Args args) {
   log::warning("server", "client %s asked for a shutdown", session.info().address.c_str());
   session.await_letter();
   Executor* const home = session.info().executor;
+  cx.server.clients.count_blocked(1);
   cx.server.shutdown({.save = options->save,
                       .nosave = options->nosave,
                       .force = options->force,
                       .now = options->now},
                      [home, &session](bool ends) {
+                       home->server().clients.count_blocked(-1);
                        home->post_reply(session, [ends, &session](Reply& reply) {
                          ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
                        });

@@ -3,8 +3,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "command/record_content.h"
 #include "executor/replay.h"
 #include "keyspace/collection.h"
+#include "keyspace/nothing_due.h"
 #include "memory/large.h"
 #include "persist/file_bytes.h"
 #include "rdb/codec.h"
@@ -16,10 +18,12 @@ namespace {
 
 constexpr size_t kRecordsBytes = 1 << 20;  // written at once
 
-Status write_database(Server& server, int db, rdb::FileWriter& file, rdb::KeyRecords& records) {
+Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& file,
+                      rdb::KeyRecords& records) {
   Status done = Ok{};
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
+    const NothingDue still(keyspace, with_due);
     keyspace.for_each(db, [&](Bytes key, const Entry& entry) {
       records.add(key, entry, keyspace, keyspace.now_ms());
       if (records.size() < kRecordsBytes || !done.ok()) return;
@@ -47,19 +51,33 @@ struct Empties {
   }
 };
 
+// What a load has seen of the keys so far.
+struct Tally {
+  Empties empties;
+  uint64_t expired = 0;
+  bool keeps_all = true;  // nothing can have been left out as due
+};
+
 // False: the value is malformed, there is no memory, or the key is there already.
-bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, bool replaces,
-           Empties* empties) {
+bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const LoadHow& how,
+           Tally* tally) {
   const Key key(file_key.name);
   Keyspace& keyspace = server.shards.of(key.position).keyspace;
+  const bool is_replica = server.replication.is_replica.load();
+  const bool keeps_due = is_replica || (how.origin != nullptr && file_key.has_origin);
+  const bool is_due = file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms();
+  tally->expired += is_due && !is_replica;
+  tally->keeps_all &= keeps_due;
+  if (keeps_due) keyspace.hold_expiry(true);
+  const NothingDue still(keyspace, keeps_due);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
-    if (loaded.empty) empties->note(file_key.name);
+    if (loaded.empty) tally->empties.note(file_key.name);
     return loaded.empty;
   }
   if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
   const Found old = keyspace.peek(file_key.db, key);
-  if (old && !replaces) return false;
+  if (old && !how.replaces) return false;
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) != Written::kOk)
     return false;
@@ -92,14 +110,28 @@ void drop_everything(Server& server) {
   for (Shard* shard : server.shards) shard->keyspace.flush_all();
 }
 
+rdb::Origin origin_now(const Server& server) {
+  const Replication* const replication = server.replication.replication;
+  const auto bookmark = replication == nullptr ? std::nullopt : replication->bookmark_of_keys();
+  return bookmark ? rdb::Origin{bookmark->id, bookmark->offset, bookmark->db} : rdb::Origin();
+}
+
+void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
+  if (!origin.is_whole()) return;
+  for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
+}
+
 Status write_dump(Server& server, const std::string& path) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
   if (!file.ok()) return Error{file.error()};
+  const rdb::Origin origin = origin_now(server);
+  const bool with_due = origin.is_whole();
+  write_origin(**file, origin);
   for (const std::string& code : libraries_now(server)) (*file)->add_library(code);
   rdb::KeyRecords records(form);
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
-    Status written = write_database(server, db, **file, records);
+    Status written = write_database(server, db, with_due, **file, records);
     if (!written.ok()) return written;
   }
   const Status finished = (*file)->finish();
@@ -111,12 +143,12 @@ namespace {
 Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const LoadHow& how,
                                   rdb::Follows follows) {
   Status has_database = Ok{};
-  Empties empties;
+  Tally tally;
   const auto key = [&](const rdb::FileKey& file_key, rdb::Reader& in) {
     delay_load(server, how.goes_on);
     if (how.goes_on && !how.goes_on()) return false;
     has_database = check_database(file_key.db, server.shards[0]->keyspace.databases());
-    return has_database.ok() && store(server, file_key, in, how.replaces, &empties);
+    return has_database.ok() && store(server, file_key, in, how, &tally);
   };
   const auto progress = [&](const rdb::FileFacts& so_far) {
     server.saving.loading_used_memory.store(so_far.used_memory);
@@ -124,7 +156,11 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   };
   auto facts = rdb::read_file(file, key, progress, follows);
   if (!has_database.ok()) return Error{has_database.error()};
-  if (!facts.ok() || facts->libraries.empty() || !server.saving.load_libraries) return facts;
+  if (!facts.ok()) return facts;
+  server.saving.keys_expired.store(tally.expired);
+  server.saving.keys_loaded.store(facts->keys - tally.expired);
+  if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
+  if (facts->libraries.empty() || !server.saving.load_libraries) return facts;
   const Status loaded = server.saving.load_libraries(facts->libraries, how.replaces);
   return loaded.ok() ? std::move(facts) : Error{loaded.error()};
 }
@@ -160,7 +196,7 @@ Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool
   };
   auto facts = rdb::read_file(file, key);
   if (!has_database.ok()) return has_database;
-  return facts.ok() ? Status(Ok{}) : Error{facts.error()};
+  return facts.ok() ? check_database(facts->origin.db, databases) : Error{facts.error()};
 }
 
 Result<size_t> load_dump_part(Server& server, rdb::FileInput& file) {

@@ -25,6 +25,12 @@ std::vector<std::string> libraries_now(const Server& server);
 // Drops all keys and libraries. REQUIRES: all shards are held.
 void drop_everything(Server& server);
 
+// Where replication can go on from the keys as they are now; not whole: nowhere. A file with an
+// origin also holds what is due, since other servers have that until the master removes it.
+// REQUIRES: all shards are held.
+rdb::Origin origin_now(const Server& server);
+void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);  // if it is whole; before keys
+
 // REQUIRES: all shards are held.
 Status write_dump(Server& server, const std::string& path);
 
@@ -34,8 +40,12 @@ struct LoadHow {
   std::function<void(size_t bytes)> progress;
   // False: no further key is wanted, which is an error.
   std::function<bool()> goes_on;
+  // Gets the origin of the file, for a caller that goes on from there. Keys that follow it
+  // stay though they are due, and their shards hold expiry until the caller ends that.
+  rdb::Origin* origin = nullptr;
 };
-// Keys that are due at the time of their shards are left out. Returns how many keys were read.
+// A master leaves out the keys that are due at the time of their shards. Returns how many keys were
+// read.
 // REQUIRES: all shards are held.
 Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHow& how);
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const LoadHow& how);

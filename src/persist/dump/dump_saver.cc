@@ -86,7 +86,7 @@ Status DumpSaver::reload(const Reload& how) {
   return Ok{};
 }
 
-Status DumpSaver::load_at_start() {
+Status DumpSaver::load_at_start(std::optional<Bookmark>* bookmark) {
   const ReadsOptions reads(server_.options);
   const std::string path = dump_path(server_.options.current());
   if (access(path.c_str(), F_OK) != 0) {
@@ -97,17 +97,19 @@ Status DumpSaver::load_at_start() {
   const int64_t began_ms = monotonic_clock_ms();
   saving.loading_began_s.store(now_s());
   enter_shards(server_, server_.shards.all());
-  auto loaded =
-      load_dump(server_, path, {.progress = [&](size_t bytes) {
-                  saving.loaded_bytes.store(bytes);
-                  leave_shards(server_, server_.shards.all());  // loops free what they replace
-                  enter_shards(server_, server_.shards.all());
-                }});
+  const auto progress = [&](size_t bytes) {
+    saving.loaded_bytes.store(bytes);
+    leave_shards(server_, server_.shards.all());  // loops free what they replace
+    enter_shards(server_, server_.shards.all());
+  };
+  rdb::Origin origin;
+  auto loaded = load_dump(server_, path, {.progress = progress, .origin = &origin});
   leave_shards(server_, server_.shards.all());
   if (!loaded.ok()) {
     return Error{loaded.error() +
                  "; to start without it, move the file away, or name another dbfilename"};
   }
+  if (origin.is_whole()) *bookmark = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
   log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
             static_cast<unsigned long long>(*loaded),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
@@ -126,12 +128,13 @@ Saver::Begun DumpSaver::begin(bool schedule) {
     if (schedule) again_.store(true);
     return schedule ? Begun::kScheduled : Begun::kBusy;
   }
-  if (snapshot_runs_.load()) {
+  if (saving.snapshot_runs.load()) {
     again_.store(true);
     return Begun::kScheduled;
   }
   path_ = dump_path(server_.options.current());
   form_ = dump_form(server_.options.current());
+  origin_ = origin_now(server_);
   changes_before_ = changes();
   saving.began_s.store(now_s());
   cancelled_.store(false);
@@ -170,6 +173,7 @@ Status DumpSaver::write_moment() {
   const auto goes_on = [this]() -> Status {
     return cancelled_.load() ? Error{"cancelled"} : Status(Ok{});
   };
+  write_origin(**file, origin_);
   walk_.write_libraries(**file);
   if (Status written = walk_.write_keys(**file, goes_on); !written.ok()) return written;
   if (Status finished = (*file)->finish(); !finished.ok()) return finished;
@@ -230,7 +234,8 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
   }
   thread_ = std::move(*started);
   walk_.begin(form);
-  snapshot_runs_.store(true);
+  server_.saving.began_s.store(now_s());
+  server_.saving.snapshot_runs.store(true);
   snapshot_refused_ms_.store(0);
   watch_writes();
   return snapshot;
@@ -241,7 +246,8 @@ bool DumpSaver::has_room_in_memory() const {
   return 2 * server_.budget.used() < available_memory();
 }
 
-// It does not touch dump.rdb, nor what INFO tells of that. If it fails, its replicas try again.
+// It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try
+// again.
 Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
                                  const Snapshot::Order& order, const std::string& folder,
                                  const rdb::FileForm& form) {
@@ -283,13 +289,13 @@ void DumpSaver::tick() {
   if (finished_.exchange(false)) {
     thread_.join();
     server_.saving.running.store(false);
-    snapshot_runs_.store(false);
+    server_.saving.snapshot_runs.store(false);
     watch_writes();
   }
-  if (writes()) return;
+  const ReadsOptions reads(server_.options);
+  if (writes()) return walk_.set_delay(server_.options.current().rdb_key_save_delay);
   if (monotonic_clock_ms() - snapshot_refused_ms_.load() < kSnapshotFirstMs) return;
   if (again_.exchange(false)) return begin_soon();
-  const ReadsOptions reads(server_.options);
   const bool waits =
       !server_.saving.last_ok.load() && monotonic_clock_ms() - failed_ms_.load() < kRetryAfterMs;
   if (!waits && save_point_reached()) begin_soon();
@@ -306,7 +312,7 @@ bool DumpSaver::refuses_writes() const {
 void DumpSaver::watch_writes() {
   server_.saving.watch_writes(Saving::kSaverWatches, server_.saving.running.load() ||
                                                          !server_.saving.last_ok.load() ||
-                                                         snapshot_runs_.load());
+                                                         server_.saving.snapshot_runs.load());
 }
 
 void DumpSaver::before_write(const Request& request, Keys& keys) {

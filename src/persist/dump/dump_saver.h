@@ -7,15 +7,18 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "command/record_content.h"
 #include "executor/saver.h"
 #include "executor/server.h"
 #include "persist/dump/moment_walk.h"
 #include "persist/dump/snapshot.h"
 #include "rdb/file_writer.h"
+#include "rdb/origin.h"
 
 namespace cobnut {
 
@@ -26,8 +29,9 @@ class DumpSaver final : public Saver {
   DumpSaver(const DumpSaver&) = delete;
   DumpSaver& operator=(const DumpSaver&) = delete;
 
-  // The main thread, while the loops answer -LOADING. No file is fine.
-  Status load_at_start();
+  // The main thread, while the loops answer -LOADING. No file is fine. `bookmark` gets the place
+  // from which replication can go on, if the file names one. Expiry may be held afterwards.
+  Status load_at_start(std::optional<Bookmark>* bookmark);
   // Ends BGSAVE, whose file is dropped. The loops still run, since its thread enters shards.
   void end();
   void end_loading();  // clients are served from now on
@@ -42,7 +46,9 @@ class DumpSaver final : public Saver {
   // REQUIRES: all shards are held.
   std::shared_ptr<Snapshot> begin_snapshot(const Snapshot::Order& order);
   // BGSAVE or a snapshot runs. Any thread.
-  bool writes() const { return server_.saving.running.load() || snapshot_runs_.load(); }
+  bool writes() const {
+    return server_.saving.running.load() || server_.saving.snapshot_runs.load();
+  }
 
   Status save() override;
   Begun begin(bool schedule) override;
@@ -68,17 +74,17 @@ class DumpSaver final : public Saver {
   MomentWalk walk_;
 
   // Made by begin() and begin_snapshot(), joined by the main thread before Saving::running or
-  // snapshot_runs_ ends.
+  // Saving::snapshot_runs ends.
   Thread thread_;
   std::atomic<bool> cancelled_{false};  // BGSAVE is to end
   std::atomic<bool> ends_{false};       // the process is about to end
-  std::atomic<bool> snapshot_runs_{false};
   std::atomic<bool> again_{false};      // and a new moment is to be noted after it
   std::atomic<bool> finished_{false};   // the thread is to be joined
   std::atomic<bool> beginning_{false};  // begin() is about to be called
-  uint64_t changes_before_ = 0;         // at the moment, as the next two
+  uint64_t changes_before_ = 0;         // at the moment, as the next three
   std::string path_;
   rdb::FileForm form_;
+  rdb::Origin origin_;
   std::atomic<int64_t> failed_ms_{0};            // monotonic; 0: it has not
   std::atomic<int64_t> snapshot_refused_ms_{0};  // the same, because of a BGSAVE
   // Held while BGSAVE gives its file the name that counts. So a thread that has cancelled the save

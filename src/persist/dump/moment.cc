@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "keyspace/collection.h"
+#include "keyspace/nothing_due.h"
 #include "keyspace/scan.h"
 
 namespace cobnut {
@@ -43,6 +44,7 @@ void MomentOfShard::before_change(const Key& key) {
 
 void MomentOfShard::settle(int db, Database& database, const Key& key) {
   if (!database.settled[slot_of(key.position)].emplace(key.bytes).second) return;
+  const NothingDue still(*keyspace_, now_ms_ == 0);
   const Found found = keyspace_->peek_held(db, key);
   if (!found) return;  // made after the moment
   if (database.put_aside.empty()) database.put_aside.emplace_back(form_);
@@ -66,6 +68,7 @@ void MomentOfShard::forget_passed(Database& database) {
 
 bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
+  const NothingDue still(*keyspace_, now_ms_ == 0);
   const uint64_t end = scan_cursor_at(keyspace_->first_slot() + keyspace_->slot_count());
   for (size_t i = 0; i < databases_.size(); i++) {
     Database& database = databases_[i];

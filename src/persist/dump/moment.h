@@ -27,7 +27,7 @@ namespace cobnut {
 
 class MomentOfShard {
  public:
-  // REQUIRES: the shard is held, as for all functions.
+  // REQUIRES: the shard is held, as for all functions. At a `now_ms` of 0 nothing is due.
   void begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form);
   // Before anything changes the key, in any database.
   void before_change(const Key& key);

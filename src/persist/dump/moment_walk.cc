@@ -1,5 +1,9 @@
 #include "persist/dump/moment_walk.h"
 
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
 #include "base/clock.h"
 #include "command/introspection.h"
 #include "command/request.h"
@@ -17,7 +21,10 @@ constexpr int64_t kSliceUs = 50;  // that a shard is held for the walk
 void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
   libraries_ = libraries_now(server_);
-  const int64_t now_ms = moment_at(monotonic_clock_ms()).unix_ms;
+  set_delay(server_.options.current().rdb_key_save_delay);
+  // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
+  const bool is_replica = server_.replication.is_replica.load();
+  const int64_t now_ms = is_replica ? 0 : moment_at(monotonic_clock_ms()).unix_ms;
   for (size_t i = 0; i < moments_.size(); i++)
     moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_);
 }
@@ -58,9 +65,25 @@ Status MomentWalk::write_shard(size_t index, rdb::FileWriter& file,
     int db = 0;
     with_shard(server_, index, [&] { more = moments_[index].walk(kSliceUs, &db, &records); });
     if (Status written = file.add(db, records); !written.ok()) return written;
+    if (Status wanted = delay(records.keys(), goes_on); !wanted.ok()) return wanted;
     records.clear();
   }
   end_shard(index);
+  return Ok{};
+}
+
+// Waits in short steps, since the walk may be cancelled and CONFIG SET may end the delay.
+Status MomentWalk::delay(uint64_t keys, const std::function<Status()>& goes_on) const {
+  constexpr int64_t kStepUs = 10'000;
+  const auto count = static_cast<int64_t>(keys);
+  const int64_t began_us = monotonic_clock_us();
+  while (const int64_t asked = delay_.load()) {
+    const int64_t all_us = asked > 0 ? count * asked : count / -asked;
+    const int64_t left_us = began_us + all_us - monotonic_clock_us();
+    if (left_us <= 0) break;
+    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    std::this_thread::sleep_for(std::chrono::microseconds(std::min(left_us, kStepUs)));
+  }
   return Ok{};
 }
 

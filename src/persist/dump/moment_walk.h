@@ -4,6 +4,7 @@
 // The keyspace can hold one moment at a time.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <vector>
@@ -27,6 +28,9 @@ class MomentWalk {
   // Before a command that writes, from begin() on. REQUIRES: the shards of its keys are held.
   void before_write(const Request& request, Keys& keys);
 
+  // rdb-key-save-delay, which also applies to a walk that runs. Any thread.
+  void set_delay(int64_t delay) { delay_.store(delay); }
+
   // -- one thread, which holds no shard
   void write_libraries(rdb::FileWriter& file);  // of functions; before all keys
   // Writes all keys. After each step it asks `goes_on`, whose error ends it.
@@ -35,12 +39,14 @@ class MomentWalk {
 
  private:
   Status write_shard(size_t index, rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  Status delay(uint64_t keys, const std::function<Status()>& goes_on) const;
   void end_shard(size_t index);
 
   Server& server_;
   std::vector<MomentOfShard> moments_;  // by shard
   rdb::FileForm form_;
   std::vector<std::string> libraries_;  // of functions
+  std::atomic<int64_t> delay_{0};
 };
 
 }  // namespace cobnut

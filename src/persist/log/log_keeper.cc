@@ -75,7 +75,7 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
   if (!options.appendonly) {
     const std::string newer = warn_of_unread(options);
     if (newer == folder_of(options)) dump_at_start_ = print_of(dump_path(options));
-    return saver.load_at_start();
+    return saver.load_at_start(&bookmark_);
   }
   auto folder = LogFolder::open(folder_of(options));
   if (!folder.ok()) return Error{folder.error()};
@@ -85,6 +85,9 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
                     .cuts_torn_end = options.aof_load_truncated};
   const auto write_on = [&](const Begun& begun) -> Status {
     if (begun.log_id == 0) return Ok{};
+    if (begun.bookmark) {  // replicas that go on from there must hear of every removal
+      for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+    }
     server_.data_log.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
     return write_from({.number = begun.next_number,
                        .from = begun.from,
@@ -108,7 +111,7 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
   auto imported = import_aof(server_, options.dir, names);
   if (!imported.ok()) return Error{imported.error()};
   if (!*imported) {
-    if (Status loaded = saver.load_at_start(); !loaded.ok()) return loaded;
+    if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
   }
   return begin_log(begun->next_number, std::move(*folder));
 }
@@ -120,7 +123,7 @@ Status LogKeeper::load_dump_instead(const Options& options, DumpSaver& saver,
             "%s was saved after the data log in %s had been turned off, so it is read instead of "
             "the log, and a new log begins",
             options.dbfilename.c_str(), folder->path().c_str());
-  if (Status loaded = saver.load_at_start(); !loaded.ok()) return loaded;
+  if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
   auto number = folder->next_number();
   if (!number.ok()) return Error{number.error()};
   return begin_log(*number, std::move(folder));

@@ -29,8 +29,8 @@ class LogKeeper final : public DataLog, private ChangeFeed::Follower {
   // With appendonly: reads the log, or else what `saver` finds, and writes on from there. While the
   // loops answer -LOADING.
   Status load_at_start(DumpSaver& saver);
-  // Where the replication of these data had stopped, as the log says that was read. Fixed when
-  // load_at_start() has returned.
+  // Where the replication of these data had stopped, as the log or dump.rdb says. Fixed when
+  // load_at_start() has returned. If there is one, expiry is held until replication has started.
   const std::optional<Bookmark>& bookmark() const { return bookmark_; }
   void tick();  // ten times a second
   // Before a stop: the log holds all keys. An error: the disk does not take them.

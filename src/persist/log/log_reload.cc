@@ -31,6 +31,7 @@ Status reload_log(Server& server, const std::string& folder, const ReadHow& how)
 
   auto reader = LogReader::open(folder, how);
   if (!reader.ok()) return Error{reader.error()};
+  if (server.replication.replication != nullptr) server.replication.replication->forget_history();
   drop_everything(server);
   // A record that cannot be applied costs its own change, and not the keys that follow.
   LogApplier applier(server, **reader, true, 0, server.shards.size());

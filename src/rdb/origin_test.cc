@@ -1,0 +1,34 @@
+#include "rdb/origin.h"
+
+#include <doctest/doctest.h>
+
+namespace cobnut::rdb {
+namespace {
+
+const Origin kWritten{std::string(40, 'c'), 12345678901, 9};
+
+Origin read_with(Bytes other_name, Bytes other_value) {
+  Origin origin;
+  for (const auto& [name, value] : kWritten.facts())
+    origin.read(name, name == other_name ? other_value : Bytes(value));
+  return origin;
+}
+
+TEST_CASE("origin: its facts are read back, and later ones change nothing") {
+  Origin origin = read_with("", "");
+  origin.read("repl-offset", "1");
+  CHECK(origin.is_whole());
+  CHECK(origin.facts() == kWritten.facts());
+}
+
+TEST_CASE("origin: a fact that can't be right leaves it unknown") {
+  CHECK(!read_with("repl-id", "abc").is_whole());
+  CHECK(!read_with("repl-id", std::string(40, 'x')).is_whole());
+  CHECK(!read_with("repl-offset", "9223372036854775807").is_whole());
+  CHECK(!read_with("repl-offset", "many").is_whole());
+  CHECK(!read_with("repl-stream-db", "-1").is_whole());
+  CHECK(!read_with("repl-stream-db", "65536").is_whole());
+}
+
+}  // namespace
+}  // namespace cobnut::rdb
