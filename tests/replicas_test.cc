@@ -14,7 +14,9 @@
 namespace cobnut::test {
 namespace {
 
-const Flags kFlags = {"--enable-debug-command", "yes", "--repl-timeout", "60"};
+// A PING would move the offset of a master whose replica was just promoted.
+const Flags kFlags = {"--enable-debug-command",     "yes", "--repl-timeout", "600",
+                      "--repl-ping-replica-period", "300"};
 
 std::string fact(Connection& client, const std::string& name) {
   return info_value(client, "replication", name);
@@ -129,6 +131,22 @@ TEST_CASE("WAIT ends when its time is over, and when enough replicas have the wr
   CHECK(client.answer().integer() == 1);
   CHECK(replica.run({"WAIT", "0", "0"}).is_error());
   CHECK(client.run({"WAITAOF", "0", "0", "0"}).line() == "[0, 0, ]");
+}
+
+TEST_CASE("a WAIT that is over does not end the next wait of its client") {
+  const ServerProcess master(kFlags), other(kFlags);
+  Connection client = master.connect(), pusher = master.connect(), replica = other.connect();
+  client.append({"WAIT", "1", "1"});
+  client.append({"BLPOP", "list", "0"});
+  CHECK(client.answer().integer() == 0);
+  CHECK(eventually([&] { return info_value(pusher, "clients", "blocked_clients") == "1"; }));
+  follow(replica, master);
+  for (int i = 0; i < 20; i++) {
+    pusher.run({"INCR", "n"});
+    CHECK(pusher.run({"WAIT", "1", "0"}).integer() == 1);
+  }
+  pusher.run({"RPUSH", "list", "a"});
+  CHECK(client.answer().size() == 2);
 }
 
 TEST_CASE("a replica gets the keys of one moment while clients write and flush") {

@@ -270,6 +270,7 @@ void ChangeSender::close_killed() {
 void ChangeSender::tick(const Options& options, int64_t now_ms) {
   backlog_.set_size(options.repl_backlog_size);
   converter_.set_know_field_deadlines(replicas_.know_field_deadlines());
+  if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
   // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
   const bool rests = parts_.server.pause.is_behind(Pause::Behind::kHandover) ||
                      parts_.server.lifecycle.phase() == Phase::kLastSave;

@@ -126,6 +126,7 @@ class Replicator final : public Replication,
                  const std::vector<std::string>& request);
   void acknowledged();
   void wake_waiting();
+  void end_wait(ClientInfo& client);
   void publish_facts();
   bool pause_writes(const std::function<bool()>& may_wait);
   bool have_all(uint64_t position) const;

@@ -64,8 +64,24 @@ void Replicator::wake_waiting() {
     if (each.on_disk)
       each.client->executor->disk_waits().tell();  // the own disk counts too
     else
-      wake_client(*each.client, Wake::kTimeout);
+      each.client->executor->port().post_call([this, client = each.client] { end_wait(*client); });
   }
+}
+
+// Runs on the client's loop. Only that knows whether the client still waits for the same thing: it
+// may have sent BLPOP or another WAIT since.
+void Replicator::end_wait(ClientInfo& client) {
+  const Session* const session = client.session;
+  if (session == nullptr || session->state() != Session::State::kBlocked) return;
+  const Block& block = *session->blocked;
+  if (count_with(block.position, false) < block.replicas) return;
+  size_t ended = 0;
+  {
+    const MutexLock lock(mutex_);
+    ended = std::erase_if(
+        wanted_, [&](const Wanted& each) { return each.client.get() == &client && !each.on_disk; });
+  }
+  if (ended > 0 && block.replicas > 0) wake_client(client, Wake::kTimeout);
 }
 
 // ---- the end of the process
