@@ -282,7 +282,7 @@ void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& servic
   keeper.end();
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   background.remove_pidfile();
-  log::info("server", "stopped, bye");
+  log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
   _exit(0);
 }
 
@@ -395,7 +395,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   if (!loaded.ok()) return fail_start(options, loaded.error());
   services.keeper.end();
-  log::info("server", "stopped, bye");
+  log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
   return 0;
 }
 

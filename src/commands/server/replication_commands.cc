@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
 #include "command/arguments.h"
@@ -135,6 +136,7 @@ void cmd_waitaof(Context& cx, Args args) {
 void cmd_replconf(Context& cx, Args args) {
   constexpr size_t kWordsMax = 64;  // that are kept of one client
   if (args.size() % 2 == 0) return cx.reply.error(err::kSyntax);
+  if (args.size() == 1) return cx.reply.ok();
   if (equal_ignore_case(args[1], "ack") || equal_ignore_case(args[1], "getack")) return;
   const std::span<const Bytes> words = args.words().subspan(1);
   const std::string wrong = replication::ReplicaPeer().say(words);
@@ -162,7 +164,11 @@ void cmd_psync(Context& cx, Args args) {
   }
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
-  if (args.size() >= 3 && !integer_argument(cx, args[2])) return;
+  if (args.size() >= 3 && !integer_argument(cx, args[2])) {
+    return log::warning("replication",
+                        "Replica %s asks for synchronization but with a wrong offset",
+                        cx.session->info().address.c_str());
+  }
   const ReplicationFacts facts = replication->facts();
   const bool is_replica = cx.server.replication.is_replica.load();
   if (takes_over(args)) {
@@ -190,6 +196,8 @@ void cmd_replicaof(Context& cx, Args args) {
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
   if (cx.server.cluster.enabled()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
+  if (replication != nullptr && Bytes(replication->facts().handover) != "no-failover")
+    return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
   if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
     if (replication != nullptr) replication->lead();
     return cx.reply.ok();

@@ -1,0 +1,149 @@
+// A Replicator lets clients, and the end of the process, wait until replicas have the changes.
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <thread>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "executor/executor.h"
+#include "executor/held_shards.h"
+#include "replication/replicator.h"
+
+namespace cobnut::replication {
+namespace {
+
+constexpr std::chrono::milliseconds kPoll{5};
+constexpr int64_t kBlockedAfterMs = 10'000;  // a client that is not blocked by then has gone on
+
+// Whether the replica has acknowledged all changes up to a position of the stream.
+bool has(const ReplicaFacts& replica, uint64_t position, bool on_disk = false) {
+  return replica.state == ReplicaState::kOnline &&
+         (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
+}
+
+}  // namespace
+
+// ---- WAIT and WAITAOF
+
+size_t Replicator::count_with(uint64_t position, bool on_disk) const {
+  const MutexLock lock(mutex_);
+  return static_cast<size_t>(std::ranges::count_if(
+      facts_.replicas,
+      [&](const ReplicaFacts& replica) { return has(replica, position, on_disk); }));
+}
+
+void Replicator::await(Wanted wanted) {
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(wanted_, [&](const Wanted& other) { return other.client == wanted.client; });
+    wanted.since_ms = monotonic_clock_ms();
+    wanted_.push_back(std::move(wanted));
+  }
+  post_call([this] {
+    sender_.ask_for_acks();
+    acknowledged();  // it may have come before the client was in the list
+  });
+}
+
+// A client is in the list from before it is blocked until after it was woken.
+void Replicator::wake_waiting() {
+  std::vector<Wanted> wanted;
+  {
+    const MutexLock lock(mutex_);
+    const int64_t now_ms = monotonic_clock_ms();
+    std::erase_if(wanted_, [&](const Wanted& each) {
+      return !each.client->blocked.blocked() && now_ms - each.since_ms > kBlockedAfterMs;
+    });
+    wanted = wanted_;
+  }
+  for (const Wanted& each : wanted) {
+    if (count_with(each.position, each.on_disk) < each.replicas) continue;
+    if (each.on_disk)
+      each.client->executor->disk_waits().tell();  // the own disk counts too
+    else
+      each.client->executor->port().post_call([this, client = each.client] { end_wait(*client); });
+  }
+}
+
+// Runs on the client's loop. Only that knows whether the client still waits for the same thing: it
+// may have sent BLPOP or another WAIT since.
+void Replicator::end_wait(ClientInfo& client) {
+  const Session* const session = client.session;
+  if (session == nullptr || session->state() != Session::State::kBlocked) return;
+  const Block& block = *session->blocked;
+  if (count_with(block.position, false) < block.replicas) return;
+  size_t ended = 0;
+  {
+    const MutexLock lock(mutex_);
+    ended = std::erase_if(
+        wanted_, [&](const Wanted& each) { return each.client.get() == &client && !each.on_disk; });
+  }
+  if (ended > 0 && block.replicas > 0) wake_client(client, Wake::kTimeout);
+}
+
+// ---- the end of the process
+
+void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& goes_on) {
+  const ReplicationState& state = server_.replication;
+  if (state.is_replica.load() || !state.has_replicas.load() || most_ms <= 0) return;
+  const int64_t until_ms = monotonic_clock_ms() + most_ms;
+  const auto may_wait = [&] { return goes_on() && monotonic_clock_ms() < until_ms; };
+  stops_at_ms_.store(until_ms);
+  const bool paused = pause_writes(may_wait);
+  const uint64_t last = feed_.appended();
+  post_call([this, last] {
+    sender_.read_changes();
+    publish_facts();
+    if (!have_all(last)) sender_.ask_for_acks();
+  });
+  while (paused && !have_all(last) && may_wait()) std::this_thread::sleep_for(kPoll);
+  stops_at_ms_.store(0);
+  if (goes_on()) tell_who_lags(last);
+}
+
+// Clients that write wait from here on, until let_clients_write(). False: the shards are busy for
+// too long.
+bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
+  awaits_replicas_.store(true);
+  const std::future<void> paused = run_with_all_shards(server_, [this] {
+    if (!awaits_replicas_.load()) return;
+    server_.pause.begin_behind(Pause::Behind::kHandover);
+    for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+  });
+  while (paused.wait_for(kPoll) != std::future_status::ready) {
+    if (!may_wait()) return false;
+  }
+  return true;
+}
+
+// Nobody waits for replicas that are still in a full sync.
+bool Replicator::have_all(uint64_t position) const {
+  const MutexLock lock(mutex_);
+  return std::ranges::none_of(facts_.replicas, [&](const ReplicaFacts& replica) {
+    return replica.state == ReplicaState::kOnline && !has(replica, position);
+  });
+}
+
+void Replicator::tell_who_lags(uint64_t position) const {
+  const ReplicationFacts now = facts();
+  size_t lagging = 0;
+  for (const ReplicaFacts& replica : now.replicas) {
+    if (has(replica, position)) continue;
+    lagging++;
+    log::warning("replication", "Lagging replica %s:%d has offset %lld of %lld",
+                 printable(replica.address).c_str(), replica.port,
+                 static_cast<long long>(replica.offset), static_cast<long long>(now.offset));
+  }
+  log::info("replication", "%zu of %zu replicas are in sync", now.replicas.size() - lagging,
+            now.replicas.size());
+}
+
+void Replicator::let_clients_write() {
+  if (!awaits_replicas_.exchange(false)) return;
+  run_with_all_shards(server_, [this] { end_handover(); });
+}
+
+}  // namespace cobnut::replication
