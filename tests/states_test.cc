@@ -54,7 +54,7 @@ std::string many_gets() {
 const Stay kStays[] = {
     {.what = "a script runs",
      .sent = request({"EVAL", "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end", "0"}),
-     .prepare = [](Scene& s) { s.subscriber.reset(); },
+     .prepare = nothing,
      .has_begun =
          [](Scene& s) {
            return contains(s.other.run({"CLIENT", "LIST"}).text(), "cmd=eval");
@@ -63,6 +63,8 @@ const Stay kStays[] = {
          [](Scene& s) {
            s.subscriber.emplace(s.server->port());
            CHECK(s.subscriber->ask("SUBSCRIBE go") == "*3\r\n");
+           // This waits for the script, which would never end if the subscriber left before.
+           CHECK(s.other.run({"EXISTS", "a"}).integer() == 0);
          }},
     {.what = "BLPOP",
      .sent = "BLPOP list 0\r\n",

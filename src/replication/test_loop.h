@@ -29,16 +29,14 @@ class TestLoop final : private Loop::Hooks {
   }
   // Runs `f` on the loop's thread, and waits for it.
   void run(std::function<void()> f) {
-    std::promise<void> done;
+    std::packaged_task<void()> task(std::move(f));
+    const std::future<void> done = task.get_future();
     {
       const std::lock_guard lock(mutex_);
-      work_.push_back([&] {
-        f();
-        done.set_value();
-      });
+      work_.push_back(std::move(task));
+      loop.wake();  // under the lock, because `f` may stop the loop
     }
-    loop.wake();
-    done.get_future().wait();
+    done.wait();
   }
   Loop loop{*this};
 
@@ -48,18 +46,18 @@ class TestLoop final : private Loop::Hooks {
     return work_.empty();
   }
   void after_poll() override {
-    std::vector<std::function<void()>> work;
+    std::vector<std::packaged_task<void()>> work;
     {
       const std::lock_guard lock(mutex_);
       work = std::exchange(work_, {});
     }
-    for (const auto& f : work) f();
+    for (auto& task : work) task();
   }
   void on_timer() override {}
   void on_alarm() override {}
 
   std::mutex mutex_;
-  std::vector<std::function<void()>> work_;
+  std::vector<std::packaged_task<void()>> work_;
   std::thread thread_;
 };
 
