@@ -247,7 +247,7 @@ std::string_view bitfield_key_flags(Args args) {
   return "RO access";
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kBitfieldRows[] = {
     {.name = "bitfield",
      .run = cmd_bitfield,
      .arity = -2,
@@ -278,11 +278,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Reads integers of any width at any bits of a string.",
      .syntax = "key [GET... get-block{encoding offset}]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kBitfieldRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kBitfieldCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kBitfieldCommands{kTable};
+constinit const std::span<const CommandSpec> kBitfieldCommands{kBitfieldRows};
 
 }  // namespace cobnut

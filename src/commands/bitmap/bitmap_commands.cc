@@ -219,7 +219,7 @@ void cmd_bitop(Context& cx, Args args) {
 
 constexpr KeyUse kBitopKeys[] = {{{2, 2, 1}, "OW update"}, {{3, -1, 1}, "RO access"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kBitmapRows[] = {
     {.name = "bitcount",
      .run = cmd_bitcount,
      .arity = -2,
@@ -289,11 +289,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Sets or clears the bit at an offset of a string, which grows as needed.",
      .syntax = "key offset value:integer"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kBitmapRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kBitmapCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kBitmapCommands{kTable};
+constinit const std::span<const CommandSpec> kBitmapCommands{kBitmapRows};
 
 }  // namespace cobnut

@@ -106,7 +106,7 @@ constexpr CommandSpec kAclTable[] = {
      .summary = "Returns the user of the connection."},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kAclRows[] = {
     {.name = "acl",
      .arity = -2,
      .group = "server",
@@ -115,10 +115,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at users and their rights.",
      .subcommands = kAclTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kAclRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kAclCommands{kTable};
+constinit const std::span<const CommandSpec> kAclCommands{kAclRows};
 
 }  // namespace cobnut

@@ -467,7 +467,7 @@ constexpr CommandSpec kClientTable[] = {
      .summary = "Ends CLIENT PAUSE."},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kClientRows[] = {
     {.name = "client",
      .arity = -2,
      .group = "connection",
@@ -476,10 +476,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at connections.",
      .subcommands = kClientTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kClientRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kClientCommands{kTable};
+constinit const std::span<const CommandSpec> kClientCommands{kClientRows};
 
 }  // namespace cobnut

@@ -170,7 +170,7 @@ constexpr uint32_t kGreeting = kNoscript | kLoading | kStale | kFast | kNoAuth |
 // They change what may run or is queued after them, which is looked at when a batch is gathered.
 constexpr uint32_t kChangingModes = kGreeting | kSolo;
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kConnectionRows[] = {
     {.name = "auth",
      .run = cmd_auth,
      .arity = -2,
@@ -247,10 +247,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "Chooses the connection's database.",
      .syntax = "index"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kConnectionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kConnectionCommands{kTable};
+constinit const std::span<const CommandSpec> kConnectionCommands{kConnectionRows};
 
 }  // namespace cobnut

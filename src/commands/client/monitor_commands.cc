@@ -28,7 +28,7 @@ void cmd_monitor(Context& cx, Args) {
   cx.reply.ok();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kMonitorRows[] = {
     {.name = "monitor",
      .run = cmd_monitor,
      .arity = 1,
@@ -38,10 +38,10 @@ constexpr CommandSpec kTable[] = {
      .complexity = "O(1); every command of others costs more from here on",
      .summary = "Shows the connection every command that the server runs."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kMonitorRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMonitorCommands{kTable};
+constinit const std::span<const CommandSpec> kMonitorCommands{kMonitorRows};
 
 }  // namespace cobnut

@@ -199,7 +199,7 @@ constexpr CommandSpec kPubsubTable[] = {
      .syntax = "[shardchannel...]"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kPubsubRows[] = {
     {.name = "psubscribe",
      .run = cmd_subscribe<ChannelKind::kPattern>,
      .arity = -2,
@@ -286,10 +286,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "Ends subscriptions to channels, or all of them.",
      .syntax = "[channel...]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kPubsubRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kPubsubCommands{kTable};
+constinit const std::span<const CommandSpec> kPubsubCommands{kPubsubRows};
 
 }  // namespace cobnut

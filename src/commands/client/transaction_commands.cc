@@ -33,7 +33,7 @@ void cmd_unwatch(Context& cx, Args) {
 
 constexpr uint32_t kFlags = kNoscript | kLoading | kStale | kAllowBusy | kSolo;
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kTransactionRows[] = {
     {.name = "discard",
      .run = cmd_discard,
      .arity = 1,
@@ -86,10 +86,10 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key..."},
 };
 
-static_assert(well_formed(kTable));
+static_assert(well_formed(kTransactionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kTransactionCommands{kTable};
+constinit const std::span<const CommandSpec> kTransactionCommands{kTransactionRows};
 
 }  // namespace cobnut

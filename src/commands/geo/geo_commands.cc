@@ -143,7 +143,7 @@ void cmd_geopos(Context& cx, Args args) {
   }
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kGeoRows[] = {
     {.name = "geoadd",
      .run = cmd_geoadd,
      .arity = -5,
@@ -200,11 +200,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Returns longitude and latitude of members.",
      .syntax = "key [member...]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kGeoRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kGeoCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kGeoCommands{kTable};
+constinit const std::span<const CommandSpec> kGeoCommands{kGeoRows};
 
 }  // namespace cobnut

@@ -331,7 +331,7 @@ constexpr std::string_view kSearchCost =
     "O(N+log(M)), where N is the number of elements in the cells that cover the shape and M the "
     "number of elements in it.";
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kGeoSearchRows[] = {
     {.name = "georadius",
      .run = cmd_georadius,
      .arity = -6,
@@ -440,11 +440,11 @@ constexpr CommandSpec kTable[] = {
                "MI}}} [order{ASC | DESC}] [count-block{COUNT count [ANY]}] [STOREDIST]",
      .history = "7.0.0 Units in upper case.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kGeoSearchRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kGeoSearchCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kGeoSearchCommands{kTable};
+constinit const std::span<const CommandSpec> kGeoSearchCommands{kGeoSearchRows};
 
 }  // namespace cobnut

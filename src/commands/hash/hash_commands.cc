@@ -185,7 +185,7 @@ void cmd_hscan(Context& cx, Args args) {
   }
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kHashRows[] = {
     {.name = "hexists",
      .run = cmd_hexists,
      .arity = 3,
@@ -327,11 +327,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key",
      .tips = "nondeterministic_output_order"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kHashRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kHashCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHashCommands{kTable};
+constinit const std::span<const CommandSpec> kHashCommands{kHashRows};
 
 }  // namespace cobnut

@@ -253,7 +253,7 @@ void record_set_fields(Context& cx, Args args, const Key& key, Found found) {
   record_hash_fields(cx, key, found, fields);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kHashGetexRows[] = {
     {.name = "hgetdel",
      .run = cmd_hgetdel,
      .arity = -5,
@@ -301,7 +301,7 @@ constexpr CommandSpec kTable[] = {
                "milliseconds:integer | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
                "KEEPTTL}] FIELDS fields{numfields:integer data{field value}...}"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kHashGetexRows));
 
 }  // namespace
 
@@ -326,6 +326,6 @@ extern const std::span<const CommandSpec> kHashExpiryCommands;
 extern const std::span<const CommandSpec> kHashGetexCommands;
 constinit const std::span<const CommandSpec> kHashExpiryCommands{
     kMemberExpiryTable<FieldsOfHashes>};
-constinit const std::span<const CommandSpec> kHashGetexCommands{kTable};
+constinit const std::span<const CommandSpec> kHashGetexCommands{kHashGetexRows};
 
 }  // namespace cobnut

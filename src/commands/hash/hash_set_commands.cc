@@ -134,7 +134,7 @@ void record_float(Context& cx, Args args, const Key& key, Found found) {
   record_hash_fields(cx, key, found, args.words().subspan(2, 1));
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kHashSetRows[] = {
     {.name = "hdel",
      .run = cmd_hdel,
      .arity = -3,
@@ -226,11 +226,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Sets a field of a hash if it is absent.",
      .syntax = "key field value"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kHashSetRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kHashSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHashSetCommands{kTable};
+constinit const std::span<const CommandSpec> kHashSetCommands{kHashSetRows};
 
 }  // namespace cobnut

@@ -115,7 +115,7 @@ void cmd_pfmerge(Context& cx, Args args) {
 
 constexpr KeyUse kMergeKeys[] = {{{1, 1, 1}, "RW access insert"}, {{2, -1, 1}, "RO access"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kHyperLogLogRows[] = {
     {.name = "pfadd",
      .run = cmd_pfadd,
      .arity = -2,
@@ -157,11 +157,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Merges HyperLogLogs into the first one.",
      .syntax = "destkey:key [sourcekey:key#1...]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kHyperLogLogRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kHyperLogLogCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHyperLogLogCommands{kTable};
+constinit const std::span<const CommandSpec> kHyperLogLogCommands{kHyperLogLogRows};
 
 }  // namespace cobnut

@@ -122,7 +122,7 @@ void cmd_pfselftest(Context& cx, Args) {
   cx.reply.ok();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kHyperLogLogDebugRows[] = {
     {.name = "pfdebug",
      .run = cmd_pfdebug,
      .arity = 3,
@@ -148,11 +148,11 @@ constexpr CommandSpec kTable[] = {
      .complexity = "O(1), with a very large constant",
      .summary = "Tests registers and estimates of HyperLogLogs with made-up elements."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kHyperLogLogDebugRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kHyperLogLogDebugCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHyperLogLogDebugCommands{kTable};
+constinit const std::span<const CommandSpec> kHyperLogLogDebugCommands{kHyperLogLogDebugRows};
 
 }  // namespace cobnut

@@ -169,7 +169,7 @@ constexpr CommandSpec kBlessTable[] = {
      .syntax = "key flag{NO-EVICT}"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kBlessRows[] = {
     {.name = "bless",
      .arity = -2,
      .group = "generic",
@@ -192,10 +192,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "Spares keys from eviction. Returns how many were not spared before.",
      .syntax = "key..."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kBlessRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kBlessCommands{kTable};
+constinit const std::span<const CommandSpec> kBlessCommands{kBlessRows};
 
 }  // namespace cobnut

@@ -57,7 +57,7 @@ void cmd_swapdb(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kDatabaseRows[] = {
     {.name = "dbsize",
      .run = cmd_dbsize,
      .arity = 1,
@@ -107,10 +107,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "Exchanges two databases.",
      .syntax = "index1:integer index2:integer"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kDatabaseRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDatabaseCommands{kTable};
+constinit const std::span<const CommandSpec> kDatabaseCommands{kDatabaseRows};
 
 }  // namespace cobnut

@@ -84,7 +84,7 @@ void cmd_restore(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kDumpRows[] = {
     {.name = "dump",
      .run = cmd_dump,
      .arity = 2,
@@ -116,10 +116,10 @@ constexpr CommandSpec kTable[] = {
                "[IDLETIME seconds@5.0.0] [FREQ frequency:integer@5.0.0]",
      .history = "3.0.0 REPLACE.\n5.0.0 ABSTTL.\n5.0.0 IDLETIME and FREQ.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kDumpRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDumpCommands{kTable};
+constinit const std::span<const CommandSpec> kDumpCommands{kDumpRows};
 
 }  // namespace cobnut

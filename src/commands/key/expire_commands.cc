@@ -111,7 +111,7 @@ void cmd_persist(Context& cx, Args args) {
   cx.reply.integer(1);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kExpireRows[] = {
     {.name = "expire",
      .run = cmd_expire,
      .arity = -3,
@@ -242,10 +242,10 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output",
      .history = "2.8.0 -2 where there is no key.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kExpireRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kExpireCommands{kTable};
+constinit const std::span<const CommandSpec> kExpireCommands{kExpireRows};
 
 }  // namespace cobnut

@@ -289,7 +289,7 @@ constexpr KeyUse kCopyKeys[] = {{{1, 1, 1}, "RO access"}, {{2, 2, 1}, "OW update
 constexpr KeyUse kRenameKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "OW update"}};
 constexpr KeyUse kRenamenxKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "OW insert"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kKeyRows[] = {
     {.name = "copy",
      .run = cmd_copy,
      .arity = -3,
@@ -422,10 +422,10 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key...",
      .tips = "request_policy:multi_shard response_policy:agg_sum"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kKeyRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kKeyCommands{kTable};
+constinit const std::span<const CommandSpec> kKeyCommands{kKeyRows};
 
 }  // namespace cobnut

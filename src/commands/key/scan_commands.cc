@@ -81,7 +81,7 @@ void cmd_randomkey(Context& cx, Args) {
   drawn ? cx.reply.bulk(key) : cx.reply.null();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kScanRows[] = {
     {.name = "keys",
      .run = cmd_keys,
      .arity = 2,
@@ -121,10 +121,10 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output request_policy:special response_policy:special",
      .history = "6.0.0 TYPE.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kScanRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kScanCommands{kTable};
+constinit const std::span<const CommandSpec> kScanCommands{kScanRows};
 
 }  // namespace cobnut

@@ -334,7 +334,7 @@ constexpr KeyUse kSortKeys[] = {
     {{1, 1, 1}, "RO access"}, {{}, "RO access"}, {{.find = store_key}, "OW update"}};
 constexpr KeyUse kSortRoKeys[] = {{{1, 1, 1}, "RO access"}, {{}, "RO access"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSortRows[] = {
     {.name = "sort",
      .run = cmd_sort,
      .arity = -2,
@@ -367,10 +367,10 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key [BY by-pattern:pattern#1] [LIMIT limit{offset count}] [GET... "
                "get-pattern:pattern#1] [order{ASC | DESC}] [sorting=ALPHA]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSortRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSortCommands{kTable};
+constinit const std::span<const CommandSpec> kSortCommands{kSortRows};
 
 }  // namespace cobnut

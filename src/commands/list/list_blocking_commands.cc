@@ -74,7 +74,7 @@ void cmd_brpoplpush(Context& cx, Args args) { move_or_wait(cx, args, args[3]); }
 
 constexpr KeyUse kMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kListBlockingRows[] = {
     {.name = "blmove",
      .run = cmd_blmove,
      .arity = 6,
@@ -153,11 +153,11 @@ constexpr CommandSpec kTable[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`BLMOVE` with `RIGHT` and `LEFT`"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kListBlockingRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kListBlockingCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListBlockingCommands{kTable};
+constinit const std::span<const CommandSpec> kListBlockingCommands{kListBlockingRows};
 
 }  // namespace cobnut

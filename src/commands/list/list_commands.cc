@@ -85,7 +85,7 @@ void cmd_lrange(Context& cx, Args args) {
       count, [&](const listpack::Value& value) { listpack::reply_bulk(cx.reply, value); });
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kListRows[] = {
     {.name = "lindex",
      .run = cmd_lindex,
      .arity = 3,
@@ -210,11 +210,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key element...",
      .history = "4.0.0 Several elements.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kListRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kListCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListCommands{kTable};
+constinit const std::span<const CommandSpec> kListCommands{kListRows};
 
 }  // namespace cobnut

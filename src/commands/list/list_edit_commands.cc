@@ -162,7 +162,7 @@ void cmd_lpos(Context& cx, Args args) {
   for (int64_t index : positions) cx.reply.integer(index);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kListEditRows[] = {
     {.name = "linsert",
      .run = cmd_linsert,
      .arity = 5,
@@ -229,11 +229,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Removes all elements of a list but those of a range.",
      .syntax = "key start:integer stop:integer"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kListEditRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kListEditCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListEditCommands{kTable};
+constinit const std::span<const CommandSpec> kListEditCommands{kListEditRows};
 
 }  // namespace cobnut

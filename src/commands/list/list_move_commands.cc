@@ -89,7 +89,7 @@ void cmd_lmpop(Context& cx, Args args) {
 
 constexpr KeyUse kMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kListMoveRows[] = {
     {.name = "lmove",
      .run = cmd_lmove,
      .arity = 5,
@@ -132,11 +132,11 @@ constexpr CommandSpec kTable[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`LMOVE` with `RIGHT` and `LEFT`"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kListMoveRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kListMoveCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListMoveCommands{kTable};
+constinit const std::span<const CommandSpec> kListMoveCommands{kListMoveRows};
 
 }  // namespace cobnut

@@ -313,7 +313,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kFunctionRows[] = {
     {.name = "fcall",
      .run = cmd_fcall,
      .arity = -3,
@@ -351,10 +351,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look after functions.",
      .subcommands = kFunctionTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kFunctionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kFunctionCommands{kTable};
+constinit const std::span<const CommandSpec> kFunctionCommands{kFunctionRows};
 
 }  // namespace cobnut

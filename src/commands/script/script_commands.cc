@@ -188,7 +188,7 @@ constexpr CommandSpec kScriptTable[] = {
      .syntax = "sha1"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kScriptRows[] = {
     {.name = "eval",
      .run = cmd_eval,
      .arity = -3,
@@ -255,10 +255,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look after scripts.",
      .subcommands = kScriptTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kScriptRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kScriptCommands{kTable};
+constinit const std::span<const CommandSpec> kScriptCommands{kScriptRows};
 
 }  // namespace cobnut

@@ -342,7 +342,7 @@ constexpr CommandSpec kCommandTable[] = {
      .tips = "nondeterministic_output_order"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kIntrospectionRows[] = {
     {.name = "command",
      .run = cmd_command,
      .arity = -1,
@@ -355,10 +355,10 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output_order",
      .subcommands = kCommandTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kIntrospectionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kIntrospectionCommands{kTable};
+constinit const std::span<const CommandSpec> kIntrospectionCommands{kIntrospectionRows};
 
 }  // namespace cobnut

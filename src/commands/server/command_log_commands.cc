@@ -183,7 +183,7 @@ constexpr CommandSpec kSlowlogTable[] = {
      .tips = "request_policy:all_nodes response_policy:all_succeeded"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kCommandLogRows[] = {
     {.name = "commandlog",
      .arity = -2,
      .group = "server",
@@ -199,10 +199,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at slow commands.",
      .subcommands = kSlowlogTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kCommandLogRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kCommandLogCommands{kTable};
+constinit const std::span<const CommandSpec> kCommandLogCommands{kCommandLogRows};
 
 }  // namespace cobnut

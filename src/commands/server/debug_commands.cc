@@ -368,7 +368,7 @@ void cmd_debug(Context& cx, Args args) {
   sub->run(cx, args);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kDebugRows[] = {
     {.name = "debug",
      .run = cmd_debug,
      .arity = -2,
@@ -380,10 +380,10 @@ constexpr CommandSpec kTable[] = {
      .complexity = "Depends on subcommand.",
      .summary = "For tests of servers and clients."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kDebugRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDebugCommands{kTable};
+constinit const std::span<const CommandSpec> kDebugCommands{kDebugRows};
 
 }  // namespace cobnut

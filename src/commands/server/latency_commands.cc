@@ -239,7 +239,7 @@ constexpr CommandSpec kLatencyTable[] = {
      .tips = "request_policy:all_nodes response_policy:agg_sum"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kLatencyRows[] = {
     {.name = "latency",
      .arity = -2,
      .group = "server",
@@ -248,10 +248,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at how long things take.",
      .subcommands = kLatencyTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kLatencyRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kLatencyCommands{kTable};
+constinit const std::span<const CommandSpec> kLatencyCommands{kLatencyRows};
 
 }  // namespace cobnut

@@ -295,7 +295,7 @@ constexpr CommandSpec kMemoryTable[] = {
      .syntax = "key [SAMPLES count:integer]"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kMemoryRows[] = {
     {.name = "memory",
      .arity = -2,
      .group = "server",
@@ -304,10 +304,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at memory.",
      .subcommands = kMemoryTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kMemoryRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMemoryCommands{kTable};
+constinit const std::span<const CommandSpec> kMemoryCommands{kMemoryRows};
 
 }  // namespace cobnut

@@ -234,7 +234,7 @@ void cmd_failover(Context& cx, Args args) {
 constexpr uint32_t kReplicaofFlags = kAdmin | kNoscript | kStale | kNoAsyncLoading;
 constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE}}";
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kReplicationRows[] = {
     {.name = "failover",
      .run = cmd_failover,
      .arity = -1,
@@ -328,10 +328,10 @@ constexpr CommandSpec kTable[] = {
      .syntax = "numlocal:integer numreplicas:integer timeout:integer",
      .tips = "request_policy:all_shards response_policy:agg_min"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kReplicationRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kReplicationCommands{kTable};
+constinit const std::span<const CommandSpec> kReplicationCommands{kReplicationRows};
 
 }  // namespace cobnut

@@ -84,7 +84,7 @@ void cmd_backup(Context& cx, Args args) {
 
 void cmd_lastsave(Context& cx, Args) { cx.reply.integer(cx.server.saving.last_save_s.load()); }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSaveRows[] = {
     {.name = "backup",
      .run = cmd_backup,
      .arity = 2,
@@ -133,10 +133,10 @@ constexpr CommandSpec kTable[] = {
      .complexity = "O(N) where N is the number of keys",
      .summary = "Saves all keys; other clients wait meanwhile."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSaveRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSaveCommands{kTable};
+constinit const std::span<const CommandSpec> kSaveCommands{kSaveRows};
 
 }  // namespace cobnut

@@ -299,7 +299,7 @@ constexpr CommandSpec kConfigTable[] = {
      .secret = config_word_secret},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kServerRows[] = {
     {.name = "config",
      .arity = -2,
      .group = "server",
@@ -340,10 +340,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "Returns the server's time: Unix seconds, and the microseconds of the current one.",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kServerRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kServerCommands{kTable};
+constinit const std::span<const CommandSpec> kServerCommands{kServerRows};
 
 }  // namespace cobnut

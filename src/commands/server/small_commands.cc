@@ -86,7 +86,7 @@ constexpr CommandSpec kModuleTable[] = {
      .tips = "nondeterministic_output_order"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSmallRows[] = {
     {.name = "lolwut",
      .run = cmd_lolwut,
      .arity = -1,
@@ -104,10 +104,10 @@ constexpr CommandSpec kTable[] = {
      .summary = "A container for commands that look at modules.",
      .subcommands = kModuleTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSmallRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSmallCommands{kTable};
+constinit const std::span<const CommandSpec> kSmallCommands{kSmallRows};
 
 }  // namespace cobnut

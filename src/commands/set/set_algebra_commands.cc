@@ -194,7 +194,7 @@ void cmd_sdiffstore(Context& cx, Args args) {
 constexpr KeyUse kInterstoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
 constexpr KeyUse kStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSetAlgebraRows[] = {
     {.name = "sdiff",
      .run = cmd_sdiff,
      .arity = -2,
@@ -294,11 +294,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Stores the members that any of some sets has, and returns how many they are.",
      .syntax = "destination:key key#1..."},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSetAlgebraRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kSetAlgebraCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetAlgebraCommands{kTable};
+constinit const std::span<const CommandSpec> kSetAlgebraCommands{kSetAlgebraRows};
 
 }  // namespace cobnut

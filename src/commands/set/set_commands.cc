@@ -155,7 +155,7 @@ void cmd_sscan(Context& cx, Args args) {
 
 constexpr KeyUse kMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSetRows[] = {
     {.name = "sadd",
      .run = cmd_sadd,
      .arity = -3,
@@ -270,11 +270,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key cursor [MATCH pattern] [COUNT count]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSetRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetCommands{kTable};
+constinit const std::span<const CommandSpec> kSetCommands{kSetRows};
 
 }  // namespace cobnut

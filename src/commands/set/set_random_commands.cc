@@ -148,7 +148,7 @@ void cmd_srandmember(Context& cx, Args args) {
       [](const SetMember&) {});
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kSetRandomRows[] = {
     {.name = "spop",
      .run = cmd_spop,
      .arity = -2,
@@ -180,11 +180,11 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output",
      .history = "2.6.0 A count.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kSetRandomRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kSetRandomCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetRandomCommands{kTable};
+constinit const std::span<const CommandSpec> kSetRandomCommands{kSetRandomRows};
 
 }  // namespace cobnut

@@ -236,7 +236,7 @@ void cmd_xautoclaim(Context& cx, Args args) {
   claim.tell();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStreamClaimRows[] = {
     {.name = "xautoclaim",
      .run = cmd_xautoclaim,
      .arity = -6,
@@ -269,11 +269,11 @@ constexpr CommandSpec kTable[] = {
                "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStreamClaimRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStreamClaimCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamClaimCommands{kTable};
+constinit const std::span<const CommandSpec> kStreamClaimCommands{kStreamClaimRows};
 
 }  // namespace cobnut

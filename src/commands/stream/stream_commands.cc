@@ -390,7 +390,7 @@ void cmd_xsetid(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStreamRows[] = {
     {.name = "xackdel",
      .run = cmd_xackdel,
      .arity = -6,
@@ -526,11 +526,11 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output",
      .history = "6.2.0 MINID and LIMIT.\n8.2.0 KEEPREF, DELREF and ACKED.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStreamRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStreamCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamCommands{kTable};
+constinit const std::span<const CommandSpec> kStreamCommands{kStreamRows};
 
 }  // namespace cobnut

@@ -347,7 +347,7 @@ constexpr CommandSpec kGroupTable[] = {
      .history = "7.0.0 ENTRIESREAD.\n"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStreamGroupRows[] = {
     {.name = "xack",
      .run = cmd_xack,
      .arity = -4,
@@ -384,11 +384,11 @@ constexpr CommandSpec kTable[] = {
      .tips = "nondeterministic_output",
      .history = "6.2.0 IDLE, and ends that do not belong to the range.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStreamGroupRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStreamGroupCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamGroupCommands{kTable};
+constinit const std::span<const CommandSpec> kStreamGroupCommands{kStreamGroupRows};
 
 }  // namespace cobnut

@@ -245,7 +245,7 @@ constexpr CommandSpec kInfoTable[] = {
                 "entries-read and lag.\n"},
 };
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStreamInfoRows[] = {
     {.name = "xinfo",
      .arity = -2,
      .group = "stream",
@@ -254,11 +254,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Tells of streams, consumer groups and consumers.",
      .subcommands = kInfoTable},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStreamInfoRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStreamInfoCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamInfoCommands{kTable};
+constinit const std::span<const CommandSpec> kStreamInfoCommands{kStreamInfoRows};
 
 }  // namespace cobnut

@@ -331,7 +331,7 @@ void cmd_xread(Context& cx, Args args) {
   arguments->block_ms ? wait_for_entries(cx, args, *arguments, after) : cx.reply.null_array();
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStreamReadRows[] = {
     {.name = "xread",
      .run = cmd_xread,
      .arity = -4,
@@ -362,11 +362,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "GROUP group-block{group consumer} [COUNT count] [BLOCK milliseconds] [NOACK] "
                "STREAMS streams{key... id...}"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStreamReadRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStreamReadCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamReadCommands{kTable};
+constinit const std::span<const CommandSpec> kStreamReadCommands{kStreamReadRows};
 
 }  // namespace cobnut

@@ -295,7 +295,7 @@ void cmd_increx(Context& cx, Args args) {
                  : increx<int64_t>(cx, args.key(), words);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kCounterRows[] = {
     {.name = "decr",
      .run = cmd_decr,
      .arity = 2,
@@ -380,11 +380,11 @@ constexpr CommandSpec kTable[] = {
          "[UBOUND upperbound] [SATURATE] [expiration{EX seconds | PX milliseconds | EXAT "
          "unix-time-seconds | PXAT unix-time-milliseconds | PERSIST}] [ENX]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kCounterRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kCounterCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kCounterCommands{kTable};
+constinit const std::span<const CommandSpec> kCounterCommands{kCounterRows};
 
 }  // namespace cobnut

@@ -252,7 +252,7 @@ std::string_view delex_key_flags(Args args) {
   return args.size() > 2 ? "RW access delete" : "RM delete";
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStringRows[] = {
     {.name = "append",
      .run = cmd_append,
      .arity = 3,
@@ -404,11 +404,11 @@ constexpr CommandSpec kTable[] = {
      .deprecated_since = "2.0.0",
      .replaced_by = "`GETRANGE`"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStringRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStringCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStringCommands{kTable};
+constinit const std::span<const CommandSpec> kStringCommands{kStringRows};
 
 }  // namespace cobnut

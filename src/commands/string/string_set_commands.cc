@@ -266,7 +266,7 @@ void cmd_msetex(Context& cx, Args args) {
   if (store_all(cx, args, 2, *expiry_ms)) cx.reply.integer(1);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kStringSetRows[] = {
     {.name = "getex",
      .run = cmd_getex,
      .arity = -2,
@@ -412,11 +412,11 @@ constexpr CommandSpec kTable[] = {
      .deprecated_since = "2.6.12",
      .replaced_by = "`SET` with `NX`"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kStringSetRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kStringSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStringSetCommands{kTable};
+constinit const std::span<const CommandSpec> kStringSetCommands{kStringSetRows};
 
 }  // namespace cobnut

@@ -309,7 +309,7 @@ void destination_and_counted_shards(const Server&, Args args, ShardSet& wanted) 
   for (size_t i = 0; i < range.count; i++) wanted.add(args[range.first + i]);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kZsetAlgebraRows[] = {
     {.name = "zdiff",
      .run = cmd_zdiff,
      .arity = -3,
@@ -409,11 +409,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "destination:key numkeys key#1... [WEIGHTS weight:integer...] [AGGREGATE "
                "aggregate{SUM | MIN | MAX}]"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kZsetAlgebraRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kZsetAlgebraCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetAlgebraCommands{kTable};
+constinit const std::span<const CommandSpec> kZsetAlgebraCommands{kZsetAlgebraRows};
 
 }  // namespace cobnut

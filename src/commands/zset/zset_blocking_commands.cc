@@ -51,7 +51,7 @@ void cmd_bzmpop(Context& cx, Args args) {
   if (until_ms) take_or_wait(cx, args, kTaker, *until_ms);
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kZsetBlockingRows[] = {
     {.name = "bzmpop",
      .run = cmd_bzmpop,
      .arity = -5,
@@ -98,11 +98,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key... timeout:double",
      .history = "6.0.0 A timeout with a fraction.\n"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kZsetBlockingRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kZsetBlockingCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetBlockingCommands{kTable};
+constinit const std::span<const CommandSpec> kZsetBlockingCommands{kZsetBlockingRows};
 
 }  // namespace cobnut

@@ -246,7 +246,7 @@ void reply_rank(Context& cx, Args args, bool reverse) {
 void cmd_zrank(Context& cx, Args args) { reply_rank(cx, args, false); }
 void cmd_zrevrank(Context& cx, Args args) { reply_rank(cx, args, true); }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kZsetRows[] = {
     {.name = "zadd",
      .run = cmd_zadd,
      .arity = -4,
@@ -364,11 +364,11 @@ constexpr CommandSpec kTable[] = {
      .summary = "Returns the score of a member.",
      .syntax = "key member"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kZsetRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kZsetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetCommands{kTable};
+constinit const std::span<const CommandSpec> kZsetCommands{kZsetRows};
 
 }  // namespace cobnut

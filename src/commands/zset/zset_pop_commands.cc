@@ -259,7 +259,7 @@ void cmd_zscan(Context& cx, Args args) {
   }
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kZsetPopRows[] = {
     {.name = "zmpop",
      .run = cmd_zmpop,
      .arity = -4,
@@ -333,11 +333,11 @@ constexpr CommandSpec kTable[] = {
      .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES@8.0.0]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kZsetPopRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kZsetPopCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetPopCommands{kTable};
+constinit const std::span<const CommandSpec> kZsetPopCommands{kZsetPopRows};
 
 }  // namespace cobnut

@@ -297,7 +297,7 @@ constexpr std::string_view kCountCost = "O(log(N)), where N is the size of the s
 constexpr std::string_view kRemoveCost =
     "O(log(N)+M), where N is the size of the sorted set and M the number of elements removed.";
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zcount",
      .run = cmd_zcount,
      .arity = 4,
@@ -471,11 +471,11 @@ constexpr CommandSpec kTable[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` and `BYSCORE` arguments"},
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kZsetRangeRows));
 
 }  // namespace
 
 extern const std::span<const CommandSpec> kZsetRangeCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetRangeCommands{kTable};
+constinit const std::span<const CommandSpec> kZsetRangeCommands{kZsetRangeRows};
 
 }  // namespace cobnut
