@@ -1,35 +1,43 @@
 #!/usr/bin/env python3
 """clang-tidy-14 with clang's -Wthread-safety over src/ and tests/: `tools/lint/tidy.py build`.
 
-Needs build/compile_commands.json. A file that passed is not looked at again until it, one of our
-headers that it includes, or .clang-tidy changes: the stamps are in .cache/tidy, named by the hash
-of all of these.
+Needs build/compile_commands.json. The files of a folder are checked in groups (groups.py). If a group fails, the files
+that have a finding are checked alone, and only that counts.
+
+A file that passed is not looked at again until it, one of our headers that it includes, or .clang-tidy changes: the
+stamps are in .cache/tidy, named by the hash of all of these.
 """
+import collections
 import concurrent.futures
 import hashlib
+import json
 import os
 import re
+import shlex
 import subprocess
 import sys
+import tempfile
 
 import files
+import groups
 
 STAMPS = os.path.join(files.ROOT, ".cache", "tidy")
+GROUP_FILES_MAX = 30
+WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option"]
+# The flags that say what the code means. clang can't read g++'s precompiled headers.
+MEANING = re.compile(r"-[DI].*|-std=.*|-W(?!invalid-pch).*|-f(no-)?(exceptions|rtti)")
+
+Flags = tuple[str, ...]
 
 
-def commands_without_precompiled_headers(build):
-    """A folder with a copy of the build's compile_commands.json. clang can't read g++'s precompiled headers, and each
-    file has to include what it uses."""
-    folder = os.path.join(files.ROOT, ".cache", "commands")
-    os.makedirs(folder, exist_ok=True)
+def flags_by_path(build: str) -> dict[str, Flags]:
     with open(os.path.join(files.ROOT, build, "compile_commands.json"), encoding="utf-8") as file:
-        text = file.read()
-    with open(os.path.join(folder, "compile_commands.json"), "w", encoding="utf-8") as file:
-        file.write(re.sub(r" -include \S+cmake_pch\.hxx|-fpch-preprocess|-Winvalid-pch", "", text))
-    return folder
+        commands = json.load(file)
+    return {os.path.relpath(each["file"], files.ROOT): tuple(filter(MEANING.fullmatch, shlex.split(each["command"])))
+            for each in commands}
 
 
-def stamp_of(path):
+def stamp_of(path: str) -> str:
     digest = hashlib.sha256()
     for name, text in sorted(files.closure(path).items()):
         digest.update(f"{name}\0{text}\0".encode())
@@ -38,40 +46,63 @@ def stamp_of(path):
     return os.path.join(STAMPS, digest.hexdigest())
 
 
-def is_test(path):
+def is_test(path: str) -> bool:
     return path.startswith("tests/") or path.endswith(("_test.cc", "_fuzz.cc"))
 
 
-def check(build, path):
+def tidy(path: str, flags: Flags, of_test: bool) -> str | None:
     """None when the file passes, else what there is to say."""
-    stamp = stamp_of(path)
-    if os.path.exists(stamp):
-        return None
-    run = subprocess.run(["clang-tidy-14", "-p", build, "--quiet", "--extra-arg=-Wthread-safety",
-                          "--extra-arg=-Wreserved-identifier", "--extra-arg=-Wreserved-macro-identifier",
-                          "--extra-arg=-Wno-unknown-warning-option",
-                          "--extra-arg=-Wno-ignored-optimization-argument",
-                          # A test need not be fast.
-                          "--checks=-performance-*" if is_test(path) else "--checks=", path], cwd=files.ROOT,
-                         stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False, text=True)
+    checks = "-performance-*" if of_test else ""  # a test need not be fast
+    run = subprocess.run(["clang-tidy-14", "--quiet", f"--checks={checks}", path, "--", *flags, *WARNINGS],
+                         cwd=files.ROOT, capture_output=True, check=False, text=True)
     if run.returncode == 0:
-        with open(stamp, "w", encoding="utf-8"):
-            return None
-    return run.stdout + "\n".join(line for line in run.stderr.splitlines()
-                                  if "warnings generated" not in line)
+        return None
+    return run.stdout + "\n".join(line for line in run.stderr.splitlines() if "warnings generated" not in line)
 
 
-def main():
-    build = sys.argv[1] if len(sys.argv) > 1 else "build"
+def suspects(group: list[str], flags: Flags) -> list[str]:
+    """The files for which the group fails. The texts are joined, because some checks skip included files."""
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc", dir=STAMPS) as joined:
+        joined.write("".join(map(files.read, group)))
+        joined.flush()
+        complaint = tidy(joined.name, flags, is_test(group[0]))
+    if complaint is None:
+        return []
+    path_of_line = [path for path in group for _ in range(files.read(path).count("\n"))]
+    lines = re.findall(re.escape(joined.name) + r":(\d+):\d+: error", complaint)
+    return sorted({path_of_line[int(line) - 1] for line in lines}) or group
+
+
+def check(group: list[str], flags: Flags) -> list[str]:
+    """What there is to say."""
+    if len(group) == 1:
+        complaint = tidy(group[0], flags, is_test(group[0]))
+        if complaint is not None:
+            return [f"{group[0]}:\n{complaint}"]
+    elif group and (alone := suspects(group, flags)):
+        parts = [[path] for path in alone] + [[path for path in group if path not in alone]]
+        return [complaint for part in parts for complaint in check(part, flags)]
+    for path in group:
+        open(stamp_of(path), "wb").close()
+    return []
+
+
+def main() -> int:
     os.makedirs(STAMPS, exist_ok=True)
-    build = commands_without_precompiled_headers(build)
-    paths = files.ours("src/*.cc", "tests/*.cc")
-    failed = 0
+    flags = flags_by_path(sys.argv[1] if len(sys.argv) > 1 else "build")
+    alike = collections.defaultdict(list)
+    for path in files.ours("src/*.cc", "tests/*.cc"):
+        if not os.path.exists(stamp_of(path)):
+            layer = tuple(os.path.dirname(path).split("/")[:2])
+            alike[layer, is_test(path), flags[path]].append(path)
+    work = [group for paths in alike.values() for group in groups.groups_of(paths, GROUP_FILES_MAX)]
+    work.sort(key=len, reverse=True)
+    failed = False
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
-        for path, complaint in zip(paths, pool.map(lambda path: check(build, path), paths)):
-            if complaint is not None:
-                failed += 1
-                print(f"{path}:\n{complaint}", flush=True)
+        for complaints in pool.map(lambda group: check(group, flags[group[0]]), work):
+            for complaint in complaints:
+                failed = True
+                print(complaint, flush=True)
     return 1 if failed else 0
 
 
