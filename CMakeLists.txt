@@ -277,8 +277,8 @@ if(LTO)
   target_link_options(cobnut PRIVATE -flto=2 -O3 ${FALSE_ALARMS})
 endif()
 
-# Clients of `make bench`: for hit ratios, for transactions and messages, and for BGSAVE under load.
-foreach(client read_through exchanges steady_writes)
+# Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, and for replicas.
+foreach(client read_through exchanges steady_writes replica_lag)
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, and data
-on disk. The peer is Debian's redis-server 7.0.15, or the program that `--peer` names.
+"""Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
+on disk, and replicas. The peer is Debian's redis-server 7.0.15, or the program that `--peer` names.
 
 `make bench` or `tools/bench/bench.py [--rows get,set,memory] [--quick]`; `--list` names the
 rows.
@@ -26,6 +26,7 @@ import hits
 import load
 import log_disk
 import log_rows
+import replicas
 import report
 import servers
 import snapshot
@@ -90,7 +91,8 @@ SELF_MUST, SELF_AIM = 1.25, 1.10
 def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
-            [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME])
+            [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
+            replicas.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -267,6 +269,8 @@ class Bench:
                      self.options.restart_keys or self.keys())
         snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.redis,
                      self.options.restart_keys or self.keys())
+        replicas.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.keys(),
+                     self.options.restart_keys or 5 * self.keys(), self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -302,12 +306,13 @@ def main():
     parser.add_argument("--exchanges", default="build/exchanges",
                         help="the client of transactions and messages (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
-                        help="the client of the row snapshot (default %(default)s)")
+                        help="the client of the rows snapshot and replica (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--requests", type=int, default=0, help="operations per run, all rows")
-    parser.add_argument("--restart-keys", type=int, default=0, help="of the rows log_restart and snapshot; default 1M")
+    parser.add_argument("--restart-keys", type=int, default=0,
+                        help="of the rows log_restart and snapshot (default 1M), and replica_sync (5M)")
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()

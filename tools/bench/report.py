@@ -28,6 +28,12 @@ def line(label: str, ours: float, redis: float, must: float | None, aim: float |
     row(label, shown(ours), shown(redis), str(must or ""), str(aim or ""), verdict(ours, must, aim))
 
 
+def cost(label: str, ours: float, redis: float, must: float, aim: float) -> None:
+    """Less is better; the limits are ratios to the peer's figure."""
+    limits = (f"{must}x", f"{aim}x", verdict(ours / redis, must, aim)) if judges_ratios else ("", "", "")
+    row(label, f"{shown(ours)} ({ours / redis:.2f}x)", shown(redis), *limits)
+
+
 def rate(label: str, ours: float, redis: float, must: float, aim: float) -> None:
     """More is better; the limits are ratios to the peer's figure."""
     limits = (f"{must}x", f"{aim}x", verdict(-ours / redis, -must, -aim)) if judges_ratios else ("", "", "")

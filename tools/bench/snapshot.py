@@ -33,8 +33,9 @@ class Figures(NamedTuple):
     extra_mb: float
 
 
-def times_while(server: servers.Server, client: str, keys: int, wait: Callable[[], None]) -> Times:
-    words = ["taskset", "-c", str(load.LOAD_CORE), client, str(server.port), str(WRITES_A_SECOND), str(keys)]
+def times_while(server: servers.Server, client: str, keys: int, wait: Callable[[], None],
+                rate: int = WRITES_A_SECOND) -> Times:
+    words = ["taskset", "-c", str(load.LOAD_CORE), client, str(server.port), str(rate), str(keys)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writing:
         wait()
         output, _ = writing.communicate()  # closes its input, which ends it
