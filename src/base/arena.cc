@@ -43,7 +43,7 @@ void* Arena::allocate(size_t bytes) {
   return aligned;
 }
 
-void Arena::next_block(size_t least) {
+[[gnu::noinline]] void Arena::next_block(size_t least) {
   if (block_ != nullptr) {
     used_before_ += static_cast<size_t>(cursor_ - block_);
     current_++;

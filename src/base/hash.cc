@@ -89,7 +89,7 @@ uint64_t hash_seed() { return g_seed; }
 
 Position key_hash(Bytes key) { return keyed_hash(key) & kHashMask; }
 
-Position key_position(Bytes key) {
+[[gnu::flatten]] Position key_position(Bytes key) {
   return (Position{crc_of(tag_of(key))} % kSlots << kHashBits) | key_hash(key);
 }
 

@@ -280,7 +280,9 @@ bool Executor::join_batch(const Request& exec) {
 
 // ---- requests
 
-RequestParser::Outcome Executor::parse_next(Session& session) {
+// The parser has other callers, so the compiler would not inline it here by itself. The calls would
+// cost each request 70 instructions.
+[[gnu::flatten]] RequestParser::Outcome Executor::parse_next(Session& session) {
   for (;;) {
     const Bytes unread = session.input.unread();
     if (unread.empty()) return RequestParser::Outcome::kIncomplete;

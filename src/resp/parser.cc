@@ -129,6 +129,7 @@ RequestParser::Outcome RequestParser::next(Bytes data, const ParserLimits& limit
   return multibulk(data, limits, arena);
 }
 
+// The rare paths get copies of `at`, `count` and `size`, so that these stay in registers.
 RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& limits,
                                                 Arena& arena) {
   const char* const end = data.data() + data.size();
@@ -141,10 +142,13 @@ RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& 
       if (outcome != Outcome::kRequest) return outcome;
     }
   } else {
-    count = 0;
-    const Line line = read_line(at, end, &count);
-    const Outcome outcome = check_count(line, count, limits);
+    const char* after = at;
+    int64_t number = 0;
+    const Line line = read_line(after, end, &number);
+    const Outcome outcome = check_count(line, number, limits);
     if (outcome != Outcome::kRequest) return outcome;
+    at = after;
+    count = number;
   }
   if (count <= 0) {  // Redis skips it without a reply
     consumed_ = static_cast<size_t>(at - data.data());
@@ -164,13 +168,17 @@ RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& 
     if (__builtin_expect(behind != nullptr && size <= fast_max, 1)) {
       at = behind;
     } else {
-      const Outcome outcome = bulk_header(at, end, limits, arena, &size);
+      const char* after = at;
+      int64_t number = 0;
+      const Outcome outcome = bulk_header(after, end, limits, arena, &number);
       if (outcome == Outcome::kError) return outcome;
       if (outcome == Outcome::kIncomplete) {
         return static_cast<size_t>(bulk - data.data()) >= kResumeBytes
                    ? incomplete_multibulk(data, bulk, count, limits, arena)
                    : outcome;
       }
+      at = after;
+      size = number;
     }
     if (__builtin_expect(static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2, 0)) {
       arriving_ = static_cast<size_t>(at - data.data());
