@@ -113,7 +113,7 @@ constexpr CommandSpec restore_asking() {
   return row;
 }
 
-constexpr CommandSpec kTable[] = {
+constexpr CommandSpec kDumpRows[] = {
     {.name = "dump",
      .run = cmd_dump,
      .arity = 2,
@@ -131,10 +131,10 @@ constexpr CommandSpec kTable[] = {
     kRestore,
     restore_asking(),
 };
-static_assert(well_formed(kTable));
+static_assert(well_formed(kDumpRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDumpCommands{kTable};
+constinit const std::span<const CommandSpec> kDumpCommands{kDumpRows};
 
 }  // namespace cobnut
