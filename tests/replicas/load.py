@@ -105,8 +105,6 @@ class Requests:
             return True
         if name.startswith(b"H") and TOO_LATE in words:
             return True
-        if name.startswith(b"Z") and any(word.lower().startswith(b"0x") for word in words):
-            return True  # a score that Valkey 9 does not read
         return not NOT_KNOWN.get(name, set()).isdisjoint(word.upper() for word in words)
 
     def batch(self) -> list[Words]:
