@@ -29,6 +29,8 @@ namespace fs = std::filesystem;
 
 constexpr int64_t kStepMsMax = 120'000;   // for one node to do one step of the start
 constexpr timespec kLook{0, 50'000'000};  // between two looks at the nodes
+// Signals within this time count as one: timeout(1) signals both a process and its group.
+constexpr int64_t kSameSignalMs = 1000;
 constexpr size_t kIdSize = 40;
 // This file is written when the cluster is complete. It holds the flags that made the cluster.
 constexpr const char* kShapeFile = "flags";
@@ -112,9 +114,10 @@ class Trial {
   bool stop_nodes() {
     signal_all(SIGTERM);
     signal_all(SIGCONT);
+    const int64_t patient_until_ms = monotonic_clock_ms() + kSameSignalMs;
     bool good = true;
     while (any_runs()) {
-      if (signal_comes()) signal_all(SIGKILL);
+      if (signal_comes() && monotonic_clock_ms() > patient_until_ms) signal_all(SIGKILL);
       for (TrialNode& node : nodes_) {
         const int status = node.reap().value_or(0);
         if (status != 0) complain(end_text(node, status));
