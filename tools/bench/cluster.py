@@ -41,6 +41,12 @@ def tag_of(slot: int) -> str:
     return "{%d}" % next(n for n in itertools.count() if binascii.crc_hqx(b"%d" % n, 0) % SLOTS == slot)
 
 
+def order(node: servers.Server, *words: object) -> None:
+    reply = node.ask("CLUSTER", *words)
+    if reply != b"+OK":
+        raise RuntimeError(f"{node.name} refused CLUSTER {words[0]}: {reply.decode()}")
+
+
 def id_of(node: servers.Server) -> str:
     return facts.text(node, "CLUSTER", "MYID")
 
@@ -55,11 +61,12 @@ def started(kind: servers.Kind, masters: int, replicas: int = 0, options: Sequen
             bus_port = servers.free_port()
             node = stack.enter_context(kind.start(core=core, prefix=prefix, options=[
                 "--cluster-enabled", "yes", "--cluster-port", str(bus_port), *options]))
-            node.ask("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
+            until("a node has started", lambda: node.ask("PING") == b"+PONG")
+            order(node, "SET-CONFIG-EPOCH", i + 1)
             if i < masters:
-                node.ask("CLUSTER", "ADDSLOTSRANGE", i * SLOTS // masters, (i + 1) * SLOTS // masters - 1)
+                order(node, "ADDSLOTSRANGE", i * SLOTS // masters, (i + 1) * SLOTS // masters - 1)
             for other in nodes:
-                other.ask("CLUSTER", "MEET", "127.0.0.1", node.port, bus_port)
+                order(other, "MEET", "127.0.0.1", node.port, bus_port)
             nodes.append(node)
         for master, replica in zip(nodes, nodes[masters:]):
             until("a replica knows its master", lambda: replica.ask("CLUSTER", "REPLICATE", id_of(master)) == b"+OK")
