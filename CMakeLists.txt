@@ -332,6 +332,11 @@ add_test(NAME replicas COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/run --binary $
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
+add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
+         --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
+set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
+
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
 add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll)

@@ -38,7 +38,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  cluster peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  cluster simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -139,6 +139,12 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
+
+simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with random faults, and one of 1,000 nodes
+	@tools/setup run
+	@test -f build/build.ninja || $(CMAKE) -B build
+	@$(call BUILD,build,cluster_test)
+	build/cluster_test --no-skip --test-case='long*'
 
 soak:           ## ten minutes of a full cache: errors, memory, the longest steps; SOAK="--seconds 60"
 	@tools/setup run bench

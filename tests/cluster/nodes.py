@@ -21,7 +21,7 @@ THIRDS = [range(0, 5461), range(5461, 10923), range(10923, SLOTS)]  # as `redis-
 BUS_PORT_ABOVE = 10000
 PORTS = range(10000, 22000)  # so that the bus ports lie below the kernel's ephemeral ones, too
 WAIT_SECONDS = 90.0  # for anything that has to come
-NODE_TIMEOUT_MS = 5000
+NODE_TIMEOUT_MS = 10000  # no node fails only because the machine is busy
 SANITIZER_REPORT = re.compile(r"Sanitizer|runtime error:")
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import resp
 import servers
-from nodes import THIRDS, WAIT_SECONDS, Cluster, check_log, reserved_ports, tag_of
+from nodes import NODE_TIMEOUT_MS, THIRDS, WAIT_SECONDS, Cluster, check_log, reserved_ports, tag_of
 from traffic import Router
 
 
@@ -43,7 +43,8 @@ def try_cluster(cluster: Cluster) -> None:
     port = cluster.endings.enter_context(reserved_ports(6))
     folder = os.path.join(cluster.folder, "kept")
     single = [cluster.programs[0], "--try-cluster", "1", "--port", str(port)]
-    kept = [cluster.programs[0], "--try-cluster", "3", "--replicas", "1", "--port", str(port), "--dir", folder]
+    kept = [cluster.programs[0], "--try-cluster", "3", "--replicas", "1", "--port", str(port), "--dir", folder,
+            "--cluster-node-timeout", str(NODE_TIMEOUT_MS)]
     for before in (None, b"value"):
         with started(kept, cluster.folder) as said, contextlib.closing(Router([port])) as router:
             assert f"redis-cli -c -p {port}\n" in said and said.count(" replica ") == 3, said
