@@ -95,7 +95,9 @@ const Metric kTable[] = {
     {"Server", "redis_build_id", kInfo, field<&Facts::build_id>,
      "of this program: the linker's number, another for each build"},
     {"Server", "redis_mode", kInfo,
-     [](const Facts& f) -> Value { return std::string(f.cluster_enabled ? "cluster" : "standalone"); },
+     [](const Facts& f) -> Value {
+       return std::string(f.cluster_enabled ? "cluster" : "standalone");
+     },
      "standalone or cluster"},
     {"Server", "os", kInfo, field<&Facts::os>, "kernel, its release, the machine"},
     {"Server", "arch_bits", kInfo,

@@ -91,7 +91,8 @@ void reply_shards_node(Reply& reply, const NodeView& node, EndpointType type) {
 }
 
 void reply_group(Reply& reply, Nodes nodes, EndpointType type) {
-  std::ranges::stable_partition(nodes, [](const NodeView* node) { return !node->slots.empty(); });
+  std::stable_partition(nodes.begin(), nodes.end(),
+                        [](const NodeView* node) { return !node->slots.empty(); });
   reply.map(2);
   reply.bulk("slots");
   reply.array(2 * nodes.front()->slots.size());
