@@ -2,18 +2,17 @@
 // only for clients that are `routed`: all in cluster mode, else those that have sent CLIENT CAPA
 // REDIRECT. A replica answers the latter with the address of its master.
 //
-// In cluster mode a request without keys always runs. For the others the first row that fits
-// counts:
+// In cluster mode a request without keys always runs. Else the first row that fits counts:
 //
-//   nobody owns the slot of its first key       CLUSTERDOWN
-//   its keys are in different slots             CROSSSLOT
-//   the cluster is down                         CLUSTERDOWN, unless an option allows the request
-//   kServed                                     it runs
-//   kMigrating or kImporting, and MIGRATE       it runs
-//   kMigrating                                  all keys are here: it runs; none: ASK; else
-//   TRYAGAIN kImporting, after ASKING                    it runs; TRYAGAIN if one of several keys
-//   is missing kOfMaster, after READONLY or for channels   it runs, unless it writes all others
-//   MOVED
+//   nobody owns the first key's slot       CLUSTERDOWN
+//   its keys are in different slots        CROSSSLOT
+//   the cluster is down                    CLUSTERDOWN, unless an option allows the request
+//   kServed                                it runs
+//   kMigrating or kImporting: MIGRATE      it runs
+//   kMigrating                             all keys are here: it runs; none: ASK; some: TRYAGAIN
+//   kImporting, after ASKING               it runs; TRYAGAIN if one of several keys is missing
+//   kOfMaster: READONLY, or channels       it runs, unless it writes
+//   all others                             MOVED
 //
 // MULTI holds no shard, so it takes all keys to be here. EXEC looks for them. Any loop.
 #pragma once
@@ -28,7 +27,7 @@ namespace cobnut {
 std::string redirect(const Question& question);
 
 // The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
-// REQUIRES: it is no call of a script, whose Args may show only some of its keys.
+// REQUIRES: its Args show all of its keys or none, as those of a batch do.
 inline bool is_surely_served(const Question& q) {
   const ClusterState& cluster = q.server.cluster;
   return q.request.args.key_count() == 1 &&

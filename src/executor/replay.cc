@@ -37,7 +37,7 @@ bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
     }
     return false;
   };
-  if (spec.name == "restore") return !has(4, "absttl");
+  if (spec.name.starts_with("restore")) return !has(4, "absttl");
   if (spec.name == "set") return has(3, "ex") || has(3, "px");
   if (spec.name == "getex") return has(2, "ex") || has(2, "px");
   return spec.group == "stream" || spec.name == "expire" || spec.name == "pexpire" ||

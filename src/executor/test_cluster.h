@@ -2,27 +2,13 @@
 // {b}, and knows one other node. It has one client.
 #pragma once
 
-#include "executor/cluster.h"
 #include "executor/held_shards.h"
 #include "executor/migrator.h"
 #include "executor/slot_control.h"
+#include "executor/test_fixed_cluster.h"
 #include "executor/testing.h"
 
 namespace cobnut::testing {
-
-struct FixedCluster final : Cluster {
-  std::shared_ptr<const ClusterView> view() override { return shown; }
-  std::shared_ptr<const ClusterView> newest_view() override { return shown; }
-  BusFacts bus_facts() override { return {}; }
-  bool refuses_replicas() const override { return false; }
-  void submit(ClusterOrder, Done) override {}
-  Answer carry_out(ClusterOrder, Effects*) override { return {}; }
-  void publish(bool, Bytes, Bytes) override {}
-  void change_faults(const std::function<void(BusFaults&)>&) override {}
-  void close_links(const std::function<bool(const BusFacts::Link&)>&) override {}
-
-  const std::shared_ptr<ClusterView> shown = std::make_shared<ClusterView>();
-};
 
 struct ClusterHarness : Harness {
   explicit ClusterHarness(uint16_t other_port = 7002) {

@@ -196,7 +196,7 @@ void script_shards(const Server& server, Args args, ShardSet& wanted) {
     return;
   }
   const std::span<const Bytes> words = args.words().subspan(3);
-  if (*keys == 0) wanted.add_shard(0);  // it needs none, and yet a turn
+  if (*keys == 0 || words.empty()) wanted.add_shard(0);  // it needs none, and yet a turn
   for (const Bytes key : words.first(std::min(words.size(), static_cast<size_t>(*keys))))
     wanted.add(key);
 }

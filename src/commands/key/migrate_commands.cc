@@ -124,7 +124,8 @@ constexpr CommandSpec kMigrateRows[] = {
      .since = "2.6.0",
      .complexity = "O(N) where N is the size of the values",
      .summary = "Moves keys to another server.",
-     .syntax = "host port:integer key destination-db:integer timeout:integer [COPY@3.0.0] "
+     .syntax = "host port:integer key-selector{key | empty-string=} "
+               "destination-db:integer timeout:integer [COPY@3.0.0] "
                "[REPLACE@3.0.0] "
                "[authentication{AUTH password@4.0.7 | AUTH2 auth2@6.0.0{username password}}] [KEYS "
                "key#1@3.0.6...]",
