@@ -232,7 +232,6 @@ Bytes refuse_script(const Context& cx, const ScriptFlags& flags, bool room) {
   if (flags.no_cluster && cx.server.cluster.enabled()) return err::kScriptNoCluster;
   if (!flags.allow_oom && !room) return err::kOutOfMemory;
   if ((cx.spec.flags & kReadonly) && !flags.no_writes) return err::kScriptWriteFlag;
-  if (!flags.declared) return {};  // its commands are refused one by one
   const ReplicationState& replication = cx.server.replication;
   if (!flags.allow_stale && replication.refuses_stale.load()) return err::kMasterDown;
   return flags.no_writes ? Bytes() : replication.write_refusal();
@@ -263,9 +262,8 @@ void with_host(Context& cx, Args args, RunningScript::Kind kind, const std::stri
   RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = monotonic_clock_ms()};
   running_scripts().begin(running);
   const bool reads_only = (cx.spec.flags & kReadonly) || flags.no_writes;
-  const bool has_flags = flags.declared || kind == RunningScript::Kind::kFunction;
   const bool has_one_slot =
-      cx.server.cluster.enabled() && has_flags && !flags.allow_cross_slot_keys;
+      cx.server.cluster.enabled() && flags.declared && !flags.allow_cross_slot_keys;
   uint32_t slot = has_one_slot ? slot_of_keys(cx.spec, args) : kNoSlot;
   CommandHost host(cx,
                    {.reads_only = reads_only,
