@@ -30,6 +30,9 @@ class BusState::Parts {
 
  private:
   static constexpr int64_t kReviewMs = 1000;
+  // With a shorter node timeout, one save of the table makes a node look dead. With a longer one
+  // (24 days), its products could overflow.
+  static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
   void take(const input::Start& start);
   void take(const input::Tick& tick);
@@ -63,8 +66,8 @@ class BusState::Parts {
 
 void BusState::Parts::configure(const BusSettings& settings) {
   bus.settings = settings;
-  // With at most 24 days, no product of the timeout overflows.
-  bus.settings.node_timeout_ms = std::clamp<int64_t>(settings.node_timeout_ms, 1, INT32_MAX);
+  bus.settings.node_timeout_ms =
+      std::clamp<int64_t>(settings.node_timeout_ms, kTimeoutMsMin, kTimeoutMsMax);
   if (!is_host_text(settings.announced_ip)) bus.settings.announced_ip.clear();
   Node& myself = bus.myself();
   if (!bus.settings.announced_ip.empty()) {

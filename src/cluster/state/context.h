@@ -53,7 +53,7 @@ struct BusContext {
 
   Node& myself() const { return *members.all().front(); }
   int64_t timeout_ms() const { return settings.node_timeout_ms; }
-  int64_t tick_ms() const { return std::clamp<int64_t>(timeout_ms() / 10, 10, 100); }
+  int64_t tick_ms() const { return std::min<int64_t>(timeout_ms() / 10, 100); }
   int64_t handshake_timeout_ms() const { return std::max<int64_t>(timeout_ms(), 1000); }
   int64_t since(int64_t then_ms) const { return now_ms - then_ms; }
   int64_t to_unix_ms(int64_t then_ms) const {

@@ -12,6 +12,8 @@ constexpr size_t kAttemptsMax = 8;
 constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
 constexpr int64_t kGroupTurnMs = 10;  // about two elections
 constexpr int64_t kRankTurnMs = 1000;
+// When a partition heals, the master and better replicas get this long to show up too.
+constexpr int64_t kAfterCutMs = 1000;
 constexpr int64_t kRetryMs = 100, kEarlyRetryMs = 20;
 
 // Empty: this master may vote.
@@ -41,10 +43,14 @@ Bytes obstacle_to_running(const BusContext& bus) {
   const bool has_more = bus.myself().master->lacks_data && bus.replication.has_keys;
   if (settings.replica_validity_factor != 0 && bus.since(bus.synced_ms) > down_ms_max && !has_more)
     return "its data are too old for cluster-replica-validity-factor";
-  const size_t silent = std::ranges::count_if(bus.members.failing(), [](const Node* node) {
-    return node->is_voter() && node->awaited_ms != kNever;
+  return {};
+}
+
+bool reaches_most_masters(const BusContext& bus) {
+  const size_t silent = std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
+    return node->is_voter() && bus.since(node->heard_ms) >= bus.timeout_ms();
   });
-  return bus.slots.voters() - silent < bus.slots.quorum() ? "most masters do not answer" : "";
+  return bus.slots.voters() - silent >= bus.slots.quorum();
 }
 
 // How many replicas of the group come before this one.
@@ -88,6 +94,7 @@ void Election::advance(BusContext& bus, bool is_forced) {
   if (!is_forced) {
     if (!master->is_voter()) return;
     poll_masters(bus);
+    if (!reaches_most_masters(bus)) cut_off_ms_ = bus.now_ms;
     if (!master->is_failed()) began_ms_ = kNever;
     if (!master->is_failed() || !may_run(bus) || !is_our_turn(bus)) return;
   }
@@ -112,7 +119,8 @@ void Election::poll_masters(BusContext& bus) {
 }
 
 bool Election::may_run(BusContext& bus) {
-  const Bytes obstacle = obstacle_to_running(bus);
+  const Bytes obstacle = bus.since(cut_off_ms_) < kAfterCutMs ? "most masters do not answer"
+                                                              : obstacle_to_running(bus);
   if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
     bus.warn("This replica does not replace its failed master: " + std::string(obstacle));
   if (!obstacle.empty()) began_ms_ = kNever;

@@ -39,7 +39,8 @@ class Election {
   void ask(BusContext& bus, bool is_forced);
 
   int64_t next_poll_ms_ = kNever, poll_pause_ms_ = 0;
-  Bytes obstacle_;  // the last one that was logged
+  int64_t cut_off_ms_ = kNever;  // when most masters were last out of reach
+  Bytes obstacle_;               // the last one that was logged
   int64_t began_ms_ = kNever, jitter_ms_ = 0;
   std::deque<Attempt> attempts_;  // the newest kAttemptsMax
   int64_t retry_ms_ = kNever, early_retry_ms_ = kNever;
