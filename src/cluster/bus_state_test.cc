@@ -252,6 +252,7 @@ TEST_CASE("bus: a moving slot stays open while its source fails over") {
   CHECK(cluster.settles());
   CHECK(cluster.serves(1, 7));
   CHECK(!cluster.serves(3, 7));
+  CHECK(!cluster.step(2, input::Order{1, SetSlot{7, SetSlot::How::kNode, cluster[1].id}}).saves);
 }
 
 TEST_CASE("bus: a master follows its last slot once its keys are gone") {

@@ -83,7 +83,7 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
                  " to a different node while I still hold keys for this hash slot."};
   const bool arrives = node == &myself && bus.slots.is_importing(set.slot);
   if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys)) bus.slots.end_move(set.slot);
-  bus.slots.assign(set.slot, node);
+  if (bus.slots.owner(set.slot) != node) bus.slots.assign(set.slot, node);
   if (leaves && myself.slot_count == 0) follow_last_slot(bus, *node);
   if (arrives) {
     bump_epoch(bus);
@@ -211,9 +211,13 @@ struct Clerk {
 
 action::Answer carry_out(BusContext& bus, Election& election, ManualFailover& manual,
                          const input::Order& order) {
+  const uint64_t slots_version = bus.slots.version();
   Outcome outcome = std::visit(Clerk{bus, election, manual}, order.order);
   if (!outcome) return {order.ticket, true, "ERR " + outcome.error()};
-  bus.changed();
+  // A reshard sends SETSLOT to every master, and most have heard the news from the target by then.
+  const bool is_old_news = std::holds_alternative<cluster_order::SetSlot>(order.order) &&
+                           slots_version == bus.slots.version();
+  if (!is_old_news || !bus.can_save) bus.changed();
   return {order.ticket, false, *outcome};
 }
 
