@@ -30,8 +30,8 @@ SKIPPED_IN_SPAWN = [
     "/^Diskless load swapdb .*(replica enter|is in progress)|^Blocked commands and configs during async-loading",
     "/^diskless loading short read|if use diskless load",
     "Replica keep the old data if RDB file save fails in disk-based replication",
-    "/^Replication backlog memory will become smaller",
-    "/^(All replicas share|Replica could use|Partial resynchronization is).* dualchannel yes$",
+    "/^Replication (buffer|backlog memory) will become smaller",
+    "/^(All replicas share|Replica (could use|client-output)|Partial resynchronization is).* dualchannel yes$",
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
 ]

@@ -38,9 +38,9 @@ struct ChangeSender::LastFacts {
   std::optional<Facts> facts;
 };
 
-ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_acks)
+ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
     : parts_(parts),
-      on_acks_(std::move(on_acks)),
+      on_news_(std::move(on_news)),
       reader_(parts.feed.stream(), parts.port, Pause::Behind::kReplicas),
       backlog_(Backlog::Limits(), 0, "."),
       replicas_(parts.loop, *this, backlog_) {}
@@ -62,7 +62,7 @@ void ChangeSender::begin_leading() {
 
 void ChangeSender::read_changes() {
   if (!converts_) return;
-  const uint64_t before = backlog_.end();
+  const uint64_t before = backlog_.end(), memory_before = backlog_.memory();
   const std::vector<data_log::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
@@ -75,6 +75,7 @@ void ChangeSender::read_changes() {
   }
   if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
   if (show_durable() || backlog_.end() != before) replicas_.send();
+  if (backlog_.memory() != memory_before) on_news_();
 }
 
 // If there are too many marks, every other one goes. So the old ones are still there for a replica
@@ -244,7 +245,7 @@ void ChangeSender::on_replicas_changed() {
   // At once: one that has just come may not know what the others do.
   converter_.set_know_field_deadlines(replicas_.know_field_deadlines());
   list_replicas();
-  on_acks_();
+  on_news_();
 }
 
 void ChangeSender::list_replicas() {

@@ -49,8 +49,9 @@ class ChangeSender final : private Replicas::Host {
     Loop& loop;
     LoopPort& port;
   };
-  // `on_acks`: a replica has come, has told its offset, or has gone.
-  ChangeSender(const Parts& parts, std::function<void()> on_acks);
+  // `on_news`: a replica has come, has told its offset or has gone, or the backlog has another
+  // size.
+  ChangeSender(const Parts& parts, std::function<void()> on_news);
 
   void adopt(int fd, const ReplicaPeer& peer, const std::vector<std::string>& request) {
     replicas_.adopt(fd, peer, request);
@@ -121,7 +122,7 @@ class ChangeSender final : private Replicas::Host {
   void end_stream();
 
   const Parts parts_;
-  const std::function<void()> on_acks_;
+  const std::function<void()> on_news_;
   data_log::StreamReader reader_;
   Backlog backlog_;
   Converter converter_{backlog_};
