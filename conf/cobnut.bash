@@ -3,6 +3,8 @@ _cobnut_flags="
   --help
   --version
   --check-config
+  --try-cluster
+  --replicas
   --check-log
   --dump-log
   --print-reference-config
@@ -130,6 +132,29 @@ _cobnut_flags="
   --replica-announce-port
   --slave-announce-port
   --propagation-error-behavior
+  --cluster-enabled
+  --cluster-config-file
+  --cluster-port
+  --cluster-node-timeout
+  --cluster-manual-failover-timeout
+  --cluster-blacklist-ttl
+  --cluster-replica-validity-factor
+  --cluster-slave-validity-factor
+  --cluster-replica-no-failover
+  --cluster-slave-no-failover
+  --cluster-allow-replica-migration
+  --cluster-migration-barrier
+  --cluster-require-full-coverage
+  --cluster-allow-reads-when-down
+  --cluster-allow-pubsubshard-when-down
+  --cluster-link-sendbuf-limit
+  --cluster-announce-ip
+  --cluster-announce-port
+  --cluster-announce-bus-port
+  --cluster-announce-hostname
+  --cluster-announce-human-nodename
+  --cluster-preferred-endpoint-type
+  --cluster-slot-stats-enabled
   --aof-disable-auto-gc
   --aof-load-corrupt-tail-max-size
   --aof-rewrite-incremental-fsync
@@ -155,32 +180,9 @@ _cobnut_flags="
   --slave-ignore-maxmemory
   --replica-lazy-flush
   --slave-lazy-flush
-  --cluster-allow-pubsubshard-when-down
-  --cluster-allow-reads-when-down
-  --cluster-allow-replica-migration
-  --cluster-announce-bus-port
   --cluster-announce-client-ipv4
   --cluster-announce-client-ipv6
-  --cluster-announce-hostname
-  --cluster-announce-human-nodename
-  --cluster-announce-ip
-  --cluster-announce-port
   --cluster-announce-tls-port
-  --cluster-blacklist-ttl
-  --cluster-config-file
-  --cluster-enabled
-  --cluster-link-sendbuf-limit
-  --cluster-manual-failover-timeout
-  --cluster-migration-barrier
-  --cluster-node-timeout
-  --cluster-port
-  --cluster-preferred-endpoint-type
-  --cluster-replica-no-failover
-  --cluster-slave-no-failover
-  --cluster-replica-validity-factor
-  --cluster-slave-validity-factor
-  --cluster-require-full-coverage
-  --cluster-slot-stats-enabled
   --tls-auth-clients
   --tls-ca-cert-dir
   --tls-ca-cert-file
@@ -356,6 +358,25 @@ _cobnut() {
     --replica-announce-port) words="0" ;;
     --slave-announce-port) words="0" ;;
     --propagation-error-behavior) words="ignore panic panic-on-replicas" ;;
+    --cluster-enabled) words="yes no" ;;
+    --cluster-port) words="0" ;;
+    --cluster-node-timeout) words="15000" ;;
+    --cluster-manual-failover-timeout) words="5000" ;;
+    --cluster-blacklist-ttl) words="60" ;;
+    --cluster-replica-validity-factor) words="10" ;;
+    --cluster-slave-validity-factor) words="10" ;;
+    --cluster-replica-no-failover) words="yes no" ;;
+    --cluster-slave-no-failover) words="yes no" ;;
+    --cluster-allow-replica-migration) words="yes no" ;;
+    --cluster-migration-barrier) words="1" ;;
+    --cluster-require-full-coverage) words="yes no" ;;
+    --cluster-allow-reads-when-down) words="yes no" ;;
+    --cluster-allow-pubsubshard-when-down) words="yes no" ;;
+    --cluster-link-sendbuf-limit) words="0" ;;
+    --cluster-announce-port) words="0" ;;
+    --cluster-announce-bus-port) words="0" ;;
+    --cluster-preferred-endpoint-type) words="ip hostname unknown-endpoint" ;;
+    --cluster-slot-stats-enabled) words="yes no" ;;
     --aof-disable-auto-gc) words="yes no" ;;
     --aof-load-corrupt-tail-max-size) words="0" ;;
     --aof-rewrite-incremental-fsync) words="yes no" ;;
@@ -377,26 +398,7 @@ _cobnut() {
     --slave-ignore-maxmemory) words="yes no" ;;
     --replica-lazy-flush) words="yes no" ;;
     --slave-lazy-flush) words="yes no" ;;
-    --cluster-allow-pubsubshard-when-down) words="yes no" ;;
-    --cluster-allow-reads-when-down) words="yes no" ;;
-    --cluster-allow-replica-migration) words="yes no" ;;
-    --cluster-announce-bus-port) words="0" ;;
-    --cluster-announce-port) words="0" ;;
     --cluster-announce-tls-port) words="0" ;;
-    --cluster-blacklist-ttl) words="60" ;;
-    --cluster-enabled) words="yes no" ;;
-    --cluster-link-sendbuf-limit) words="0" ;;
-    --cluster-manual-failover-timeout) words="5000" ;;
-    --cluster-migration-barrier) words="1" ;;
-    --cluster-node-timeout) words="15000" ;;
-    --cluster-port) words="0" ;;
-    --cluster-preferred-endpoint-type) words="ip hostname unknown-endpoint" ;;
-    --cluster-replica-no-failover) words="yes no" ;;
-    --cluster-slave-no-failover) words="yes no" ;;
-    --cluster-replica-validity-factor) words="10" ;;
-    --cluster-slave-validity-factor) words="10" ;;
-    --cluster-require-full-coverage) words="yes no" ;;
-    --cluster-slot-stats-enabled) words="yes no" ;;
     --tls-auth-clients) words="no yes optional" ;;
     --tls-cluster) words="yes no" ;;
     --tls-port) words="0" ;;

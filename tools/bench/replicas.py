@@ -100,7 +100,8 @@ def full_sync(kind: servers.Kind, steady_writes: str, keys: int) -> list[float]:
         return [took_s, 100 * (max(sizes) - sizes[0] + copied) / sizes[0]]
 
 
-def medians(setups: Sequence[load.Setup], turns: int, measure: Callable[[load.Setup], list[float]]) -> list[list[float]]:
+def medians(setups: Sequence[load.Setup], turns: int,
+            measure: Callable[[load.Setup], list[float]]) -> list[list[float]]:
     """For each set-up, the median of each of its figures."""
     return [[statistics.median(column) for column in zip(*runs)] for runs in load.side_by_side(setups, turns, measure)]
 

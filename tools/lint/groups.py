@@ -13,9 +13,11 @@ from typing import NamedTuple
 import files
 
 # The sources are formatted, so whatever is defined outside of classes and functions begins in the first column.
-TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (?:\[\[\w+\]\] )?(?:\w+::)*(\w+)\b(?!::)", re.M)
+TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (?:\[\[\w+\]\] )?(?:\w+::)*(\w+)\b(?!::)",
+                  re.M)
 FUNCTION_OR_VARIABLE = re.compile(
-    r"^(?!namespace|using|template|struct|class|enum)(?:\[\[.*?\]\] )?\w(?:<.*?>|[^(=;{\n])*?[ *&](\w+)(?:[(;{\[]| =)", re.M)
+    r"^(?!namespace|using|template|struct|class|enum)(?:\[\[.*?\]\] )?\w(?:<.*?>|[^(=;{\n])*?[ *&](\w+)(?:[(;{\[]| =)",
+    re.M)
 # These lines also hold for whatever follows the file. So all files of a group have the same ones.
 DIRECTIVE = re.compile(r"^(?:using namespace|using enum|#define) \S+", re.M)
 

@@ -83,7 +83,9 @@ struct BusContext {
     actions->saves = true;
   }
   void note(std::string text, log::Level level = log::Level::kNotice) const {
-    actions->logs.push_back({level, std::move(text)});
+    action::Log& line = actions->logs.emplace_back();
+    line.level = level;
+    line.text = std::move(text);
   }
   void warn(std::string text) const { note(std::move(text), log::Level::kWarning); }
 };
