@@ -204,7 +204,8 @@ void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
 
   const Bytes group = extension_text(message, ExtensionType::kGroupId);
   if (!is_node_id(group)) return;
-  if (std::exchange(sender.group, NodeId(group)).bytes() != group) bus.changed();
+  if (sender.master == nullptr && sender.group.bytes() != group) bus.changed();
+  sender.group = NodeId(group);
   const Bytes name = extension_text(message, ExtensionType::kNodeName);
   if (is_name_text(name)) update_text(bus, sender.name, name);
   for (const Extension& extension : message.extensions)
