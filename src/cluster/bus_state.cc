@@ -116,10 +116,12 @@ void BusState::Parts::take(const input::Start& start) {
 
 void BusState::Parts::take(const input::Tick& tick) {
   bus.replication = tick;
+  if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
   // Replication takes a master that has lost its address for a new one, but the data are still
   // good.
   if (!bus.myself().head().has(node_flag::kNoAddress))
-    bus.synced_ms = tick.link_down_ms == kForever ? kNever : bus.now_ms - tick.link_down_ms;
+    bus.synced_ms = tick.link_down_ms == kForever ? bus.synced_before_failover_ms
+                                                  : bus.now_ms - tick.link_down_ms;
   bus.next_tick_ms = bus.now_ms + bus.tick_ms();
   // After this process stood still, the answers of the others may wait in its sockets.
   was_stopped_ = !was_stopped_ && ticked_ms_ != kNever &&

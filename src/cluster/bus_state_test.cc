@@ -66,6 +66,20 @@ TEST_CASE("bus: the replica with most data replaces a dead master after one node
   CHECK(follows(cluster, 3, 6));
 }
 
+TEST_CASE("bus: a replica replaces a winner that it never reached, unless its keys are gone") {
+  for (const bool keys_are_gone : {false, true}) {
+    SimulatedCluster cluster(7, 3);
+    cluster.cut(0, 3, kT / 2);
+    cluster.run_for(kT / 3);
+    cluster.kill(0);
+    REQUIRE(cluster.run_until([&] { return follows(cluster, 3, 6); }, 2 * kT, 1));
+    cluster.kill(6);
+    REQUIRE(cluster[3].process.synced_ms == 0);
+    cluster.step(3, input::Tick{.link_down_ms = kForever, .replaces_keys = keys_are_gone});
+    CHECK(comes_to_serve(cluster, 3, 0, 3 * kT) == !keys_are_gone);
+  }
+}
+
 TEST_CASE("bus: a paused master stops serving before it is replaced, and learns it by UPDATE") {
   SimulatedCluster cluster(4, 3);
   cluster.pause(0, 2 * kT);

@@ -52,6 +52,7 @@ struct Tick {
   uint64_t offset = 0;  // a replica: what it has applied of its present master's stream, else 0
   int64_t link_down_ms = 0;  // for how long; 0: it is up; kForever: it never was, to this master
   bool has_keys = false;
+  bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
 };
 // A link of Actions::connects is open now.
 struct Connected {

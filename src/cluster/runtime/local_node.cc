@@ -92,13 +92,14 @@ void LocalNode::pause_writes(bool pauses) {
 input::Tick LocalNode::facts(int64_t now_ms) {
   const uint64_t epoch = server_.replication.epoch.load();
   const ReplicationFacts now = server_.replication.replication->facts();
-  if (std::exchange(role_epoch_, epoch) != epoch || server_.lifecycle.is_replacing())
-    link_was_up_ms_.reset();
+  const bool replaces_keys = server_.lifecycle.is_replacing();
+  if (std::exchange(role_epoch_, epoch) != epoch || replaces_keys) link_was_up_ms_.reset();
   if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;
   const bool has_keys = database_has_keys(server_, 0);
   const auto offset = static_cast<uint64_t>(now.offset);
   if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
-  if (!link_was_up_ms_) return {.link_down_ms = kForever, .has_keys = has_keys};
+  if (!link_was_up_ms_)
+    return {.link_down_ms = kForever, .has_keys = has_keys, .replaces_keys = replaces_keys};
   return {.offset = offset, .link_down_ms = now_ms - *link_was_up_ms_, .has_keys = has_keys};
 }
 

@@ -36,6 +36,8 @@ struct BusContext {
 
   input::Tick replication;     // the newest facts
   int64_t synced_ms = kNever;  // when this replica last had a link to its master, at any address
+  // The same for the master that a failover has replaced. It counts until the new link is up.
+  int64_t synced_before_failover_ms = kNever;
   std::optional<uint64_t> paused_offset;  // writes have stopped there, for CLUSTER FAILOVER
   std::optional<NodeId> next_master;      // it has taken the last slot of this master
   bool is_down = true;

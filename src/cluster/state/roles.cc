@@ -35,7 +35,7 @@ void follow(BusContext& bus, Node& master) {
   bus.lost_slots.clear();  // the master decides which keys stay
   bus.replication.offset = 0;
   bus.replication.link_down_ms = kForever;
-  bus.synced_ms = kNever;
+  bus.synced_ms = bus.synced_before_failover_ms = kNever;
   bus.announces = true;
 }
 
@@ -53,8 +53,14 @@ void take_over(BusContext& bus, uint64_t epoch) {
 void follow_last_slot(BusContext& bus, Node& taker) {
   const Node& myself = bus.myself();
   const bool may_leave = bus.settings.allows_replica_migration;
-  if (taker.group == myself.head().group || (may_leave && !myself.is_master()))
-    return follow(bus, taker);
+  if (taker.group == myself.head().group) {
+    // A replica's data stay good. So it can replace a winner that dies before their link is up.
+    const int64_t synced_ms = myself.is_master() ? kNever : bus.synced_ms;
+    follow(bus, taker);
+    bus.synced_before_failover_ms = synced_ms;
+    return;
+  }
+  if (may_leave && !myself.is_master()) return follow(bus, taker);
   if (!myself.is_master()) return;
   bus.note("The last slot went to " + taker.label() + ". I am now an empty primary");
   if (may_leave) bus.next_master = taker.id;
