@@ -5,10 +5,10 @@ A compiler spends most of its time on the headers that all files of a folder sha
 tidy.py and the builds with a sanitizer use that. Two files that define the same name are never in one group.
 Prints the number of each file's group.
 """
+import functools
 import re
 import sys
 from collections.abc import Sequence
-from typing import NamedTuple
 
 import files
 
@@ -18,29 +18,50 @@ TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (?:\[\
 FUNCTION_OR_VARIABLE = re.compile(
     r"^(?!namespace|using|template|struct|class|enum)(?:\[\[.*?\]\] )?\w(?:<.*?>|[^(=;{\n])*?[ *&](\w+)(?:[(;{\[]| =)",
     re.M)
+CONSTANT = re.compile(r"(?<!::)\bk[A-Z]\w*")
 # These lines also hold for whatever follows the file. So all files of a group have the same ones.
 DIRECTIVE = re.compile(r"^(?:using namespace|using enum|#define) \S+", re.M)
+OUR_QUOTED = re.compile(r"(?<!::)\bquoted\(")
 
 
-class Group(NamedTuple):
-    paths: list[str]
-    names: set[str]  # that the files define
-    directives: list[str]
+@functools.cache
+def code_of(path: str) -> str:
+    return str(files.code_only(files.read(path)))
+
+
+@functools.cache
+def names_in(path: str) -> set[str]:
+    """What the file defines. For a header also the constants that it uses, since another file could hide them."""
+    code = code_of(path)
+    used = CONSTANT.findall(code) if path.endswith(".h") else []
+    return set(TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code) + used)
+
+
+class Source:
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self.closure = set(files.closure(path))
+        self.directives = DIRECTIVE.findall(code_of(path))
+        # <filesystem> brings std::quoted(), which the compiler prefers to ours.
+        self.has_std_quoted = any("<filesystem>" in code_of(part) for part in self.closure)
+        self.needs_our_quoted = not self.has_std_quoted and any(map(OUR_QUOTED.search, map(code_of, self.closure)))
+
+    def tolerates(self, other: "Source") -> bool:
+        if self.directives != other.directives or (self.needs_our_quoted and other.has_std_quoted):
+            return False
+        return all(names_in(self.path).isdisjoint(names_in(part)) for part in other.closure - self.closure)
 
 
 def groups_of(paths: Sequence[str], files_max: int) -> list[list[str]]:
-    groups: list[Group] = []
-    for path in paths:
-        code = files.code_only(files.read(path))
-        names, directives = set(TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code)), DIRECTIVE.findall(code)
+    groups: list[list[Source]] = []
+    for source in map(Source, paths):
         for group in groups:
-            if len(group.paths) < files_max and group.directives == directives and group.names.isdisjoint(names):
-                group.paths.append(path)
-                group.names.update(names)
+            if len(group) < files_max and all(source.tolerates(other) and other.tolerates(source) for other in group):
+                group.append(source)
                 break
         else:
-            groups.append(Group([path], names, directives))
-    return [group.paths for group in groups]
+            groups.append([source])
+    return [[source.path for source in group] for group in groups]
 
 
 def main() -> None:
