@@ -5,6 +5,7 @@ import os
 import queue
 import shlex
 import shutil
+import tempfile
 import time
 from collections.abc import Callable
 
@@ -42,9 +43,10 @@ class ClusterSuite(suite.Suite):
             self.first_ports.put(highest - job * PORTS_OF_UNIT)
 
     def cluster(self, unit: str, progress: Callable[[str], None]) -> suite.Outcome:
-        """The logs of the unit's servers stay in its folder, if a test fails."""
+        """The logs of the unit's servers are kept if a test fails."""
         outcome = suite.Outcome(unit)
-        own = suite.Suite(self.sources, self.tools, os.path.join(self.folder, unit), self.starter)
+        # Each server has a unix socket in the copy, and such a path may only have 107 bytes.
+        own = suite.Suite(self.sources, self.tools, tempfile.mkdtemp(prefix="cobnut-unit-"), self.starter)
         port = self.first_ports.get()
         ports = ["--baseport", str(port), "--portcount", str(PORTS_OF_UNIT - 32)]
         try:
@@ -52,8 +54,10 @@ class ClusterSuite(suite.Suite):
         finally:
             self.first_ports.put(port)
         shutil.move(own.log_path(unit, "suite"), self.log_path(unit, "suite"))
-        if not (outcome.failed or outcome.outside or outcome.ended_early):
-            shutil.rmtree(own.folder, ignore_errors=True)
+        if outcome.failed or outcome.outside or outcome.ended_early:
+            shutil.copytree(os.path.join(own.folder, "tests", "tmp"), self.log_path(unit, "nodes"),
+                            ignore=shutil.ignore_patterns("socket"))
+        shutil.rmtree(own.folder, ignore_errors=True)
         return outcome
 
 

@@ -36,7 +36,7 @@ SKIPPED_IN_SPAWN = [
     "WAITAOF local if AOFRW was postponed",
 ]
 
-PASSED = re.compile(r"\[ok\]: (.*) \(\d+ ms\)$")
+PASSED = re.compile(r"[.W]*\[ok\]: (.*) \(\d+ ms\)$")  # some tests print their progress first
 FAILED = re.compile(r"\[err\]: (.*)$")
 FAILED_TEST = re.compile(r"(.*) in tests/\S+\.tcl$")
 SERVER = "valkey-server"  # as the suite calls it in src/, beside its tools
