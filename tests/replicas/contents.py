@@ -176,7 +176,8 @@ def differences(one: Contents, other: Contents) -> dict[Key, str]:
 
 def differing_parts(one: object, other: object) -> str:
     if isinstance(one, dict) and isinstance(other, dict):
-        parts = {name: (one.get(name), other.get(name)) for name in {**one, **other}}
+        names = [name for name in one if name in other] if isinstance(one, Facts) else [*{**one, **other}]
+        parts = {name: (one.get(name), other.get(name)) for name in names}
         return "; ".join([f"{name!r}: {differing_parts(*both)}" for name, both in parts.items() if not same(*both)][:5])
     if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
         at = next(at for at, parts in enumerate(zip(one, other, strict=True)) if not same(*parts))
