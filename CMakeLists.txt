@@ -116,7 +116,7 @@ function(cobnut_grouped name)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP group_${group})
   endforeach()
   set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> $<$<BOOL:${SANITIZE}>:-Wno-shadow>)
+  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> -Wno-shadow)
 endfunction()
 
 # CMake 3.25 wants the owner of precompiled headers to come first by name, so it is `base` and `base_test`.
