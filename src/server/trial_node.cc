@@ -34,7 +34,7 @@ constexpr size_t kLogLinesShown = 10;
   dup2(log_fd, STDERR_FILENO);
   std::vector<char*> argv(words.size() + 1, nullptr);
   for (size_t i = 0; i < words.size(); i++) argv[i] = words[i].data();
-  execv(words[0].c_str(), argv.data());
+  execve(words[0].c_str(), argv.data(), environ);
   perror(words[0].c_str());
   _exit(1);
 }
