@@ -58,6 +58,26 @@ class Replica {
   int db_ = 0;
 };
 
+// A digest has scores as text, and redis-server 7.0 writes more digits than later versions. So this
+// compares the scores as numbers, and then sets them to 0 on both sides.
+void compare_scores(Replica& replica, TestServer& server, int db) {
+  server.client.db = db;
+  replica.run({"SELECT", std::to_string(db)});
+  const Answer keys = replica.run({"KEYS", "*"});
+  for (size_t k = 0; k < keys.size(); k++) {
+    const std::string key = keys.text(k);
+    if (replica.run({"TYPE", key}).text() != "zset") continue;
+    const Answer pairs = replica.run({"ZRANGE", key, "0", "-1", "WITHSCORES"});
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+      // CH counts the member if it is new, or had another score.
+      CHECK(server.run(Words{"zadd", key, "ch", pairs.text(i + 1), pairs.text(i)}) == ":0");
+      const Words reset = {"zadd", key, "0", pairs.text(i)};
+      server.run(reset);
+      replica.run(reset);
+    }
+  }
+}
+
 TEST_CASE("records: redis-server understands them") {
   const ServerProcess redis({"--enable-debug-command", "yes"}, 1, redis_binary());
   REQUIRE(redis.ok());
@@ -86,6 +106,7 @@ TEST_CASE("records: redis-server understands them") {
   server.now_ms += 10'000;
   server.run_background();
   for (const KeptEffects::Batch& batch : kept.take()) replica.take(batch);
+  for (int db = 0; db < 3; db++) compare_scores(replica, server, db);
   CHECK("+" + replica.run({"DEBUG", "DIGEST"}).text() == server.run("debug digest"));
 }
 
