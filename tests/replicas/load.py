@@ -71,6 +71,7 @@ class Requests:
 
     def __init__(self, chance: random.Random, documents: list[object], commands: set[bytes], all_sent: bool) -> None:
         self.chance = chance
+        self.commands = commands
         self.all_sent = all_sent
         self.generator = generators.Generator(chance, TYPES, documents)
         self.generator.arguments.all_keys = self.generator.arguments.all_keys + ODD_KEYS
@@ -101,7 +102,9 @@ class Requests:
         name = words[0].upper()
         if name.startswith(b"PF") and not set(words[1:2]) <= set(generators.hyperloglogs.PRIVATE):
             return True  # others would change the bytes of its value, of which there are many forms
-        if name in LEFT_OUT or name in self.not_taken or (not self.all_sent and is_not_sent(words)):
+        if name in LEFT_OUT or name in self.not_taken or name not in self.commands:
+            return True
+        if not self.all_sent and is_not_sent(words):
             return True
         if name.startswith(b"H") and TOO_LATE in words:
             return True
