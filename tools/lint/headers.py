@@ -8,7 +8,8 @@ import sys
 import files
 
 FLAGS = ("-std=c++20 -fsyntax-only -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
-         "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I.").split()
+         "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I. "
+         '-DCOBNUT_SOURCES="."').split()
 
 
 def compiles(header: str) -> bool:
