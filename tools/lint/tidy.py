@@ -25,16 +25,21 @@ STAMPS = os.path.join(files.ROOT, ".cache", "tidy")
 GROUP_FILES_MAX = 30
 WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option"]
 # The flags that say what the code means. clang can't read g++'s precompiled headers.
-MEANING = re.compile(r"-[DI].*|-std=.*|-W(?!invalid-pch).*|-f(no-)?(exceptions|rtti)")
+MEANING = re.compile(r"-[DI].*|-std=.*|-W(?!invalid-pch|no-shadow).*|-f(no-)?(exceptions|rtti)")
 
 Flags = tuple[str, ...]
+
+
+def sources_in(compiled: str) -> list[str]:
+    """A build in groups compiles files of CMake's, which include ours."""
+    return [name for _, _, name in files.includes(files.read(compiled))] if "/Unity/" in compiled else [compiled]
 
 
 def flags_by_path(build: str) -> dict[str, Flags]:
     with open(os.path.join(files.ROOT, build, "compile_commands.json"), encoding="utf-8") as file:
         commands = json.load(file)
-    return {os.path.relpath(each["file"], files.ROOT): tuple(filter(MEANING.fullmatch, shlex.split(each["command"])))
-            for each in commands}
+    return {os.path.relpath(path, files.ROOT): tuple(filter(MEANING.fullmatch, shlex.split(each["command"])))
+            for each in commands for path in sources_in(each["file"])}
 
 
 def stamp_of(path: str) -> str:
@@ -65,7 +70,7 @@ def suspects(group: list[str], flags: Flags) -> list[str]:
     with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc", dir=STAMPS) as joined:
         joined.write("".join(map(files.read, group)))
         joined.flush()
-        complaint = tidy(joined.name, flags, is_test(group[0]))
+        complaint = tidy(joined.name, (*flags, "-Wno-shadow"), is_test(group[0]))
     if complaint is None:
         return []
     path_of_line = [path for path in group for _ in range(files.read(path).count("\n"))]
