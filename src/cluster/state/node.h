@@ -20,7 +20,7 @@ class NodeId {
   explicit NodeId(Bytes id) { id.copy(digits_.data(), digits_.size()); }
   Bytes bytes() const { return {digits_.data(), digits_.size()}; }
   std::string text() const { return std::string(bytes()); }
-  auto operator<=>(const NodeId&) const = default;
+  auto operator<=>(const NodeId&) const = default;  // NOLINT(modernize-use-nullptr): a false alarm
 
  private:
   std::array<char, kNodeIdBytes> digits_{};
