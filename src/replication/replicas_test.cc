@@ -63,13 +63,14 @@ class Master final : private Replicas::Host {
   void close_all() {
     loop_.run([&] { replicas.close_all(""); });
   }
-  template <typename Condition>
-  void wait(const Condition& condition) {
-    bool holds = false;
-    while (!holds) {
-      loop_.run([&] { holds = condition(); });
-      std::this_thread::yield();
-    }
+  // Only the loop's thread may look at `replicas`, which changes whenever a socket closes.
+  bool holds(const std::function<bool()>& condition) {
+    bool result = false;
+    loop_.run([&] { result = condition(); });
+    return result;
+  }
+  void wait(const std::function<bool()>& condition) {
+    while (!holds(condition)) std::this_thread::yield();
   }
 
   const std::string id = std::string(40, 'a'), second_id = std::string(40, 'b');
@@ -104,21 +105,23 @@ TEST_CASE("replicas: a full sync of unknown length, and the stream after the fir
   REQUIRE(line.size() == 45);
   CHECK(line.substr(0, 5) == "$EOF:");
   CHECK(replica.read(5) == "first");
-  CHECK(master.replicas.links()[0]->state() == ReplicaLink::State::kReceives);
+  CHECK(master.holds(
+      [&] { return master.replicas.links()[0]->state() == ReplicaLink::State::kReceives; }));
   file.write("second");
   file.snapshot->end(Ok{});
   master.send();
   CHECK(replica.read(6) == "second");
   CHECK(replica.read(40) == line.substr(5));
-  CHECK(master.replicas.links()[0]->state() == ReplicaLink::State::kConfirms);
+  CHECK(master.holds(
+      [&] { return master.replicas.links()[0]->state() == ReplicaLink::State::kConfirms; }));
   replica.write("\n*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n5\r\n");
   CHECK(replica.read(3) == "678");
   master.append("9");
   CHECK(replica.read(1) == "9");
   replica.write("REPLCONF ACK 9 FACK 7\r\n");
   master.wait([&] { return master.replicas.links()[0]->acknowledged() == 9; });
-  CHECK(master.replicas.links()[0]->on_disk() == 7);
-  CHECK(master.replicas.counts().full == 1);
+  CHECK(master.holds([&] { return master.replicas.links()[0]->on_disk() == 7; }));
+  CHECK(master.holds([&] { return master.replicas.counts().full == 1; }));
 }
 
 TEST_CASE("replicas: one that has to know the length waits for it, and gets the stream at once") {
@@ -154,8 +157,8 @@ TEST_CASE("replicas: a short break is mended from the backlog") {
   master.adopt(late, {"PSYNC", master.second_id, "5"});  // has something that we never had
   master.adopt(stranger, {"PSYNC", std::string(40, 'c'), "4"});
   CHECK(master.orders.size() == 1);
-  CHECK(master.replicas.counts().partial == 2);
-  CHECK(master.replicas.counts().partial_refused == 2);
+  CHECK(master.holds([&] { return master.replicas.counts().partial == 2; }));
+  CHECK(master.holds([&] { return master.replicas.counts().partial_refused == 2; }));
 }
 
 TEST_CASE("replicas: an older one does not go on across a command that it may not know") {
@@ -168,15 +171,16 @@ TEST_CASE("replicas: an older one does not go on across a command that it may no
   Sockets older, newer, after;
   master.adopt(newer, {"PSYNC", master.id, "3"}, {"version", "9.0.1"});
   CHECK(newer.read_line() == "+CONTINUE");
-  CHECK(master.replicas.know_field_deadlines());
+  CHECK(master.holds([&] { return master.replicas.know_field_deadlines(); }));
   master.adopt(older, {"PSYNC", master.id, "3"});
   CHECK(master.orders.size() == 1);
   master.adopt(after, {"PSYNC", master.id, "6"});
   CHECK(after.read_line() == "+CONTINUE " + master.id);
-  CHECK(!master.replicas.know_field_deadlines());
+  CHECK(master.holds([&] { return !master.replicas.know_field_deadlines(); }));
   master.close_all();
   master.wait([&] { return master.replicas.is_empty(); });
-  CHECK(!master.replicas.know_field_deadlines());  // they may come back
+  CHECK(
+      master.holds([&] { return !master.replicas.know_field_deadlines(); }));  // they may come back
 }
 
 TEST_CASE("replicas: those of one kind share a snapshot, and others wait for the next one") {
