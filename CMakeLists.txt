@@ -106,7 +106,7 @@ endfunction()
 # shortens a build from nothing, and lengthens one after a small change. So only .ci/run asks for it. The server of the
 # release build is always compiled as users compile it.
 function(cobnut_grouped name)
-  if(NOT DEFINED ENV{COBNUT_GROUPED} OR NOT (SANITIZE OR name MATCHES "_test$"))
+  if(NOT DEFINED ENV{COBNUT_GROUPED} OR (LTO AND NOT name MATCHES "_test$"))
     return()
   endif()
   get_target_property(sources ${name} SOURCES)
