@@ -309,6 +309,9 @@ constexpr Bytes kBackupName =
     "characters, and it does not begin with '.'";
 constexpr Bytes kBackupOfRedis =
     "ERR BACKUP takes the name of a new folder; the subcommands of Redis 8.10 are unknown here";
+constexpr Bytes kIndeterminate =
+    "INDETERMINATE The backups have not confirmed the last changes: they may or may not last. The "
+    "connection is closed.";
 constexpr Bytes kLostReply =
     "MISCONF The disk of the data log has failed: it is not known whether the last changes are on "
     "disk. The connection is closed.";

@@ -33,6 +33,8 @@ struct BusSettings {
   int64_t replica_validity_factor = 10;
   int64_t replica_ping_period_s = 10;  // repl-ping-replica-period
   int64_t migration_barrier = 1;
+  int64_t backup_count = 0, async_backup_count = 0;
+  int64_t failover_after_ms = 0;  // 0: never
   bool allows_replica_migration = true;
   bool requires_full_coverage = true;
   bool replica_no_failover = false;

@@ -286,6 +286,10 @@ void Effects::write_function(std::span<const Bytes> words) {
   append({.key_word = 0, .words = words_});
 }
 
+void Effects::write_without_key(Words words) {
+  if (with_records_) append({.key_word = 0, .words = std::span(words.begin(), words.size())});
+}
+
 void Effects::write_bookmark(const Bookmark& bookmark) {
   if (with_records_) bookmark_ = record_of(bookmark);
 }

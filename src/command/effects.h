@@ -142,6 +142,8 @@ class Effects final : public MutationListener {
   // FUNCTION has changed the libraries. REQUIRES: I20, so that the records have the order of the
   // changes.
   void write_function(std::span<const Bytes> words);
+  // A record that concerns no key and no database. REQUIRES: the same.
+  void write_without_key(Words words);
   // The data are now those of this history at this offset. It goes into the log with all changes of
   // these shards, so after a crash the log has both or neither.
   void write_bookmark(const Bookmark& bookmark);

@@ -37,6 +37,12 @@ bool is_hostname_character(char c) {
 
 }  // namespace
 
+Bytes backups_without_cluster(const Options& options) {
+  if (options.cluster_enabled) return {};
+  if (options.backup_count > 0) return "backup-count";
+  return options.async_backup_count > 0 ? "async-backup-count" : "";
+}
+
 std::string check_bind(std::string& text) {
   const std::vector<std::string> addresses = split_words(text);
   if (addresses.size() > kBindMax) return "Too many bind addresses specified.";

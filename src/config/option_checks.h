@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "config/options.h"
 
 namespace cobnut {
 
@@ -16,7 +17,12 @@ constexpr Bytes kLogNameTaken =
     "not "
     "rename this folder: it is that of Redis's files";
 
+constexpr Bytes kBackupsNeedCluster = "only a cluster has backups: set cluster-enabled yes";
+
 constexpr int kBusPortOffset = 10'000;  // from `port` to the cluster bus, without cluster-port
+
+// The option that asks for backups although the server is no node of a cluster; empty: none.
+Bytes backups_without_cluster(const Options& options);
 
 std::string check_bind(std::string& text);
 std::string check_unixsocket(std::string& text);

@@ -157,6 +157,12 @@ struct Options {
   EndpointType cluster_preferred_endpoint_type = EndpointType::kIp;
   bool cluster_slot_stats_enabled = false;
 
+  // backups
+  int64_t backup_count = 0;        // other nodes that have a write before it is answered
+  int64_t async_backup_count = 0;  // further copies that a group should have
+  bool fail_on_indeterminate = true;
+  int64_t failover_after = 0;  // milliseconds; 0: an election waits for copies for ever
+
   std::string notify_keyspace_events;  // its letters; without K and E nothing is published
   int64_t tracking_table_max_keys = 1'000'000;
 

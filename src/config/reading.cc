@@ -137,6 +137,8 @@ void ConfigReading::finish() {
                     std::move(refusals[i].second));
   }
   if (options.cluster_enabled) check_cluster_mode(*this);
+  if (const Bytes name = backups_without_cluster(options); !name.empty())
+    refuse(name, kBackupsNeedCluster);
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

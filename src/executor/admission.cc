@@ -121,7 +121,8 @@ Bytes queue_has_memory(const Question& q) {
   }
   if ((watchers & Saving::kSaverWatches) && q.server.saving.saver->refuses_writes())
     return err::kMisconf;
-  return watchers & Saving::kReplicationWatches ? q.server.replication.write_refusal() : Bytes();
+  constexpr uint32_t kOfCopies = Saving::kReplicationWatches | Saving::kBackupsWatch;
+  return watchers & kOfCopies ? q.server.replication.write_refusal() : Bytes();
 }
 
 // The disk may be full or have failed, or this server may be a replica.

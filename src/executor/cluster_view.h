@@ -64,6 +64,18 @@ constexpr std::array<Bytes, 11> kBusMessageNames = {"ping",    "pong",     "meet
                                                     "mfstart", "module",   "publishshard"};
 using BusMessageCounts = std::array<uint64_t, kBusMessageNames.size()>;
 
+// What nodes.conf keeps for backups (cluster/backups/README.md).
+struct SavedCopy {
+  std::string group_id;  // empty: this node is no copy in a group with backups
+  uint64_t promise = 0;
+  uint8_t trust = 0;  // how far the next start may trust the data
+};
+struct SavedWitness {
+  std::string group_id;
+  uint64_t promise = 0, roster_epoch = 0, roster_serial = 0;
+  bool has_backups = false;
+};
+
 struct ClusterView {
   static constexpr uint16_t kNobody = UINT16_MAX;
 
@@ -71,6 +83,8 @@ struct ClusterView {
   std::vector<uint16_t> owners = std::vector<uint16_t>(kSlots, kNobody);  // indexes into `nodes`
   std::vector<OpenSlot> open_slots;                                       // ascending
   uint64_t current_epoch = 0, last_vote_epoch = 0;
+  SavedCopy copy;
+  std::vector<SavedWitness> witnessed;
 
   // -- for CLUSTER INFO
   bool is_down = true;

@@ -20,30 +20,51 @@ class DiskWaits::Letter final : public Message {
   DiskWaits& to_;
 };
 
-// Nobody will know whether its writes are on disk, so nothing that it is owed may leave.
-void DiskWaits::give_up(Session& session) {
+// Nobody will know whether its writes last, so nothing that it is owed may leave.
+void DiskWaits::give_up(Session& session, Bytes error) {
   session.output.clear();
   session.output.open(nullptr);
-  Reply(session.output, session.client.resp).error(err::kLostReply);
+  Reply(session.output, session.client.resp).error(error);
   session.output.close();
   session.close_after_reply();
 }
 
+// Whether waiting is needed, and can still end well.
+bool DiskWaits::waits_on(uint64_t position) const {
+  const BackupState::Fate fate = server_.backups.fate_of(position);
+  if (fate == BackupState::Fate::kInDoubt) return false;
+  if (server_.data_log.must_wait(position)) return !server_.data_log.failed.load();
+  return fate == BackupState::Fate::kWaits;
+}
+
 bool DiskWaits::hold(Session& session) {
-  if (server_.data_log.must_wait(session.log_needs)) {
+  const uint64_t position = session.log_needs;
+  if (!server_.backups.is_answered(position)) {
     waits_.store(true);
-    if (server_.data_log.must_wait(session.log_needs) && server_.data_log.failed.load()) {
-      give_up(session);
-    } else if (server_.data_log.must_wait(session.log_needs)) {
+    const BackupState::Fate fate = server_.backups.fate_of(position);
+    const bool lacks_disk = server_.data_log.must_wait(position);
+    if (fate == BackupState::Fate::kInDoubt) {
+      give_up(session, err::kIndeterminate);
+    } else if (lacks_disk && server_.data_log.failed.load()) {
+      give_up(session, err::kLostReply);
+    } else if (lacks_disk || fate == BackupState::Fate::kWaits) {
       if (!session.output_held) held_.push_back(&session);
       session.output_held = true;
       // One that has more to run in this turn stops after it.
       if (session.state() == Session::State::kIdle) session.await_disk();
       return true;
+    } else if (fate == BackupState::Fate::kUnbacked) {
+      server_.backups.replies_without_backup.fetch_add(1, std::memory_order_relaxed);
     }
   }
   session.log_needs = 0;
   return false;
+}
+
+void DiskWaits::await_all_changes(Session& session) const {
+  if (!server_.backups.replies_wait()) return;
+  const DataLog* const log = server_.data_log.log;
+  if (log != nullptr) session.need_log(log->appended());
 }
 
 void DiskWaits::await(Session& session) {
@@ -71,7 +92,7 @@ void DiskWaits::look() {
 void DiskWaits::release_held() {
   for (Session* session : std::exchange(held_, {})) {
     session->output_held = false;
-    if (server_.data_log.must_wait(session->log_needs) && !server_.data_log.failed.load()) {
+    if (waits_on(session->log_needs)) {
       session->output_held = true;
       held_.push_back(session);
       continue;

@@ -1,9 +1,11 @@
-// The clients of one loop whose replies wait until the disk has what they show (appendfsync
-// always), and those that wait for it by WAITAOF.
+// The clients of one loop whose replies wait until the disk (appendfsync always) and the backups
+// have what they show, and those that wait for the disk by WAITAOF.
 //
 // The thread that writes the log publishes how far the disk is (DataLogState::durable), and then
 // looks whether this loop waits. The loop says that it waits, and then looks at the position once
-// more. So both can't miss each other. Owner: the loop's thread; any thread may call tell().
+// more. So both can't miss each other. The same holds for BackupState::answered.
+//
+// Owner: the loop's thread; any thread may call tell().
 #pragma once
 
 #include <atomic>
@@ -29,12 +31,16 @@ class DiskWaits {
   void await(Session& session);  // WAITAOF has blocked it
   void forget(Session& session);
 
-  // Any thread: the disk has more, or nobody has to wait any more.
+  // A reply or a push that shows changes of any shard: it waits for all that were made until now.
+  void await_all_changes(Session& session) const;
+
+  // Any thread: the disk or the backups have more, or nobody has to wait any more.
   void tell();
 
  private:
   class Letter;
-  static void give_up(Session& session);
+  static void give_up(Session& session, Bytes error);
+  bool waits_on(uint64_t position) const;
   void look();
   void release_held();
   void wake_waiters();

@@ -16,6 +16,7 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kArenaKept = 64 * 1024;  // bytes of replies between two resets
+constexpr char kTooManyRecords[] = "there are too many group records";
 
 // They also stand for members that were due (effects.h), so nothing is due for them.
 bool removes_members(const CommandSpec& spec) {
@@ -156,8 +157,13 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
   return run(*spec, args, record, server_.shards.all(), now_ms);
 }
 
-// FLUSHDB and its kin, and FUNCTION, whose libraries belong to no shard.
+// FLUSHDB and its kin. Also FUNCTION and group records, which belong to no shard.
 Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
+  if (GroupRecords::is_record(record.words)) {
+    const bool is_set =
+        first_ > 0 || server_.group_records.set(nullptr, record.words[1], record.words[2]);
+    return is_set ? Status(Ok{}) : Error{kTooManyRecords};
+  }
   const int databases = shards_[0]->keyspace.databases();
   if (Status known = check_database(record.db, databases); !known.ok()) return known;
   const CommandSpec* const spec = row_of(record.words);
@@ -177,6 +183,10 @@ Status Replay::run(const CommandSpec& spec, Args args, const Record& record,
 
 Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Effects* effects) {
   ASSERT_EQ(shards_.size(), server_.shards.size());
+  if (GroupRecords::is_record(words)) {
+    if (!server_.group_records.set(effects, words[1], words[2])) return Error{kTooManyRecords};
+    return std::string();
+  }
   const CommandSpec* const spec = row_of(words);
   if (spec == nullptr || !may_be_written(*spec) || !routable(spec, words))
     return Error{"the command " + printable(words[0], kNameShown) + " cannot be repeated here"};

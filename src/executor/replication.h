@@ -124,7 +124,8 @@ class Replication {
   // DEBUG REPLICATE: replicas get these words as a command.
   virtual void send(std::vector<std::string> words) = 0;
 
-  // The data log has more on disk. With appendfsync always, replicas get only that.
+  // The data log has more on disk. With appendfsync always, replicas get only that, and a backup
+  // acknowledges only that.
   virtual void disk_moved() = 0;
 
   // -- WAIT and WAITAOF
@@ -148,6 +149,7 @@ struct ReplicationState {
   std::atomic<bool> is_replica{false};      // changes while all shards are held, as `epoch` does
   std::atomic<bool> is_read_only{false};    // a replica that clients may not write to
   std::atomic<bool> lacks_replicas{false};  // min-replicas-to-write
+  std::atomic<bool> lacks_backups{false};   // they have not answered for too long
   std::atomic<bool> has_replicas{false};    // that want messages for subscribers
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
@@ -155,7 +157,7 @@ struct ReplicationState {
 
   // Why a client may not write now: an error reply. Empty: it may.
   Bytes write_refusal() const {
-    if (lacks_replicas.load()) return err::kNoReplicas;
+    if (lacks_replicas.load() || lacks_backups.load()) return err::kNoReplicas;
     return is_read_only.load() ? err::kReadOnlyReplica : Bytes();
   }
 };

@@ -50,7 +50,8 @@ class Saver {
 struct Saving {
   Saver* saver = nullptr;  // fixed before the loops start; nullptr in tests
   // Who has to be asked before a command writes (admission.h, call.h); 0: nobody.
-  static constexpr uint32_t kSaverWatches = 1, kLogWatches = 2, kReplicationWatches = 4;
+  static constexpr uint32_t kSaverWatches = 1, kLogWatches = 2, kReplicationWatches = 4,
+                            kBackupsWatch = 8;
   std::atomic<uint32_t> watches_writes{0};
   void watch_writes(uint32_t watcher, bool watches) {
     watches ? watches_writes.fetch_or(watcher) : watches_writes.fetch_and(~watcher);

@@ -18,9 +18,11 @@
 #include "command/change_listeners.h"
 #include "config/published.h"
 #include "config/rewrite.h"
+#include "executor/backup_state.h"
 #include "executor/cluster_state.h"
 #include "executor/data_log.h"
 #include "executor/duel.h"
+#include "executor/group_records.h"
 #include "executor/lifecycle.h"
 #include "executor/replication.h"
 #include "executor/saver.h"
@@ -76,6 +78,8 @@ struct Server {
   Saving saving;
   DataLogState data_log;
   ReplicationState replication;
+  BackupState backups{data_log};
+  GroupRecords group_records;
   Lifecycle lifecycle;
   // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the
   // server goes on.

@@ -103,7 +103,7 @@ void WaitingClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
   // Who served it has removed it from that key.
   if (wait.sources > 1) forget_keys(server_, session->blocked->keys, executor_.port());
   // The log has what the reply shows since before the message was posted.
-  if (server_.data_log.holds.load()) session->need_log(server_.data_log.log->appended());
+  executor_.disk_waits().await_all_changes(*session);
   end_wait(*session, reply, took_ns, error_code);
 }
 

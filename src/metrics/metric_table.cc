@@ -31,21 +31,31 @@ Value flag(const Facts& facts) {
   return uint64_t{facts.*kField};
 }
 
-// Of a replica, and while all keys of its master arrive. Else there is no such line.
-using Replica = Facts::Replica;
-template <auto kField>
-Value of_replica(const Facts& facts) {
-  if (!facts.replica) return {};
-  const auto& value = *facts.replica.*kField;
-  if constexpr (std::is_same_v<std::remove_cvref_t<decltype(value)>, bool>) {
+template <typename T>
+Value value_of(const T& value) {
+  if constexpr (std::is_same_v<T, bool>) {
     return uint64_t{value};
   } else {
     return value;
   }
 }
+
+// Of a replica, and while all keys of its master arrive. Else there is no such line.
+using Replica = Facts::Replica;
+template <auto kField>
+Value of_replica(const Facts& facts) {
+  return facts.replica ? value_of(*facts.replica.*kField) : Value();
+}
 template <auto kField>
 Value of_sync(const Facts& facts) {
   return facts.replica && facts.replica->syncs ? of_replica<kField>(facts) : Value();
+}
+
+// Of a node of a cluster. Else there is no such line.
+using Node = Facts::Cluster;
+template <auto kField>
+Value of_node(const Facts& facts) {
+  return facts.cluster_enabled ? value_of(facts.cluster.*kField) : Value();
 }
 
 template <auto kField>
@@ -550,6 +560,22 @@ const Metric kTable[] = {
     {"Cluster", "cluster_enabled", kGauge,
      [](const Facts& f) -> Value { return uint64_t{f.cluster_enabled}; },
      "option cluster-enabled"},
+    {"Cluster", "cluster_serving", kGauge, of_node<&Node::serves>,
+     "commands with keys neither wait nor get CLUSTERDOWN"},
+    {"Cluster", "cluster_roster", kInfo, of_node<&Node::roster>,
+     "the copies of this group; while they change, several lists"},
+    {"Cluster", "cluster_roster_settled", kGauge, of_node<&Node::is_settled>,
+     "on a master: the copies and the witnesses know the roster, and it is not changing"},
+    {"Cluster", "cluster_copy_whole", kGauge, of_node<&Node::is_whole>,
+     "this node has all that it has ever acknowledged"},
+    {"Cluster", "cluster_copies_behind", kInfo, of_node<&Node::copies_behind>,
+     "on a master: the bytes that each copy has not acknowledged"},
+    {"Cluster", "cluster_backups_missing", kGauge, of_node<&Node::backups_missing>,
+     "on a master: copies that backup-count and async-backup-count want, and the roster lacks"},
+    {"Cluster", "cluster_replies_without_backup", kCounter, of_node<&Node::replies_without_backup>,
+     "times that replies have left without their backups: fail-on-indeterminate no"},
+    {"Cluster", "cluster_election_waits_for", kInfo, of_node<&Node::waits_for>,
+     "the nodes without which this node cannot become a master"},
 };
 
 }  // namespace

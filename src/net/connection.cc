@@ -176,10 +176,9 @@ void Connection::on_waiting() {
   if (handle_closed_) on_closed();
 }
 
-// What is pushed may tell of a change that is not on disk yet.
+// What is pushed may tell of a change that is not on disk yet, or not on the backups.
 void Connection::on_pushed() {
-  const DataLogState& data_log = loop_.executor().server().data_log;
-  if (data_log.holds.load(std::memory_order_relaxed)) need_log(data_log.log->appended());
+  loop_.executor().disk_waits().await_all_changes(*this);
   loop_.executor().touch(*this);
 }
 

@@ -49,11 +49,34 @@ void ChangeFeed::hear(const Effects& effects) {
       stream_.append(records, effects.now_ms(), flags, expired ? uint32_t{LogStream::kExpiry} : 0);
   if (!bookmark.empty()) [[unlikely]]
     remember(bookmark, position);
-  if (follower_ != nullptr) follower_->appended(effects, position);
+  if (follower_ != nullptr) follower_->appended(effects);
+  if (server_.backups.replies_wait()) raise_needs(effects, position);
   if (stream_.has_reader_behind(position)) [[unlikely]]
     pause_writes();
   for (StreamReader* reader : stream_.readers())
     reader->nudge();  // last, so that it ends the pause
+}
+
+void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
+  bool all = effects.changes().empty();
+  for (const Effects::Change& change : effects.changes()) {
+    all |= change.is_whole();
+    // A start, or a new master, removes by the clock what has expired. So nobody waits for that.
+    if (!change.is_whole() && !is_expiry(change))
+      server_.shards.of(change.key.position).log_needs = position;
+  }
+  if (!all) return;
+  for (Shard* shard : effects.shards()) shard->log_needs = position;
+}
+
+uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
+  if (!server_.group_records.set(nullptr, name, value)) return appended();
+  const Bytes words[] = {GroupRecords::kCommand, name, value};
+  std::string record;
+  append_record(record, {.key_word = 0, .words = words});
+  const uint64_t position = stream_.append(record, wall_clock_ms(), 0);
+  for (StreamReader* reader : stream_.readers()) reader->nudge();
+  return position;
 }
 
 // ---- bookmarks

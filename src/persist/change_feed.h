@@ -31,12 +31,12 @@ class ChangeFeed final : private ChangeListener {
  public:
   explicit ChangeFeed(Server& server) : server_(server) {}
 
-  // The keeper of the log, which wants to know the position of each change.
+  // The keeper of the log, which wants to know of each change.
   class Follower {
    public:
     virtual ~Follower() = default;
-    // The thread that holds the shards of these changes. `position`: that after their frame.
-    virtual void appended(const Effects& effects, uint64_t position) = 0;
+    // The thread that holds the shards of these changes.
+    virtual void appended(const Effects& effects) = 0;
   };
 
   LogStream& stream() { return stream_; }
@@ -47,6 +47,10 @@ class ChangeFeed final : private ChangeListener {
   void add_reader(StreamReader& reader, Follower* follower = nullptr);
   // The commands that have paused for it alone go on. Without such a reader it does nothing.
   void remove_reader(StreamReader& reader);
+
+  // Sets a group record, in a frame of its own. Returns the position after that. REQUIRES: all
+  // shards are held, and the stream has a reader.
+  uint64_t write_group_record(Bytes name, Bytes value);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
   // has changed since position `since`: that up to which the offset counts. False: something has. A
@@ -63,6 +67,7 @@ class ChangeFeed final : private ChangeListener {
  private:
   bool wants_records() const override { return true; }
   void hear(const Effects& effects) override;
+  void raise_needs(const Effects& effects, uint64_t position);
   void pause_writes();
   void remember(Bytes bookmark, uint64_t position);
   bool append_bookmark(const std::string& bookmark, uint64_t since);

@@ -31,12 +31,12 @@ size_t records_for(StreamReader& reader) {
   return count;
 }
 
-struct Positions final : ChangeFeed::Follower {
-  void appended(const Effects& effects, uint64_t position) override {
+struct Counted final : ChangeFeed::Follower {
+  void appended(const Effects& effects) override {
     CHECK_FALSE(effects.changes().empty());
-    last = position;
+    calls++;
   }
-  uint64_t last = 0;
+  size_t calls = 0;
 };
 
 struct Setup {
@@ -58,27 +58,28 @@ struct Setup {
 
 TEST_CASE("change feed: it records while somebody reads, the log and replicas alike") {
   Setup s;
-  Positions positions;
+  Counted counted;
   s.put("a", "1");
   CHECK(s.feed.appended() == 0);
   CHECK_FALSE(s.harness.server.change_listeners.any());
   s.feed.add_reader(s.replicas);
   s.put("a", "2");
   CHECK(records_for(s.replicas) == 1);
-  s.feed.add_reader(s.log, &positions);
+  s.feed.add_reader(s.log, &counted);
   s.put("b", "1");
-  CHECK(positions.last == s.feed.appended());
+  CHECK(counted.calls > 0);
   CHECK(records_for(s.log) == 1);
   CHECK(records_for(s.replicas) == 1);
   s.feed.remove_reader(s.replicas);
   s.put("b", "2");
   CHECK(records_for(s.log) == 1);
   CHECK(records_for(s.replicas) == 0);
-  const uint64_t last = positions.last;
+  const size_t calls = counted.calls;
+  const uint64_t last = s.feed.appended();
   s.feed.remove_reader(s.log);
   s.feed.remove_reader(s.log);
   s.put("b", "3");
-  CHECK(positions.last == last);
+  CHECK(counted.calls == calls);
   CHECK(s.feed.appended() == last);
   CHECK_FALSE(s.harness.server.change_listeners.any());
 }

@@ -192,6 +192,8 @@ class FileParser {
     if (name == "redis-ver" || name == "valkey-ver") facts_.written_by = value;
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
     if (name == kNoEvictFact) next_.stays = true;
+    if (name.starts_with(kGroupRecordFact))
+      facts_.group_records[std::string(name.substr(kGroupRecordFact.size()))] = value;
     facts_.origin.read(name, value);
     return Ok{};
   }

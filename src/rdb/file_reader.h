@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,7 @@ struct FileFacts {
   std::string written_by;              // the version of the server
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
+  std::map<std::string, std::string> group_records;  // by their names
   Origin origin;
 };
 

@@ -23,9 +23,10 @@ enum class Known : uint8_t {
 };
 
 Known who_knows(Bytes command) {
-  constexpr size_t kLengths = 1 << 5 | 1 << 8 | 1 << 10;  // of the names below
-  if (command.size() > 10 || (kLengths >> command.size() & 1) == 0) return Known::kByAll;
-  constexpr Bytes kOurs[] = {"stick", "bless", "spersist", "zpersist", "spexpireat", "zpexpireat"};
+  constexpr size_t kLengths = 1 << 5 | 1 << 8 | 1 << 10 | 1 << 11;  // of the names below
+  if (command.size() > 11 || (kLengths >> command.size() & 1) == 0) return Known::kByAll;
+  constexpr Bytes kOurs[] = {"stick",      "bless",      "spersist",   "zpersist",
+                             "spexpireat", "zpexpireat", "grouprecord"};
   const auto is = [command](Bytes name) { return equal_ignore_case(command, name); };
   if (std::ranges::any_of(kOurs, is)) return Known::kByCobnut;
   return is("hpersist") || is("hpexpireat") ? Known::kByNewer : Known::kByAll;

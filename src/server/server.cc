@@ -37,6 +37,7 @@
 #include "cluster/runtime/bus_thread.h"
 #include "command/table.h"
 #include "config/config_command.h"
+#include "config/option_checks.h"
 #include "executor/eviction.h"
 #include "executor/migrator.h"
 #include "executor/server.h"
@@ -109,6 +110,8 @@ void warn_of_threads(size_t threads, size_t cpus) {
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
   DataLog& data_log = services.keeper;
+  if (const Bytes name = backups_without_cluster(after); !name.empty())
+    return config_set_failed(name, kBackupsNeedCluster);
   if (after.maxclients > before.maxclients) {
     const int64_t room = room_for_clients(after.maxclients, threads);
     if (room < after.maxclients) {

@@ -35,6 +35,9 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .replica_validity_factor = options.cluster_replica_validity_factor,
           .replica_ping_period_s = options.repl_ping_replica_period,
           .migration_barrier = options.cluster_migration_barrier,
+          .backup_count = options.backup_count,
+          .async_backup_count = options.async_backup_count,
+          .failover_after_ms = options.failover_after,
           .allows_replica_migration = options.cluster_allow_replica_migration,
           .requires_full_coverage = options.cluster_require_full_coverage,
           .replica_no_failover = options.cluster_replica_no_failover};

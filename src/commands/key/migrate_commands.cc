@@ -98,8 +98,7 @@ void cmd_migrate(Context& cx, Args args) {
   cx.server.cluster.migrator->submit(
       std::move(*migration), [home, session](const MigrationEnd& end) {
         home->post_reply(*session, [home, session, end](Reply& reply) {
-          const DataLogState& data_log = home->server().data_log;
-          if (data_log.holds.load()) session->need_log(data_log.log->appended());
+          home->disk_waits().await_all_changes(*session);
           end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
         });
       });

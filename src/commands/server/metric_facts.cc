@@ -154,6 +154,21 @@ void gather_replication(const Server& server, MetricFacts& facts) {
                    .failed_commands = now.failed_commands};
 }
 
+void gather_backups(const Server& server, MetricFacts::Cluster& node) {
+  const auto add = [](std::string& list, const std::string& item) {
+    list += (list.empty() ? "" : ",") + item;
+  };
+  const BackupFacts backups = server.backups.facts();
+  for (const BackupFacts::Copy& copy : backups.copies)
+    add(node.copies_behind, copy.id + "=" + std::to_string(copy.behind_bytes));
+  for (const std::string& id : backups.waits_for) add(node.waits_for, id);
+  node.roster = backups.roster;
+  node.backups_missing = backups.backups_missing;
+  node.is_settled = backups.is_settled;
+  node.is_whole = backups.is_whole;
+  node.replies_without_backup = server.backups.replies_without_backup.load();
+}
+
 void gather_cluster(const Server& server, MetricFacts& facts) {
   if (server.cluster.migrator != nullptr) facts.migrate_links = server.cluster.migrator->links();
   facts.cluster_enabled = server.cluster.enabled();
@@ -161,6 +176,9 @@ void gather_cluster(const Server& server, MetricFacts& facts) {
   const BusFacts bus = server.cluster.cluster->bus_facts();
   facts.cluster_links = bus.links.size();
   facts.cluster_link_bytes = bus.queued_bytes;
+  facts.cluster.serves = !server.cluster.is_down.load() &&
+                         monotonic_clock_ms() < server.cluster.serves_until_ms.load();
+  gather_backups(server, facts.cluster);
 }
 
 void gather_channels(Server& server, MetricFacts& facts) {
@@ -370,6 +388,7 @@ MetricFacts gather_metric_facts(Server& server) {
 void reset_metrics(Server& server) {
   script_store().reset_evicted();
   server.replication.counts.clear();
+  server.backups.replies_without_backup.store(0);
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,

@@ -12,6 +12,7 @@
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
+#include "rdb/format.h"
 
 namespace cobnut {
 namespace {
@@ -107,6 +108,7 @@ std::vector<std::string> libraries_now(const Server& server) {
 
 void drop_everything(Server& server) {
   if (server.saving.load_libraries) static_cast<void>(server.saving.load_libraries({}, false));
+  server.group_records.clear();
   for (Shard* shard : server.shards) shard->keyspace.flush_all();
 }
 
@@ -121,6 +123,11 @@ void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
   for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
 }
 
+void write_group_records(rdb::FileWriter& file, const GroupRecords::All& records) {
+  for (const auto& [name, value] : records)
+    file.add_fact(std::string(rdb::kGroupRecordFact) + name, value);
+}
+
 Status write_dump(Server& server, const std::string& path) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
@@ -128,6 +135,7 @@ Status write_dump(Server& server, const std::string& path) {
   const rdb::Origin origin = origin_now(server);
   const bool with_due = origin.is_whole();
   write_origin(**file, origin);
+  write_group_records(**file, server.group_records.all());
   for (const std::string& code : libraries_now(server)) (*file)->add_library(code);
   rdb::KeyRecords records(form);
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
@@ -160,6 +168,10 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   server.saving.keys_expired.store(tally.expired);
   server.saving.keys_loaded.store(facts->keys - tally.expired);
   if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
+  for (const auto& [name, value] : facts->group_records) {
+    if (!server.group_records.set(nullptr, name, value))
+      return Error{"it has too many group records"};
+  }
   if (facts->libraries.empty() || !server.saving.load_libraries) return facts;
   const Status loaded = server.saving.load_libraries(facts->libraries, how.replaces);
   return loaded.ok() ? std::move(facts) : Error{loaded.error()};

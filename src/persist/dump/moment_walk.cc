@@ -21,6 +21,7 @@ constexpr int64_t kSliceUs = 50;  // that a shard is held for the walk
 void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
   libraries_ = libraries_now(server_);
+  group_records_ = server_.group_records.all();
   set_delay(server_.options.current().rdb_key_save_delay);
   // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
   const bool is_replica = server_.replication.is_replica.load();
@@ -46,6 +47,7 @@ void MomentWalk::before_write(const Request& request, Keys& keys) {
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
 void MomentWalk::write_libraries(rdb::FileWriter& file) {
   with_shard(server_, 0, [&] {
+    write_group_records(file, group_records_);
     for (const std::string& code : libraries_) file.add_library(code);
   });
 }

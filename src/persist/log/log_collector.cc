@@ -10,6 +10,7 @@
 #include "command/effects.h"
 #include "executor/held_shards.h"
 #include "keyspace/scan.h"
+#include "persist/dump/dump_file.h"
 #include "persist/log/cycle_pace.h"
 
 namespace cobnut::data_log {
@@ -186,7 +187,7 @@ bool LogCollector::cycle() {
 
 bool LogCollector::copy_all(Pace& pace) {
   begin_walk();
-  copy_libraries();
+  copy_keyless();
   for (size_t i = 0; i < server_.shards.size(); i++) {
     for (bool more = true; more;) {
       if (stopped()) return false;
@@ -209,12 +210,15 @@ void LogCollector::begin_walk() {
   }).wait();
 }
 
-// The first shard gives them their place among the changes of libraries (I20).
-void LogCollector::copy_libraries() {
-  if (!server_.saving.libraries) return;
+// Libraries and group records. The first shard gives them their place among their changes (I20).
+void LogCollector::copy_keyless() {
   with_shard(server_, 0, [this] {
     std::string records;
-    for (const std::string& code : server_.saving.libraries()) {
+    for (const auto& [name, value] : server_.group_records.all()) {
+      const Bytes words[] = {GroupRecords::kCommand, name, value};
+      append_record(records, {.key_word = 0, .words = words});
+    }
+    for (const std::string& code : libraries_now(server_)) {
       const Bytes words[] = {"FUNCTION", "LOAD", "REPLACE", code};
       append_record(records, {.key_word = 0, .words = words});
     }

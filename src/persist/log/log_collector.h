@@ -61,7 +61,7 @@ class LogCollector {
   bool cycle();
   bool copy_all(Pace& pace);
   void begin_walk();
-  void copy_libraries();
+  void copy_keyless();
   bool copy_slice(size_t index);
   void append(size_t shard, Bytes records);
   bool stopped() const { return stops_.load() || cancelled_.load(); }

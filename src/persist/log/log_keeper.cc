@@ -219,7 +219,8 @@ void LogKeeper::set_path(const std::string& path) {
 bool LogKeeper::has_data() const {
   const bool has_keys = std::ranges::any_of(
       server_.shards, [](const Shard* shard) { return shard->keyspace.stats().keys.get() != 0; });
-  return has_keys || (server_.saving.libraries && !server_.saving.libraries().empty());
+  return has_keys || !server_.group_records.all().empty() ||
+         (server_.saving.libraries && !server_.saving.libraries().empty());
 }
 
 // ---- the end
@@ -235,24 +236,7 @@ void LogKeeper::end() { writer_.end(); }
 
 // ---- changes
 
-void LogKeeper::appended(const Effects& effects, uint64_t position) {
-  follow_swaps(effects);
-  if (server_.data_log.holds.load(std::memory_order_relaxed)) raise_needs(effects, position);
-}
-
-void LogKeeper::raise_needs(const Effects& effects, uint64_t position) {
-  bool all = effects.changes().empty();
-  for (const Effects::Change& change : effects.changes()) {
-    all |= change.is_whole();
-    // A start removes by the clock what has expired, so nobody waits until the disk has that.
-    if (!change.is_whole() && !is_expiry(change))
-      server_.shards.of(change.key.position).log_needs = position;
-  }
-  if (!all) return;
-  for (Shard* shard : effects.shards()) shard->log_needs = position;
-}
-
-void LogKeeper::follow_swaps(const Effects& effects) {
+void LogKeeper::appended(const Effects& effects) {
   for (const Effects::Change& change : effects.changes()) {
     if (change.whole == Effects::Change::Whole::kSwapped)
       collector_.swap_databases(change.db, change.other_db);

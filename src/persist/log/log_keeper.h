@@ -55,7 +55,7 @@ class LogKeeper final : public DataLog, private ChangeFeed::Follower {
   Status begin_anew() override;
 
  private:
-  void appended(const Effects& effects, uint64_t position) override;
+  void appended(const Effects& effects) override;
 
   Options options_now() const;
   void copy_options(const Options& options);
@@ -73,8 +73,6 @@ class LogKeeper final : public DataLog, private ChangeFeed::Follower {
   Status change_folder(const Options& options);
   Status begin_beside_data(const std::string& path);
   void turn_off(const Options& before);
-  void follow_swaps(const Effects& effects);
-  void raise_needs(const Effects& effects, uint64_t position);
   void release_all();
   std::string path() const;
   void set_path(const std::string& path);

@@ -153,7 +153,7 @@ void LogWriter::forget_needs() {
 void LogWriter::tell_loops() {
   for (Executor* executor : server_.executors) executor->disk_waits().tell();
   Replication* const replication = server_.replication.replication;
-  if (replication != nullptr && server_.data_log.holds.load()) replication->disk_moved();
+  if (replication != nullptr) replication->disk_moved();
 }
 
 }  // namespace cobnut::data_log
