@@ -4,27 +4,16 @@
 // A node has no map of its slots, which would take 2 KiB. SlotTable has the owners.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
 
 #include "cluster/bus_step.h"
+#include "cluster/node_id.h"
 
 namespace cobnut::cluster {
 
 constexpr int64_t kNever = INT64_MIN / 4;  // long ago, but differences do not overflow
-
-class NodeId {
- public:
-  explicit NodeId(Bytes id) { id.copy(digits_.data(), digits_.size()); }
-  Bytes bytes() const { return {digits_.data(), digits_.size()}; }
-  std::string text() const { return std::string(bytes()); }
-  auto operator<=>(const NodeId&) const = default;  // NOLINT(modernize-use-nullptr): a false alarm
-
- private:
-  std::array<char, kNodeIdBytes> digits_{};
-};
 
 struct NodeAddress {
   std::string ip;

@@ -1,0 +1,117 @@
+#include "cluster/backups/roster.h"
+
+#include <utility>
+
+#include "base/numbers.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// Removes the text up to the separator, and that too. Returns that text.
+Bytes cut_at(Bytes& text, char separator) {
+  const Bytes front = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), front.size() + 1));
+  return front;
+}
+
+bool read_ids(Bytes text, NodeIds* ids) {
+  while (!text.empty()) {
+    const Bytes id = cut_at(text, ',');
+    if (!is_node_id(id) || ids->size() == kNodesMax) return false;
+    add_once(*ids, NodeId(id));
+  }
+  return true;
+}
+
+std::optional<CopyList> read_list(Bytes text) {
+  const std::optional<uint64_t> backup_count = parse_uint(cut_at(text, ':'));
+  CopyList list = {.backup_count = backup_count.value_or(0)};
+  if (!backup_count || !read_ids(cut_at(text, ':'), &list.copies) || list.copies.empty() ||
+      !read_ids(text, &list.witnesses))
+    return std::nullopt;
+  return list;
+}
+
+NodeIds of_all_lists(const Roster& roster, NodeIds CopyList::*part) {
+  NodeIds all;
+  for (const CopyList& list : roster.lists)
+    for (const NodeId& id : list.*part) add_once(all, id);
+  return all;
+}
+
+}  // namespace
+
+bool CopyList::are_most_witnesses(const NodeIds& some) const {
+  const auto count =
+      std::ranges::count_if(witnesses, [&](const NodeId& id) { return contains(some, id); });
+  return 2 * static_cast<size_t>(count) > witnesses.size();
+}
+
+bool Roster::has_backups() const {
+  return std::ranges::any_of(lists, [](const CopyList& list) { return list.backup_count > 0; });
+}
+
+NodeIds Roster::copies() const { return of_all_lists(*this, &CopyList::copies); }
+
+NodeIds Roster::witnesses() const { return of_all_lists(*this, &CopyList::witnesses); }
+
+Roster Roster::with_list(CopyList list) const {
+  Roster next = *this;
+  next.version.serial++;
+  next.lists.push_back(std::move(list));
+  return next;
+}
+
+Roster Roster::with_last_list() const {
+  return {{version.epoch, version.serial + 1}, group, master, {lists.back()}};
+}
+
+Roster Roster::of_winner(const NodeId& winner, uint64_t epoch) const {
+  return {{epoch, 1}, group, winner, lists};
+}
+
+Roster Roster::without(const NodeIds& gone) const {
+  Roster rest = *this;
+  const auto is_gone = [&](const NodeId& id) { return contains(gone, id); };
+  for (CopyList& list : rest.lists) {
+    std::erase_if(list.copies, is_gone);
+    std::erase_if(list.witnesses, is_gone);
+  }
+  std::erase_if(rest.lists, [](const CopyList& list) { return list.copies.empty(); });
+  return rest;
+}
+
+std::string joined(const NodeIds& ids) {
+  std::string text;
+  for (const NodeId& id : ids) text.append(text.empty() ? "" : ",").append(id.bytes());
+  return text;
+}
+
+std::string write_roster(const Roster& roster) {
+  std::string text = std::to_string(roster.version.epoch) + " " +
+                     std::to_string(roster.version.serial) + " " + roster.group.text() + " " +
+                     roster.master.text();
+  for (const CopyList& list : roster.lists) {
+    text += " " + std::to_string(list.backup_count) + ":" + joined(list.copies) + ":" +
+            joined(list.witnesses);
+  }
+  return text;
+}
+
+std::optional<Roster> read_roster(Bytes text) {
+  const std::optional<uint64_t> epoch = parse_uint(cut_at(text, ' '));
+  const std::optional<uint64_t> serial = parse_uint(cut_at(text, ' '));
+  const Bytes group = cut_at(text, ' ');
+  const Bytes master = cut_at(text, ' ');
+  if (!epoch || serial.value_or(0) == 0 || !is_node_id(group) || !is_node_id(master))
+    return std::nullopt;
+  Roster roster = {{*epoch, *serial}, NodeId(group), NodeId(master)};
+  do {
+    std::optional<CopyList> list = read_list(cut_at(text, ' '));
+    if (!list || roster.lists.size() == Roster::kListsMax) return std::nullopt;
+    roster.lists.push_back(std::move(*list));
+  } while (!text.empty());
+  return roster;
+}
+
+}  // namespace cobnut::cluster

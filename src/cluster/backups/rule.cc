@@ -1,0 +1,145 @@
+#include "cluster/backups/rule.h"
+
+#include <algorithm>
+
+namespace cobnut::cluster {
+
+// ---- a copy
+
+bool may_acknowledge(Trust after_crash, Place place, Place roster, Place on_disk) {
+  if (after_crash == Trust::kNone) return true;
+  return on_disk >= (after_crash == Trust::kAll ? place : roster);
+}
+
+Holding Holding::of(Trust trust, RosterVersion roster, uint64_t offset) {
+  if (trust == Trust::kNone || roster.serial == 0) return {};
+  return {roster, offset, trust == Trust::kAll};
+}
+
+bool Promise::give(uint64_t epoch) { return epoch > epoch_ && follow(epoch); }
+
+bool Promise::follow(uint64_t epoch) {
+  if (epoch < epoch_) return false;
+  epoch_ = epoch;
+  return true;
+}
+
+// ---- a master
+
+void Acknowledgements::take(const NodeId& copy, Place place) {
+  for (auto& [id, known] : places_) {
+    if (id != copy) continue;
+    known = std::max(known, place);
+    return;
+  }
+  places_.emplace_back(copy, place);
+}
+
+Place Acknowledgements::of(const NodeId& copy) const {
+  for (const auto& [id, place] : places_)
+    if (id == copy) return place;
+  return 0;
+}
+
+Place Acknowledgements::reach(const CopyList& list) const {
+  const size_t needed = list.backup_count > 0 ? list.backups() + 1 : list.copies.size();
+  std::vector<Place> places;
+  places.reserve(list.copies.size());
+  for (const NodeId& copy : list.copies) places.push_back(of(copy));
+  std::ranges::sort(places);
+  return places[places.size() - needed];
+}
+
+Place Acknowledgements::answerable(const Roster& newest, Place first_roster) const {
+  Place least = UINT64_MAX;
+  for (const CopyList& list : newest.lists) least = std::min(least, reach(list));
+  return least >= first_roster ? least : 0;
+}
+
+bool RosterRound::is_answered(const Acknowledgements& acks) const {
+  return acks.answerable(roster_, place_) >= place_;
+}
+
+bool RosterRound::may_tell_witnesses(const Acknowledgements& acks) const {
+  return acks.reach(roster_.lists.back()) >= place_;
+}
+
+void RosterRound::take_stored(const NodeId& witness, RosterVersion version) {
+  if (version == roster_.version) add_once(stored_by_, witness);
+}
+
+bool RosterRound::may_end_change(const Acknowledgements& acks) const {
+  const auto agrees = [&](const CopyList& list) {
+    const bool is_old = &list != &roster_.lists.back();
+    return acks.reach(list) >= place_ ||
+           (is_old && list.has_witnesses() && list.are_most_witnesses(stored_by_));
+  };
+  return roster_.lists.size() > 1 && std::ranges::all_of(roster_.lists, agrees);
+}
+
+bool RosterRound::is_refused(const NodeIds& helpers) const {
+  return std::ranges::any_of(roster_.lists, [&](const CopyList& list) {
+    return list.has_witnesses() && !list.are_most_witnesses(helpers);
+  });
+}
+
+// ---- a witness
+
+bool Witness::store(RosterVersion roster) {
+  if (promise.epoch() > roster.epoch) return false;
+  known = std::max(known, roster);
+  return true;
+}
+
+bool Witness::allow(uint64_t epoch, RosterVersion roster) {
+  return roster >= known && promise.give(epoch);
+}
+
+// ---- a candidate
+
+void Candidacy::take_answer(const NodeId& copy, uint64_t epoch, const Holding& holding) {
+  if (epoch == epoch_ && answer_of(copy) == nullptr) answers_.emplace_back(copy, holding);
+}
+
+void Candidacy::take_allowance(const NodeId& witness, uint64_t epoch) {
+  if (epoch == epoch_) add_once(allowed_by_, witness);
+}
+
+const Holding* Candidacy::answer_of(const NodeId& copy) const {
+  for (const auto& [id, holding] : answers_)
+    if (id == copy) return &holding;
+  return nullptr;
+}
+
+NodeIds Candidacy::newer_copies() const {
+  NodeIds newer;
+  for (const auto& [id, holding] : answers_)
+    if (holding.is_newer_than(answers_.front().second)) newer.push_back(id);
+  return newer;
+}
+
+bool Candidacy::has_copies(const CopyList& list) const {
+  size_t answered = 0, whole = 0, with_data = 0;
+  for (const NodeId& copy : list.copies) {
+    const Holding* const holding = answer_of(copy);
+    if (holding == nullptr) continue;
+    answered++;
+    whole += holding->is_whole ? 1 : 0;
+    with_data += holding->is_empty() ? 0 : 1;
+  }
+  if (list.backup_count == 0) return with_data > 0;
+  // If all have answered, nobody can have more.
+  return whole >= list.copies.size() - list.backups() || answered == list.copies.size();
+}
+
+bool Candidacy::has_witnesses(const CopyList& list) const {
+  return !list.has_witnesses() || list.are_most_witnesses(allowed_by_);
+}
+
+bool Candidacy::may_win(const Roster& roster) const {
+  return newer_copies().empty() && std::ranges::all_of(roster.lists, [this](const CopyList& list) {
+           return has_copies(list) && has_witnesses(list);
+         });
+}
+
+}  // namespace cobnut::cluster
