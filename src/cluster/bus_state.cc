@@ -1,5 +1,6 @@
 #include "cluster/bus_state.h"
 
+#include "cluster/backups/backups.h"
 #include "cluster/nodes_text.h"
 #include "cluster/state/duties.h"
 #include "cluster/state/election.h"
@@ -35,6 +36,9 @@ class BusState::Parts {
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
   void take(const input::Start& start);
+  void take(const input::End&) {
+    if (bus.copy.is_ruled) bus.copy.trust_after_crash = bus.copy.trust;
+  }
   void take(const input::Tick& tick);
   void take(const input::Connected& connected) { link_connected(bus, connected.link); }
   void take(const input::Accepted& accepted) {
@@ -59,6 +63,7 @@ class BusState::Parts {
   ReplicaMigration migration_;
   Serving serving_;
   Duties duties_;
+  Backups backups_;
   std::optional<action::Serve> serve_;  // as it was last told
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
@@ -97,7 +102,8 @@ void BusState::Parts::take(const input::Start& start) {
   Node& myself = bus.myself();
   bus.note("This is node " + myself.label());
   for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
-  bus.replication = {.link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty()};
+  bus.replication = {
+      .link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty(), .copy = start.copy};
   for (const uint16_t slot : start.slots_with_keys) {
     Node* owner = bus.slots.owner(slot);
     if (!myself.is_master() || owner == &myself || bus.slots.moves().contains(slot)) continue;
@@ -110,6 +116,7 @@ void BusState::Parts::take(const input::Start& start) {
     bus.slots.begin_move(slot, {owner, true});
   }
   serving_.start(bus);
+  backups_.start(bus);
   bus.next_tick_ms = bus.now_ms;
   bus.changed();
 }
@@ -170,6 +177,7 @@ void BusState::Parts::take(const input::Received& received) {
 void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.heard_ms = bus.now_ms;
   sender.offset = message.offset;
+  sender.make = message.is_cobnut ? Node::Make::kCobnut : Node::Make::kOther;
   // The flag means more for a master, so it does not count in a message from its time as a replica.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {
@@ -197,7 +205,8 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
     case MessageType::kVoteRequest:
       return take_vote_request(bus, sender, link, message);
     case MessageType::kVote:
-      return election_.take_vote(bus, sender, message.current_epoch, manual_.wants_votes(bus));
+      return election_.take_vote(bus, sender, message.current_epoch,
+                                 manual_.wants_votes(bus) || backups_.forces_votes());
     case MessageType::kPauseRequest:
       return manual_.take_pause_request(bus, sender);
     case MessageType::kPublish:
@@ -208,6 +217,8 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
                                                 std::string(publication.message)});
     }
     case MessageType::kModule:
+      if (const std::optional<Note> note = read_note(message.data))
+        backups_.take(bus, sender.id, *note);
       return;
   }
 }
@@ -231,7 +242,12 @@ void BusState::Parts::settle() {
     election_ = {};
     manual_.end(bus);
   }
-  election_.advance(bus, manual_.wants_votes(bus));
+  backups_.advance(bus, election_, manual_);
+  if (Backups::rules_election(bus, manual_)) {
+    election_.poll_masters(bus);
+  } else {
+    election_.advance(bus, manual_.wants_votes(bus));
+  }
   const action::Serve serve = serving_.judge(bus);
   if (serve != serve_) bus.actions->serve = serve_ = serve;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);

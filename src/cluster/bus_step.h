@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/log.h"
+#include "cluster/backups/gate.h"
 #include "cluster/bus_message.h"
+#include "executor/backup_state.h"
 #include "executor/cluster_view.h"
 #include "shard/slot_states.h"
 
@@ -48,13 +50,17 @@ namespace input {
 // The first input, when the data are loaded.
 struct Start {
   std::vector<uint16_t> slots_with_keys;
+  CopyFacts copy;
 };
+// The last input of a server whose disk has all of its data.
+struct End {};
 // It is due at BusState::next_tick_ms(), and may come earlier. It brings the facts of replication.
 struct Tick {
   uint64_t offset = 0;  // a replica: what it has applied of its present master's stream, else 0
   int64_t link_down_ms = 0;  // for how long; 0: it is up; kForever: it never was, to this master
   bool has_keys = false;
   bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
+  CopyFacts copy;
 };
 // A link of Actions::connects is open now.
 struct Connected {
@@ -93,7 +99,7 @@ struct Saved {
 };
 }  // namespace input
 
-using Input = std::variant<input::Start, input::Tick, input::Connected, input::Accepted,
+using Input = std::variant<input::Start, input::End, input::Tick, input::Connected, input::Accepted,
                            input::Closed, input::Received, input::Order, input::Publish,
                            input::WritesPaused, input::Saved, BusSettings>;
 
@@ -122,6 +128,11 @@ struct SetRole {
   std::string master_ip;  // empty: the master's address is not known yet
   uint16_t master_port = 0;
   bool drops_keys = false;  // all of them: a replica was reset
+  uint64_t first_gate = 0;  // earlier gates were meant for the role before; 0: there were none
+};
+struct WriteRoster {
+  std::shared_ptr<const Roster> roster;
+  bool is_first;  // of its epoch: no write may come before it
 };
 struct Serve {
   bool is_down = true;
@@ -150,17 +161,20 @@ struct Actions {
   std::vector<action::Connect> connects;
   std::vector<LinkId> closes;
   std::vector<action::Deliver> deliveries;
-  bool changes_view = false;  // in more than times, offsets and counters
+  std::optional<BackupFacts> backups;  // for INFO
+  bool changes_view = false;           // in more than times, offsets and counters
 
   // -- 2. The shards know first.
   std::optional<action::SetRole> role;
   std::vector<action::SetSlot> slots;  // of two entries for one slot, the later counts
+  std::optional<action::WriteRoster> roster;
 
   // -- 3. nodes.conf is written and synced. If that fails, the links of `sends` are closed in place
   // of sending, and the answers become errors.
   bool saves = false;
 
   // -- 4. Clients and other nodes learn of it.
+  std::optional<Gate> gate;  // it is dropped if the save has failed
   std::optional<action::Serve> serve;
   std::optional<int64_t> pause_writes_until_ms;  // 0: the pause ends
   std::vector<action::Send> sends;

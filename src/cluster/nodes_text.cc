@@ -7,6 +7,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "cluster/backups/rule.h"
 #include "cluster/bus_message.h"
 
 namespace cobnut::cluster {
@@ -118,6 +119,38 @@ bool read_flags(Bytes text, NodeView* node) {
   return !node->has(node_flag::kMaster) || !node->has(node_flag::kReplica);
 }
 
+// group,promise,trust
+bool read_copy(Bytes text, SavedCopy* copy) {
+  copy->group_id = cut(text, ",");
+  return is_node_id(copy->group_id) && read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
+         read_number(text, static_cast<uint64_t>(Trust::kAll), &copy->trust);
+}
+
+// group,promise,epoch of the roster,its serial,whether it has backups
+bool read_witness(Bytes text, SavedWitness* witness) {
+  witness->group_id = cut(text, ",");
+  return is_node_id(witness->group_id) &&
+         read_number(cut(text, ","), UINT64_MAX, &witness->promise) &&
+         read_number(cut(text, ","), UINT64_MAX, &witness->roster_epoch) &&
+         read_number(cut(text, ","), UINT64_MAX, &witness->roster_serial) &&
+         read_number(text, 1, &witness->has_backups);
+}
+
+std::string backup_variables(const ClusterView& view) {
+  const auto value = [](std::string text, std::initializer_list<uint64_t> numbers) {
+    for (const uint64_t number : numbers) text += "," + std::to_string(number);
+    return text;
+  };
+  std::string text;
+  if (!view.copy.group_id.empty())
+    text = " copy " + value(view.copy.group_id, {view.copy.promise, view.copy.trust});
+  for (const SavedWitness& each : view.witnessed) {
+    text += " witness " + value(each.group_id, {each.promise, each.roster_epoch, each.roster_serial,
+                                                uint64_t{each.has_backups}});
+  }
+  return text;
+}
+
 class ConfReader {
  public:
   Status read_line(const Words& words) {
@@ -143,6 +176,10 @@ class ConfReader {
   Status read_variables(const Words& words) {
     if (words.size() % 2 == 0) return Error{"a variable has no value"};
     for (size_t i = 1; i < words.size(); i += 2) {
+      if (words[i] == "copy" && !read_copy(words[i + 1], &view_.copy))
+        return is_no(words[i + 1], "state of a copy");
+      if (words[i] == "witness" && !read_witness(words[i + 1], &view_.witnessed.emplace_back()))
+        return is_no(words[i + 1], "state of a witness");
       if (words[i] != "currentEpoch" && words[i] != "lastVoteEpoch") continue;
       uint64_t* epoch = words[i] == "currentEpoch" ? &view_.current_epoch : &view_.last_vote_epoch;
       if (!read_number(words[i + 1], UINT64_MAX, epoch)) return is_no(words[i + 1], "epoch");
@@ -237,7 +274,7 @@ std::string write_nodes_conf(const ClusterView& view) {
     text += line_of(view, node, extras) + "\n";
   }
   return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +
-         std::to_string(view.last_vote_epoch) + "\n";
+         std::to_string(view.last_vote_epoch) + backup_variables(view) + "\n";
 }
 
 Result<ClusterView> read_nodes_conf(Bytes text) {

@@ -54,8 +54,14 @@ void ChangeSender::turn_on() {
   is_on_.store(true);
 }
 
+void ChangeSender::keep_on() {
+  turn_on();
+  stays_on_.store(true);
+}
+
 // The stream may still be on from before, and has what this server has done as a replica.
 void ChangeSender::begin_leading() {
+  stays_on_.store(false);
   turn_on();
   began_at_.store(parts_.feed.appended());
 }
@@ -291,7 +297,7 @@ void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
   if (!replicas_.is_empty() || syncing_ || used_ms_ == 0) used_ms_ = now_ms;
   const bool is_over =
       options.repl_backlog_ttl > 0 && now_ms - used_ms_ >= options.repl_backlog_ttl * 1000;
-  if (!converts_ || !counts_ || !is_over) return;
+  if (!converts_ || !counts_ || !is_over || stays_on_.load()) return;
   log::info("replication",
             "Replication backlog freed after %lld seconds without connected replicas.",
             static_cast<long long>(options.repl_backlog_ttl));
@@ -304,6 +310,7 @@ void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
 void ChangeSender::end_stream() {
   run_with_all_shards(parts_.server, [this, epoch = epoch_of(parts_.server)] {
     if (epoch != epoch_of(parts_.server)) return;  // the server may be a master once more
+    if (!parts_.server.replication.is_replica.load() && stays_on_.load()) return;
     if (is_on_.exchange(false)) parts_.feed.remove_reader(reader_);
   });
 }
@@ -328,6 +335,21 @@ void ChangeSender::tell(ReplicationFacts& facts) const {
   facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
   facts.backlog_memory = backlog_.memory();
   facts.has_backlog = counts_;
+}
+
+void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
+  copies.clear();
+  for (const auto& link : replicas_.links()) {
+    const CopyReport& report = link->report();
+    if (report.node.empty() || link->is_closing()) continue;
+    const uint64_t has =
+        report.kept < 0 ? link->acknowledged() : static_cast<uint64_t>(report.kept);
+    copies.push_back({.report = &report,
+                      .applied = position_of(link->acknowledged()),
+                      .kept = report.kept < 0 ? -1 : position_of(has),
+                      .behind_bytes = backlog_.end() - std::min(has, backlog_.end()),
+                      .heard_ms = link->heard_ms()});
+  }
 }
 
 Bookmark ChangeSender::bookmark() const {

@@ -6,7 +6,7 @@
 //               of a chain have the same bytes at the same offset
 //
 // A master without replicas records nothing for them. The first one that comes turns the stream on,
-// and repl-backlog-ttl seconds after the last one has gone it ends.
+// and repl-backlog-ttl seconds after the last one has gone it ends. With backups it stays on.
 //
 // A snapshot belongs to one position: that of the stream on a master, the offset on a replica. Both
 // are noted while all shards are held. Its replicas get everything after that.
@@ -70,6 +70,7 @@ class ChangeSender final : private Replicas::Host {
   void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
   // Whether offset() stands for all changes since the history began.
   bool counts() const { return counts_; }
+  void keep_on();  // the stream, while this is a master. Any thread. REQUIRES: all shards are held
   // From here on changes are those of a master, and follow offset(). Any thread. REQUIRES: all
   // shards are held.
   void begin_leading();
@@ -88,7 +89,8 @@ class ChangeSender final : private Replicas::Host {
   uint64_t position() const { return position_; }  // of a master: that of offset()
   Bookmark bookmark() const;                       // of a master, at offset()
   void tell(ReplicationFacts& facts) const;
-  void publish_counts();  // for INFO stats
+  void tell(std::vector<LinkedCopy>& copies) const;  // they hold until the loop polls again
+  void publish_counts();                             // for INFO stats
 
  private:
   // Where a position of the stream is in the bytes that replicas get.
@@ -147,6 +149,7 @@ class ChangeSender final : private Replicas::Host {
 
   // Written while all shards are held.
   std::atomic<bool> is_on_{false};      // the feed has the reader
+  std::atomic<bool> stays_on_{false};   // also without replicas
   std::atomic<uint64_t> began_at_{0};   // position; what stands before is not for replicas
   std::atomic<bool> is_nudged_{false};  // the snapshot has grown, and the thread knows it
 };

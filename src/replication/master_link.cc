@@ -20,7 +20,7 @@ constexpr int64_t kRetryLeastMs = 1000;
 constexpr int64_t kRetryMostMs = 60'000;
 constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
 
-std::string request_text(std::initializer_list<Bytes> words) {
+std::string request_text(std::span<const Bytes> words) {
   std::string text = "*" + std::to_string(words.size()) + "\r\n";
   for (const Bytes word : words)
     text.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
@@ -64,7 +64,8 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
 void MasterLink::tick(int64_t now_ms) {
   options_ = home_.options();
   if (stage_ == Stage::kWaits) {
-    if (now_ms >= retry_ms_ && is_drained()) connect();
+    is_held_ |= home_.copy_keeper() != nullptr && !home_.copy_keeper()->may_follow();
+    if (!is_held_ && now_ms >= retry_ms_ && is_drained()) connect();
     return apply_more();
   }
   if (stage_ == Stage::kConnecting) return;
@@ -77,6 +78,21 @@ void MasterLink::tick(int64_t now_ms) {
   if (stage_ == Stage::kLoading) return socket_->send("\n");
   if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
   apply_more();
+}
+
+bool MasterLink::obey_keeper() {
+  CopyKeeper& keeper = *home_.copy_keeper();
+  const bool was_held = std::exchange(is_held_, !keeper.may_follow());
+  if (is_held_ && stage_ != Stage::kWaits) {
+    connecting_.reset();
+    fail("this copy has promised a later epoch, or its master has not been elected yet");
+  } else if (was_held && !is_held_) {
+    retry_ms_ = 0;
+    tick(monotonic_clock_ms());
+  } else if (stage_ == Stage::kStream && keeper.report() != reported_) {
+    send_ack(home_.applier().offset());
+  }
+  return home_.applier().is_idle() && !home_.loader().runs();
 }
 
 // ---- connecting
@@ -141,7 +157,9 @@ void MasterLink::fail(const std::string& why) {
 
 // ---- the handshake
 
-void MasterLink::send(std::initializer_list<Bytes> words) { socket_->send(request_text(words)); }
+void MasterLink::send(std::initializer_list<Bytes> words) {
+  socket_->send(request_text({words.begin(), words.size()}));
+}
 
 // Sends this request, or the next one that is needed.
 void MasterLink::ask(Stage stage) {
@@ -312,6 +330,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   log_marks_.clear();
   on_disk_ = 0;
   note_log();
+  begin_reports();
   if (stage_ != Stage::kLoading) return;  // the link broke meanwhile
   stage_ = Stage::kStream;
   log::info("replication", "MASTER <-> REPLICA sync: Finished with success");
@@ -327,16 +346,30 @@ void MasterLink::begin_stream(int64_t offset) {
   follows_ = true;
   wait_ms_ = 0;
   stream_.begin(offset);
+  begin_reports();
   home_.link_changed();
   send_ack(offset);
 }
 
 void MasterLink::send_ack(int64_t offset) {
   if (socket_ == nullptr) return;
-  const std::string applied = std::to_string(offset);
+  if (CopyKeeper* const keeper = home_.copy_keeper()) reported_ = keeper->report();
   const int64_t on_disk = offset_on_disk();
-  if (on_disk == 0) return send({"REPLCONF", "ACK", applied});
-  send({"REPLCONF", "ACK", applied, "FACK", std::to_string(on_disk)});
+  const std::string applied = to_text(offset), stored = to_text(on_disk);
+  const std::string kept = to_text(reported_.kept);
+  std::vector<Bytes> words = {"REPLCONF", "ACK", applied};
+  if (on_disk != 0) words.insert(words.end(), {"FACK", stored});
+  if (!reported_.node.empty()) words.insert(words.end(), {"NODE", reported_.node});
+  if (reported_.kept >= 0) words.insert(words.end(), {"KEPT", kept});
+  if (!reported_.token.empty()) words.insert(words.end(), {"TOKEN", reported_.token});
+  socket_->send(request_text(words));
+}
+
+void MasterLink::begin_reports() {
+  CopyKeeper* const keeper = home_.copy_keeper();
+  if (keeper == nullptr) return;
+  keeper->begin_stream();
+  keeper->applied(home_.applier().offset());
 }
 
 void MasterLink::note_log() {
@@ -375,6 +408,7 @@ void MasterLink::applied() {
     return fail("its changes can't be applied: " + problem);
   }
   note_log();
+  if (CopyKeeper* const keeper = home_.copy_keeper()) keeper->applied(home_.applier().offset());
   if (stage_ == Stage::kStream && asked_at_ >= 0) send_ack(std::exchange(asked_at_, -1));
   apply_more();
 }

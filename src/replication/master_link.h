@@ -19,6 +19,7 @@
 #include "executor/replication.h"
 #include "replication/applier.h"
 #include "replication/connecting.h"
+#include "replication/copy_keeper.h"
 #include "replication/incoming_snapshot.h"
 #include "replication/incoming_stream.h"
 #include "replication/listed_peer.h"
@@ -51,8 +52,9 @@ class MasterLink final : private PeerSocket::Owner {
     virtual std::string history() = 0;
     // The history goes on under this id.
     virtual void rename_history(const std::string& id) = 0;
-    virtual bool may_apply() = 0;     // false: changes have to wait, as those of clients
-    virtual void link_changed() = 0;  // state()
+    virtual CopyKeeper* copy_keeper() = 0;  // nullptr: this server is no node of a cluster
+    virtual bool may_apply() = 0;           // false: changes have to wait, as those of clients
+    virtual void link_changed() = 0;        // state()
     // The other server is the master now, or can't be: the link has failed.
     virtual void handed_over(bool done) = 0;
   };
@@ -63,6 +65,10 @@ class MasterLink final : private PeerSocket::Owner {
   void tick(int64_t now_ms);  // ten times a second
   void applied();             // the applier is idle again
   void loaded(SnapshotLoader::Outcome outcome, const std::string& why);
+
+  // Ends the link or begins it as the keeper says, and sends its report if that is new. True:
+  // nothing is being applied or loaded. REQUIRES: there is a keeper.
+  bool obey_keeper();
 
   const Master& master() const { return master_; }
   LinkState state() const;
@@ -98,6 +104,7 @@ class MasterLink final : private PeerSocket::Owner {
   void send_psync();
   void send_ack(int64_t offset);
   void note_log();
+  void begin_reports();
   int64_t offset_on_disk();
   Bytes read_lines(Bytes bytes);
   void answered(const std::string& line);
@@ -131,6 +138,8 @@ class MasterLink final : private PeerSocket::Owner {
   static constexpr size_t kLogMarksMax = 1024;
   std::deque<LogMark> log_marks_;
   int64_t on_disk_ = 0;  // an offset; 0: not known
+  CopyReport reported_;
+  bool is_held_ = false;  // the keeper allows no link
 
   // monotonic ms
   int64_t retry_ms_ = 0;

@@ -184,13 +184,19 @@ void ReplicaLink::refuse_request(std::span<const Bytes> words) {
   close("it sent a command");
 }
 
-// "ACK offset [FACK offset-on-disk]"
+// "ACK offset [FACK offset-on-disk]", and perhaps a CopyReport.
 void ReplicaLink::acknowledge(std::span<const Bytes> words) {
-  for (size_t i = 0; i + 1 < words.size(); i += 2) {
-    const std::optional<uint64_t> offset = parse_uint(words[i + 1]);
-    if (!offset || !reader_) continue;
-    uint64_t& place = equal_ignore_case(words[i], "fack") ? on_disk_ : acknowledged_;
-    place = std::max(place, std::min(*offset, reader_->at()));
+  report_.token.clear();
+  for (size_t i = 0; reader_ && i + 1 < words.size(); i += 2) {
+    const auto is = [name = words[i]](Bytes other) { return equal_ignore_case(name, other); };
+    if (is("node")) report_.node = words[i + 1];
+    if (is("token")) report_.token = words[i + 1];
+    const std::optional<uint64_t> told = parse_uint(words[i + 1]);
+    if (!told) continue;
+    const uint64_t offset = std::min(*told, reader_->at());
+    if (is("ack")) acknowledged_ = std::max(acknowledged_, offset);
+    if (is("fack")) on_disk_ = std::max(on_disk_, offset);
+    if (is("kept")) report_.kept = std::max(report_.kept, static_cast<int64_t>(offset));
   }
   if (state_ == State::kConfirms) {
     state_ = State::kOnline;

@@ -21,6 +21,7 @@
 #include "loop/stream.h"
 #include "persist/dump/snapshot.h"
 #include "replication/backlog.h"
+#include "replication/copy_keeper.h"
 #include "replication/peer.h"
 #include "resp/parser.h"
 
@@ -69,6 +70,8 @@ class ReplicaLink final : private Stream::Owner {
   }
   uint64_t acknowledged() const { return acknowledged_; }  // an offset
   uint64_t on_disk() const { return on_disk_; }            // an offset; 0: it has not told one
+  const CopyReport& report() const { return report_; }
+  int64_t heard_ms() const { return heard_ms_; }
   int64_t silent_ms() const { return loop_->now_ms() - heard_ms_; }
   bool is_closing() const { return stream_.closing(); }
 
@@ -106,6 +109,7 @@ class ReplicaLink final : private Stream::Owner {
   std::optional<Backlog::Reader> reader_;
 
   uint64_t acknowledged_ = 0, on_disk_ = 0;
+  CopyReport report_;
   uint64_t wrote_ = 0;                   // bytes, in all
   int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic
   char in_[kRoom];

@@ -106,9 +106,12 @@ void Replicator::after_poll() {
   awake();
   deliver_all();
   run_all();
-  if (link_ != nullptr || next_role_) return;
-  sender_.read_changes();
-  offset_.store(sender_.offset());
+  if (link_ == nullptr && !next_role_) {
+    sender_.read_changes();
+    offset_.store(sender_.offset());
+  }
+  if (copy_keeper_ != nullptr && (copy_keeper_->is_ruled() || server_.backups.holds.load()))
+    look_at_copy();
 }
 
 void Replicator::on_timer() {
@@ -130,6 +133,7 @@ void Replicator::on_timer() {
     own_keys_.expire();
   }
   acknowledged();
+  if (copy_keeper_ != nullptr) look_at_copy();
   if (now_ms - bookmarked_ms_ < 1000) return;
   bookmarked_ms_ = now_ms;
   bookmark();
@@ -141,6 +145,7 @@ Options Replicator::options() {
 }
 
 bool Replicator::may_apply() {
+  if (copy_keeper_ != nullptr && !copy_keeper_->may_follow()) return false;
   return !server_.pause.any() || !server_.pause.stops(kWrite, monotonic_clock_ms());
 }
 
@@ -203,11 +208,9 @@ void Replicator::adopt(int fd, std::vector<std::string> said, std::vector<std::s
   });
 }
 
-void Replicator::with_final_offset(std::function<void(int64_t)> then) {
-  post_call([this, then = std::move(then)] {
-    sender_.read_changes();
-    then(sender_.offset());
-  });
+void Replicator::disk_moved() {
+  const bool sends = server_.data_log.holds.load() && server_.replication.has_replicas.load();
+  if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) sender_.nudge();
 }
 
 class Replicator::MessageLetter final : public Message {

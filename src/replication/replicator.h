@@ -6,6 +6,7 @@
 //
 //   replicator.cc           the thread, and what INFO tells
 //   replicator_roles.cc     REPLICAOF and FAILOVER
+//   replicator_copy.cc      what a node of a cluster needs for backups
 //   replicator_history.cc   ids, and bookmarks for the next start
 //   replicator_waits.cc     WAIT, and the wait for replicas before the process ends
 #pragma once
@@ -24,6 +25,7 @@
 #include "executor/server.h"
 #include "loop/loop.h"
 #include "replication/change_sender.h"
+#include "replication/copy_keeper.h"
 #include "replication/handover.h"
 #include "replication/master_link.h"
 #include "replication/own_keys.h"
@@ -60,8 +62,13 @@ class Replicator final : public Replication,
   // What CONFIG SET has changed takes effect. Any thread.
   void follow_options(const Options& options);
 
+  // -- for a node of a cluster
+  void set_copy_keeper(CopyKeeper& keeper) { copy_keeper_ = &keeper; }  // before start()
+  void look_soon() { sender_.nudge(); }  // the keeper wants something else now. Any thread
+  // Returns the position after it. The stream stays on from then on. REQUIRES: all shards are held.
+  uint64_t write_group_record(Bytes name, Bytes value);
   // While writes are paused: calls `then`, on the replication thread, with the offset after the
-  // last change. Any thread.
+  // last change, when that is answered. A later call replaces it. Any thread.
   void with_final_offset(std::function<void(int64_t)> then);
 
   // -- Replication
@@ -75,9 +82,7 @@ class Replicator final : public Replication,
   void adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) override;
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
   void send(std::vector<std::string> words) override;
-  void disk_moved() override {
-    if (server_.replication.has_replicas.load()) sender_.nudge();
-  }
+  void disk_moved() override;
   size_t count_with(uint64_t position, bool on_disk) const override;
   uint64_t position() const override { return feed_.appended(); }
   void await(Wanted wanted) override;
@@ -112,6 +117,7 @@ class Replicator final : public Replication,
   std::string history() override;
   void rename_history(const std::string& id) override;
   bool may_apply() override;
+  CopyKeeper* copy_keeper() override { return copy_keeper_; }
   void link_changed() override;
   void handed_over(bool done) override;
 
@@ -129,6 +135,7 @@ class Replicator final : public Replication,
   void adopt_now(int fd, const std::vector<std::string>& said,
                  const std::vector<std::string>& request);
   void acknowledged();
+  void look_at_copy();
   void wake_waiting();
   void end_wait(ClientInfo& client);
   void publish_facts();
@@ -145,6 +152,7 @@ class Replicator final : public Replication,
 
   Server& server_;
   data_log::ChangeFeed& feed_;
+  CopyKeeper* copy_keeper_ = nullptr;  // nullptr: this server is no node of a cluster
   Thread thread_;
   Loop loop_;
 
@@ -156,6 +164,8 @@ class Replicator final : public Replication,
   std::unique_ptr<MasterLink> link_;  // nullptr: this server is a master
   std::optional<Role> next_role_;
   bool ends_ = false;
+  std::function<void(int64_t)> with_final_offset_;
+  std::vector<LinkedCopy> copies_;  // kept for its memory
   int64_t bookmarked_ms_ = 0;
   Bookmark bookmarked_;  // the last one that the log took
 

@@ -181,11 +181,14 @@ Status Ending::save() {
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok()) log::warning("log", "at the end: %s", saved.error().c_str());
+  const bool is_logged = saved.ok() && keeper_.is_whole();
   const bool saves = wish.save || !server_.options.current().save.empty();
   if ((saved.ok() || wish.force) && saves && !wish.nosave && !server_.lifecycle.hurries()) {
     const OnInterrupt exits(nullptr);
     saved = saver_.save();
+    has_stored_all_ = saved.ok();
   }
+  if (server_.data_log.on.load()) has_stored_all_ = is_logged;
   return wish.force || wish.nosave || server_.lifecycle.hurries() ? Ok{} : std::move(saved);
 }
 

@@ -38,6 +38,8 @@ class Ending {
   // The process ends. Clients that sent SHUTDOWN get no reply, and the shards are free again.
   // REQUIRES: no loop begins commands any more.
   void finish();
+  // Whether the next start finds all data as they are. REQUIRES: attempt() has ended the server.
+  bool has_stored_all() const { return has_stored_all_; }
 
  private:
   Outcome try_to_end();
@@ -50,6 +52,7 @@ class Ending {
   void go_on();
   void answer(bool ends);
 
+  bool has_stored_all_ = false;  // the main thread
   Server& server_;
   DumpSaver& saver_;
   data_log::LogKeeper& keeper_;

@@ -262,7 +262,7 @@ void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& servic
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
-  if (services.bus != nullptr) services.bus->stop();
+  if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
   ending.finish();
   if (services.bus != nullptr) services.bus->await_jobs();
   services.migrator.end();

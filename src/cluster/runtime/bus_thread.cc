@@ -52,10 +52,12 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       bus_port_(bus_port_of(options)),
       state_(settings_of(options, bus_port_), saved),
       local_(server),
+      copy_(server, replicator, saved != nullptr && !saved->copy.group_id.empty()),
       file_(std::move(file)),
       loop_(*this),
       sockets_(loop_, *this, state_, server.channels) {
   sockets_.set_rules(link_rules_of(options));
+  copy_.follow_options(options);
 }
 
 BusThread::~BusThread() { discard_all(); }
@@ -70,6 +72,7 @@ Status BusThread::start() {
       looked = Error{start.error()};
       return;
     }
+    start->copy = copy_.facts(monotonic_clock_ms());
     state_.start(std::move(*start));
     tell_shards(effects);
   });
@@ -83,10 +86,16 @@ Status BusThread::start() {
   return Ok{};
 }
 
-void BusThread::stop() {
+void BusThread::stop(bool is_stored) {
+  copy_.close_gate();
   if (thread_.joinable()) {
     post_call([this] { ends_ = true; });
     thread_.join();
+    if (is_stored && !state_.view()->copy.group_id.empty()) {
+      state_.step(input::End{});
+      const Status saved = file_->save(*state_.newest_view());
+      if (!saved.ok()) log::warning("cluster", "%s", saved.error().c_str());
+    }
   } else {  // the start has failed, and may have opened links
     sockets_.stop();
     loop_.stop();
@@ -123,6 +132,7 @@ void BusThread::follow_options(const Options& before, const Options& after) {
   if (after.bind != before.bind)
     log::warning("cluster", "the bus listens on the old addresses of bind until the next start");
   state_.set_settings(settings_of(after, bus_port_));
+  copy_.follow_options(after);
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
 }
 
@@ -159,7 +169,11 @@ void BusThread::begin_order(ClusterOrder order, Done done, Effects* effects) {
 }
 
 void BusThread::tell_shards(Effects* effects) {
-  local_.apply(state_.begin_change(), effects);
+  const LocalChange change = state_.begin_change();
+  if (change.role) copy_.change_role(*change.role);
+  local_.apply(change, effects);
+  if (change.roster) copy_.write_roster(*change.roster);
+  copy_.set_id(state_.view()->myself().id);
   state_.end_change();
   nudge();
 }
@@ -210,7 +224,10 @@ void BusThread::after_poll() {
 }
 
 void BusThread::tick(int64_t now_ms) {
-  state_.tick(local_.facts(now_ms));
+  input::Tick facts = local_.facts(now_ms);
+  facts.copy = copy_.facts(now_ms);
+  state_.tick(std::move(facts));
+  if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();
   if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
 }
@@ -227,6 +244,7 @@ Status BusThread::perform(const BusWork& work) {
 
 void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
+  if (actions.backups) server_.backups.set_facts(*actions.backups);
   for (const action::Connect& to : actions.connects) sockets_.connect(to);
   for (const LinkId link : actions.closes) sockets_.close(link);
   for (const action::Deliver& each : actions.deliveries) {
@@ -244,6 +262,7 @@ Status BusThread::save(const ClusterView& view) {
 }
 
 void BusThread::tell_others(const Actions& actions, const Status& saved) {
+  if (actions.gate && saved.ok()) copy_.set_gate(*actions.gate);
   if (actions.serve) {
     refuses_replicas_.store(actions.serve->refuses_replicas);
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);

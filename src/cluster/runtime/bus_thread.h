@@ -11,6 +11,7 @@
 
 #include "base/thread.h"
 #include "cluster/runtime/bus_sockets.h"
+#include "cluster/runtime/local_copy.h"
 #include "cluster/runtime/local_node.h"
 #include "cluster/runtime/nodes_file.h"
 #include "shard/port.h"
@@ -32,7 +33,8 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // When the data are loaded. It returns when the shards know their slots.
   Status start();
   // The thread ends, and neither slots nor the role change any more. The shards may be held.
-  void stop();
+  // `is_stored`: the disk has all data, so the next start may trust them.
+  void stop(bool is_stored);
   // Waits for the jobs on the loops. REQUIRES: the shards are free, and no command begins any more.
   void await_jobs() const;
   ~BusThread() override;
@@ -82,6 +84,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   Thread thread_;
   SharedState state_;
   LocalNode local_;
+  LocalCopy copy_;
 
   // -- any thread
   std::atomic<bool> refuses_replicas_{false};

@@ -127,17 +127,20 @@ void SharedState::close_links(const std::function<bool(const BusFacts::Link&)>& 
 
 // A replica owns no slot, so its heartbeats need not wait for a full sync that holds the shards.
 bool SharedState::awaits_shards() const {
-  return actions_.role || changes_role_ ||
+  return actions_.role || changes_role_ || begins_term_ ||
+         (actions_.roster && actions_.roster->is_first) ||
          (is_master_ && (!actions_.slots.empty() || changes_shards_));
 }
 
 // No client can see the new view beside old slot states, because the caller holds all shards.
 LocalChange SharedState::begin_change() {
   const MutexLock lock(mutex_);
-  LocalChange change{std::exchange(actions_.role, {}), std::exchange(actions_.slots, {})};
+  LocalChange change{std::exchange(actions_.role, {}), std::exchange(actions_.slots, {}),
+                     std::exchange(actions_.roster, {})};
   asked_for_shards_ = false;
   changes_shards_ = !change.slots.empty();
   changes_role_ = change.role.has_value();
+  begins_term_ = change.roster && change.roster->is_first;
   if (change.role) is_master_ = change.role->is_master;
   if (changes_shards_ || changes_role_) renew_view();
   return change;
@@ -145,7 +148,7 @@ LocalChange SharedState::begin_change() {
 
 void SharedState::end_change() {
   const MutexLock lock(mutex_);
-  changes_shards_ = changes_role_ = false;
+  changes_shards_ = changes_role_ = begins_term_ = false;
   has_work_ = true;
 }
 
@@ -178,7 +181,7 @@ BusWork SharedState::take_work() {
   const MutexLock lock(mutex_);
   has_work_ = false;
   BusWork work;
-  if (actions_.role || !actions_.slots.empty())
+  if (actions_.role || !actions_.slots.empty() || actions_.roster)
     work.needs_shards = !std::exchange(asked_for_shards_, true);
   if (awaits_shards()) {
     work.actions.logs.swap(actions_.logs);
@@ -189,6 +192,7 @@ BusWork SharedState::take_work() {
   }
   work.actions = std::exchange(actions_, {});
   work.actions.slots.swap(actions_.slots);
+  work.actions.roster.swap(actions_.roster);
   work.published_bytes = std::exchange(published_bytes_, 0);
   if (work.actions.saves) {
     renew_view();

@@ -23,6 +23,7 @@ namespace cobnut::cluster {
 struct LocalChange {
   std::optional<action::SetRole> role;
   std::vector<action::SetSlot> slots;
+  std::optional<action::WriteRoster> roster;
 };
 
 // The stages of Actions that the bus thread may perform now.
@@ -102,6 +103,7 @@ class SharedState {
   bool asked_for_shards_ GUARDED_BY(mutex_) = false;
   bool changes_shards_ GUARDED_BY(mutex_) = false;  // between begin_change() and end_change()
   bool changes_role_ GUARDED_BY(mutex_) = false;    // the same
+  bool begins_term_ GUARDED_BY(mutex_) = false;     // the same
   bool is_master_ GUARDED_BY(mutex_) = true;        // as the shards know it
 
   std::shared_ptr<const ClusterView> view_ GUARDED_BY(mutex_);

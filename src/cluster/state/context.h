@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "cluster/backups/copy_state.h"
 #include "cluster/state/members.h"
 #include "cluster/state/slot_table.h"
 
@@ -32,6 +33,8 @@ struct BusContext {
   std::unordered_map<LinkId, LinkEnds> links;
   LinkId last_link = 0;
   uint64_t current_epoch = 0, last_vote_epoch = 0;
+  CopyState copy;
+  std::map<NodeId, WitnessedGroup> witnessed;  // by the ids of groups; at most kNodesMax
   BusMessageCounts sent{}, received{};
 
   input::Tick replication;     // the newest facts

@@ -1,6 +1,7 @@
 #include "cluster/state/election.h"
 
 #include "base/numbers.h"
+#include "cluster/backups/witnessing.h"
 #include "cluster/state/outbox.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/slot_owners.h"
@@ -26,6 +27,8 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
     return "it is not known as a replica of its master";
   if ((request.message_flags & message_flag::kForced) != 0) return {};
   if (master->is_master() && master->lacks_data) return {};
+  if (bypasses_witness(bus, *master, request.current_epoch))
+    return "its group has backups, and it may lack answered writes";
   if (!master->is_failed()) return "its master has not failed";
   // The lease of that master may rest on an answer of this node.
   if (bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms())
@@ -64,14 +67,13 @@ int64_t rank_in_group(const BusContext& bus) {
   });
 }
 
-// How many groups elect before this one. Two elections in one epoch would split the votes.
-int64_t rank_of_group(const BusContext& bus) {
-  return std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
-    return node->is_voter() && node->id < bus.myself().master->id;
-  });
-}
-
 }  // namespace
+
+int64_t group_delay_ms(const BusContext& bus) {
+  return kGroupTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
+           return node->is_voter() && node->id < bus.myself().head().id;
+         });
+}
 
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request) {
@@ -101,12 +103,15 @@ void Election::advance(BusContext& bus, bool is_forced) {
   // Masters refuse an epoch once they have seen a newer one, so there is little to wait for then.
   const bool is_overtaken = !attempts_.empty() && attempts_.size() < kAttemptsMax &&
                             attempts_.back().epoch < bus.current_epoch;
-  if (bus.is_due(is_overtaken ? early_retry_ms_ : retry_ms_)) ask(bus, is_forced);
+  if (!bus.is_due(is_overtaken ? early_retry_ms_ : retry_ms_)) return;
+  bus.current_epoch++;
+  ask(bus, is_forced);
 }
 
 // The PONGs of the masters say whether they miss the master too. That is sooner than gossip.
 void Election::poll_masters(BusContext& bus) {
-  if (!bus.myself().master->has(node_flag::kSuspected)) {
+  const Node* master = bus.myself().master;
+  if (master == nullptr || !master->is_voter() || !master->has(node_flag::kSuspected)) {
     poll_pause_ms_ = 0;
     return;
   }
@@ -115,7 +120,7 @@ void Election::poll_masters(BusContext& bus) {
   next_poll_ms_ = bus.now_ms + poll_pause_ms_;
   bus.tick_at(next_poll_ms_);
   for (const auto& node : bus.members.others())
-    if (node->is_voter() && !bus.myself().master->reports.contains(node.get())) ping(bus, *node);
+    if (node->is_voter() && !master->reports.contains(node.get())) ping(bus, *node);
 }
 
 bool Election::may_run(BusContext& bus) {
@@ -135,8 +140,7 @@ bool Election::is_our_turn(BusContext& bus) {
     jitter_ms_ = kRankTurnMs / 2 + bus.random_below(kRankTurnMs / 2);
   }
   const int64_t rank = rank_in_group(bus);
-  const int64_t delay_ms =
-      rank == 0 ? rank_of_group(bus) * kGroupTurnMs : jitter_ms_ + rank * kRankTurnMs;
+  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
   if (begins)
     bus.note("Start of election delayed for " + to_text(delay_ms) + " ms (rank #" + to_text(rank) +
              ", offset " + std::to_string(bus.replication.offset) + ")");
@@ -150,7 +154,7 @@ void Election::ask(BusContext& bus, bool is_forced) {
              std::to_string(bus.slots.quorum()) + " votes");
     attempts_.pop_front();
   }
-  attempts_.push_back({++bus.current_epoch, bus.now_ms, is_forced});
+  attempts_.push_back({bus.current_epoch, bus.now_ms, is_forced});
   // Each attempt makes every node save its table, so the pauses grow.
   const auto count = static_cast<int64_t>(attempts_.size());
   retry_ms_ = bus.now_ms + count * (kRetryMs + bus.random_below(2 * kRetryMs));

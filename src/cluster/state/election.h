@@ -14,6 +14,9 @@ namespace cobnut::cluster {
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request);
 
+// How long this group waits, so that its election does not share an epoch with another group's.
+int64_t group_delay_ms(const BusContext& bus);
+
 // This node as a candidate. It is made anew when the node gets another master.
 class Election {
  public:
@@ -22,6 +25,11 @@ class Election {
   void take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced);
   // An operator's order does not wait for the pause after earlier attempts.
   void restart(BusContext& bus);
+
+  // -- in place of advance(), for a group with backups, whose campaign says when to ask
+  void poll_masters(BusContext& bus);
+  void ask(BusContext& bus, bool is_forced);  // in the current epoch
+  void drop_attempts() { attempts_.clear(); }
 
  private:
   // An attempt stays open while the next ones begin. Its votes may only be slow, and a Redis master
@@ -33,10 +41,8 @@ class Election {
     std::set<NodeId> voters;
   };
 
-  void poll_masters(BusContext& bus);
   bool may_run(BusContext& bus);
   bool is_our_turn(BusContext& bus);
-  void ask(BusContext& bus, bool is_forced);
 
   int64_t next_poll_ms_ = kNever, poll_pause_ms_ = 0;
   int64_t cut_off_ms_ = kNever;  // when most masters were last out of reach

@@ -17,6 +17,7 @@ void tell_replicas(BusContext& bus) {
 
 void ManualFailover::begin(BusContext& bus, bool asks_master) {
   bus.note(asks_master ? "Manual failover begins" : "Manual failover begins, without the master");
+  is_agreed_ = asks_master;
   stage_ = asks_master ? Stage::kAsked : Stage::kElects;
   deadline_ms_ = bus.now_ms + bus.settings.manual_failover_timeout_ms;
   if (asks_master) send(bus, *bus.myself().master, own_message(bus, MessageType::kPauseRequest));

@@ -16,6 +16,7 @@ class ManualFailover {
   bool wants_votes(const BusContext& bus) const {
     return stage_ == Stage::kElects && bus.now_ms < deadline_ms_;
   }
+  bool is_agreed() const { return is_agreed_; }  // it is not FORCE
 
   // -- the master
   void take_pause_request(BusContext& bus, const Node& replica);
@@ -31,6 +32,7 @@ class ManualFailover {
   Stage stage_ = Stage::kNone;
   int64_t deadline_ms_ = kNever;
   uint64_t final_offset_ = 0;
+  bool is_agreed_ = false;
 };
 
 }  // namespace cobnut::cluster

@@ -29,6 +29,7 @@ struct Node {
   bool knows_us = false;          // it has opened a link to this node at some time
   bool takes_extensions = false;  // also those that Redis 7.0 warns of
   bool lacks_data = false;
+  enum class Make : uint8_t { kUnknown, kCobnut, kOther } make = Make::kUnknown;  // until heard
   Node* master = nullptr;  // nullptr: it is a master, or its master is not known
 
   LinkId outbound = 0, inbound = 0;   // 0: none

@@ -111,6 +111,10 @@ struct Clerk {
 
   Outcome operator()(const order::Forget& forget) const {
     Node* node = bus.members.find_any(forget.id);
+    const Roster* const roster = bus.copy.roster.get();
+    if (node == nullptr && roster != nullptr && is_node_id(forget.id) &&
+        contains(roster->copies(), NodeId(forget.id)))
+      bus.members.ban(NodeId(forget.id), bus.now_ms + bus.settings.forget_s * 1000);
     // The ban of another node may have come before the operator did.
     if (node == nullptr) return bus.members.is_banned(forget.id) ? done() : unknown_node(forget.id);
     if (node == &myself) return Error{"I tried hard but I can't forget myself..."};
@@ -158,6 +162,8 @@ struct Clerk {
     bus.members.end_bans(kForever);
     if (reset.is_hard) {
       bus.current_epoch = bus.last_vote_epoch = myself.config_epoch = 0;
+      bus.copy.promise = Promise();
+      bus.witnessed.clear();
       bus.members.rename(myself, bus.random_id());
     }
     if (reset.is_hard || bus.drops_all_keys) myself.group = NodeId(bus.random_id());

@@ -17,7 +17,9 @@ bool is_working_replica(const Node& node) { return node.master != nullptr && !no
 bool is_chosen(const BusContext& bus, const ReplicaCounts& counts) {
   const Node& myself = bus.myself();
   const int64_t ours = counts.at(myself.master);
-  if (ours < 2 || ours <= bus.settings.migration_barrier) return false;
+  const BusSettings& settings = bus.settings;
+  const int64_t copies_wanted = settings.backup_count + settings.async_backup_count;
+  if (ours < 2 || ours <= std::max(settings.migration_barrier, copies_wanted)) return false;
   return std::ranges::none_of(bus.members.others(), [&](const auto& node) {
     if (!is_working_replica(*node) || node->master->is_failing()) return false;
     const int64_t theirs = counts.at(node->master);

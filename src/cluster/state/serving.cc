@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "cluster/backups/group.h"
 #include "cluster/state/outbox.h"
 
 namespace cobnut::cluster {
@@ -37,6 +38,10 @@ bool could_take_over(const BusContext& bus, const Node& node) {
 
 }  // namespace
 
+bool is_heard_by_most(const BusContext& bus) {
+  return !bus.myself().is_voter() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
+}
+
 void Serving::start(BusContext& bus) {
   Node& myself = bus.myself();
   if (!myself.is_voter() || bus.members.others().empty()) return;
@@ -69,7 +74,8 @@ void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
     const bool is_needed = node->is_voter() && node->answered_ping_ms < lapsed_ms_;
     if (is_needed || node->master == &bus.myself()) ping(bus, *node);
   }
-  if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus)) {
+  if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus) ||
+      !is_vouched_for(bus, lapsed_ms_)) {
     resumes_ms_ = kForever;
     return;
   }
@@ -124,6 +130,8 @@ Bytes Serving::reason_to_be_down(const BusContext& bus) {
   if (!is_covered && bus.settings.requires_full_coverage)
     return "At least one hash slot is not served by any available node";
   if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
+  if (bus.copy.is_deposed() && bus.since(bus.copy.deposed_ms) >= bus.timeout_ms())
+    return "This master may lack answered writes, and waits for an election";
   if (bus.now_ms < down_until_ms_) return "This master waits for news of its slots";
   return {};
 }
@@ -147,6 +155,7 @@ action::Serve Serving::judge(BusContext& bus) {
     resumes_ms_ = kForever;
   }
   lease_ms_ = std::min(lease_ms_, longest_ms);  // the node timeout may have been lowered
+  if (bus.copy.is_deposed()) return {bus.is_down, 0, true};
   return {bus.is_down, had_lease_ ? lease_ms_ : kForever, bus.myself().lacks_data};
 }
 

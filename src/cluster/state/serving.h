@@ -9,6 +9,9 @@
 
 namespace cobnut::cluster {
 
+// Whether most masters have answered this one within the node timeout. True if it has no slots.
+bool is_heard_by_most(const BusContext& bus);
+
 class Serving {
  public:
   void start(BusContext& bus);

@@ -24,6 +24,28 @@ NodeView node_view(const BusContext& bus, const Node& node) {
           .failure_reports = node.reports.size()};
 }
 
+void save_backups(const BusContext& bus, ClusterView& view) {
+  const CopyState& copy = bus.copy;
+  if (copy.is_ruled)
+    view.copy = {copy.group.text(), copy.promise.epoch(),
+                 static_cast<uint8_t>(copy.trust_after_crash)};
+  for (const auto& [group, entry] : bus.witnessed) {
+    const Witness& witness = entry.witness;
+    view.witnessed.push_back({group.text(), witness.promise.epoch(), witness.known.epoch,
+                              witness.known.serial, entry.has_backups});
+  }
+}
+
+void restore_backups(BusContext& bus, const ClusterView& saved) {
+  for (const SavedWitness& line : saved.witnessed) {
+    bus.witnessed[NodeId(line.group_id)] = {
+        {Promise(line.promise), {line.roster_epoch, line.roster_serial}}, line.has_backups};
+  }
+  if (saved.copy.group_id.empty()) return;
+  const auto trust = static_cast<Trust>(saved.copy.trust);
+  bus.copy = {true, NodeId(saved.copy.group_id), Promise(saved.copy.promise), trust, trust};
+}
+
 }  // namespace
 
 ClusterView view_of(const BusContext& bus) {
@@ -53,11 +75,13 @@ ClusterView view_of(const BusContext& bus) {
   }
   for (const auto& [slot, move] : bus.slots.moves())
     view.open_slots.push_back({slot, move.is_importing, indexes.at(move.other)});
+  save_backups(bus, view);
   return view;
 }
 
 void restore(BusContext& bus, const ClusterView& saved) {
   using namespace node_flag;
+  restore_backups(bus, saved);
   bus.last_vote_epoch = saved.last_vote_epoch;
   bus.current_epoch = std::max(saved.current_epoch, saved.last_vote_epoch);
   for (const NodeView& line : saved.nodes) {

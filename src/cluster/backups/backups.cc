@@ -1,0 +1,96 @@
+#include "cluster/backups/backups.h"
+
+#include "cluster/backups/group.h"
+#include "cluster/backups/witnessing.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// Replication and the disk report with the ticks. The pauses grow with the time that a step takes.
+constexpr int64_t kStirredTickMsMin = 2, kTicksWhileStirred = 4;
+
+}  // namespace
+
+void Backups::take(BusContext& bus, const NodeId& sender, const Note& note) {
+  if (note.kind == Note::Kind::kTellRoster) return take_told_roster(bus, sender, note);
+  if (note.kind == Note::Kind::kAskWitness) return take_witness_request(bus, sender, note);
+  if (note.group != bus.copy.group) return;
+  if (note.kind == Note::Kind::kStatus) return own_.take_status(bus, sender, note);
+  if (note.kind == Note::Kind::kStored) return lead_.take_stored(bus, sender, note);
+  if (note.kind != Note::Kind::kAskCopy) return campaign_.take_reply(bus, sender, note);
+  // A copy with newer data tries the next epoch at once.
+  if (own_.take_request(bus, sender, note) && !own_holding(bus).is_newer_than(note.holding))
+    campaign_.rest(bus);
+}
+
+bool Backups::rules_election(const BusContext& bus, const ManualFailover& manual) {
+  const Node* const master = bus.myself().master;
+  const Note* const status = master != nullptr ? last_status(bus, master->id) : nullptr;
+  const bool is_ruled =
+      bus.copy.is_ruled || (status != nullptr && status->role >= Note::Role::kLeader);
+  return is_ruled && (!manual.wants_votes(bus) || manual.is_agreed());
+}
+
+void Backups::advance(BusContext& bus, Election& election, const ManualFailover& manual) {
+  own_.look_at_data(bus);
+  follow_role(bus);
+  take_own_notes(bus);
+  if (bus.myself().is_master()) lead_.advance(bus);
+  if (rules_election(bus, manual)) {
+    campaign_.advance(bus, election, lead_, manual.wants_votes(bus));
+  } else {
+    campaign_ = {};
+  }
+  own_.tell(bus);
+  report(bus);
+  const int64_t pause_ms = bus.since(bus.copy.stirred_ms) / kTicksWhileStirred;
+  if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kStirredTickMsMin));
+}
+
+// A winner writes its first roster in the step in which it takes its role.
+void Backups::follow_role(BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (std::exchange(was_master_, myself.is_master()) == myself.is_master()) return;
+  if (!myself.is_master()) {
+    lead_.end(bus);
+  } else if (campaign_.wins_by_rule(myself.config_epoch) && bus.copy.roster != nullptr) {
+    lead_.begin_term(bus, myself.config_epoch);
+  } else if (bus.copy.is_ruled) {
+    lead_.begin_anew(bus);
+  }
+  campaign_ = {};
+}
+
+void Backups::take_own_notes(BusContext& bus) {
+  auto& notes = bus.copy.own_notes;
+  while (!notes.empty() && notes.front().first <= bus.replication.copy.gate) {
+    const Note note = notes.front().second;
+    notes.pop_front();
+    take(bus, bus.myself().id, note);
+  }
+}
+
+void Backups::report(BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  BackupFacts facts = {.is_settled = lead_.is_settled(bus),
+                       .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
+  for (const NodeId& id : campaign_.waits_for()) facts.waits_for.push_back(id.text());
+  const Roster* const roster = copy.is_ruled ? copy.roster.get() : nullptr;
+  for (size_t i = 0; roster != nullptr && i < roster->lists.size(); i++)
+    facts.roster += (i == 0 ? "" : ";") + joined(roster->lists[i].copies);
+  if (bus.myself().is_master()) {
+    size_t linked = 0;
+    for (const PeerFacts& peer : bus.replication.copy.peers) {
+      const bool is_listed = roster != nullptr && contains(roster->copies(), peer.id);
+      if (peer.is_linked || is_listed) facts.copies.push_back({peer.id.text(), peer.behind_bytes});
+      linked += peer.is_linked ? 1 : 0;
+    }
+    const auto wanted =
+        static_cast<size_t>(bus.settings.backup_count + bus.settings.async_backup_count);
+    const size_t had = roster != nullptr ? roster->lists.back().copies.size() - 1 : linked;
+    if (bus.myself().is_voter()) facts.backups_missing = wanted - std::min(wanted, had);
+  }
+  if (facts != reported_) bus.actions->backups = reported_ = std::move(facts);
+}
+
+}  // namespace cobnut::cluster

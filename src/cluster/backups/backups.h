@@ -1,0 +1,33 @@
+// The rules of backups as BusState sees them. README.md describes them. The bus thread.
+#pragma once
+
+#include "cluster/backups/campaign.h"
+#include "cluster/backups/own_copy.h"
+#include "cluster/state/manual_failover.h"
+
+namespace cobnut::cluster {
+
+class Backups {
+ public:
+  void start(const BusContext& bus) { was_master_ = bus.myself().is_master(); }
+  void take(BusContext& bus, const NodeId& sender, const Note& note);
+  // After each tick and each change, when the role of this node is settled.
+  void advance(BusContext& bus, Election& election, const ManualFailover& manual);
+
+  // Whether this replica needs promises before it asks for votes. FORCE needs none.
+  static bool rules_election(const BusContext& bus, const ManualFailover& manual);
+  bool forces_votes() const { return campaign_.is_forced(); }
+
+ private:
+  void follow_role(BusContext& bus);
+  void take_own_notes(BusContext& bus);
+  void report(BusContext& bus);
+
+  OwnCopy own_;
+  Lead lead_;
+  Campaign campaign_;
+  bool was_master_ = true;
+  BackupFacts reported_;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,218 @@
+#include "cluster/backups/campaign.h"
+
+#include <tuple>
+
+#include "cluster/backups/group.h"
+#include "cluster/state/serving.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kAskAgainMs = 200;
+constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
+constexpr int64_t kBackOffMax = 8;  // times these pauses
+
+// The failure of a master is remembered for a while after it has come back.
+bool lacks_leader(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
+  if (!myself.master->is_voter() || bus.settings.replica_no_failover) return false;
+  const Note* const status = fresh_status(bus, myself.master->id);
+  if (status != nullptr && status->is_heard) return status->role == Note::Role::kDeposed;
+  return myself.master->is_failed();
+}
+
+// Among copies with the same data, the one that is first by this order begins.
+auto precedence(const Roster* roster, const NodeId& id, const Holding& holding, bool is_master) {
+  const bool is_listed = roster != nullptr && contains(roster->copies(), id);
+  return std::tuple(!holding.is_whole, !is_master, !is_listed, id);
+}
+
+}  // namespace
+
+void Campaign::advance(BusContext& bus, Election& election, Lead& lead, bool is_ordered) {
+  const bool is_wanted = bus.can_save && (is_ordered || lacks_leader(bus));
+  const bool has_ended = !is_wanted || bus.copy.promise.epoch() != epoch_ || bus.is_due(retry_ms_);
+  if (stage_ != Stage::kWaits && has_ended) {
+    stage_ = Stage::kWaits;
+    retry_ms_ = kForever;
+    election.drop_attempts();
+  }
+  if (!is_wanted) {
+    began_ms_ = kNever;
+    return waits_for_.clear();
+  }
+  if (began_ms_ == kNever) {
+    began_ms_ = bus.now_ms;
+    jitter_ms_ = bus.random_below(turn_ms(bus) / 2);
+    attempts_ = 0;
+  }
+  const int64_t patience_ms = bus.settings.failover_after_ms;
+  const bool is_late = patience_ms > 0 && !is_ordered && bus.since(began_ms_) >= patience_ms;
+  if (stage_ == Stage::kWaits) {
+    if (bus.myself().is_master() && is_alone_with_nothing(bus)) return lead.begin_anew(bus);
+    if (!(is_ordered ? bus.is_due(rests_until_ms_) : is_our_turn(bus))) return;
+    if (own_holding(bus).is_empty() && !is_late) return;
+    begin(bus);
+  }
+  if (stage_ == Stage::kStopsData && stands_still(bus)) {
+    candidacy_.emplace(bus.myself().id, epoch_, own_holding(bus));
+    stage_ = Stage::kAsks;
+  }
+  if (stage_ != Stage::kAsks) return;
+  if (!candidacy_->newer_copies().empty()) return rest(bus);
+  if (!own_holding(bus).is_empty()) {
+    const Roster roster = bus.copy.roster->without(forgotten_nodes(bus, *bus.copy.roster));
+    ask(bus, roster);
+    if (has_promises(bus, roster, is_ordered)) return finish(bus, election, lead);
+  }
+  gives_up_ = is_late && bus.since(asked_first_ms_) >= turn_ms(bus);
+  if (gives_up_) finish(bus, election, lead);
+}
+
+// A master without slots has no successor. One without data needs none if no replica has any.
+bool Campaign::is_alone_with_nothing(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (!myself.is_voter()) return true;
+  if (!own_holding(bus).is_empty()) return false;
+  waits_for_.clear();
+  for (const auto& node : bus.members.others()) {
+    if (node->master != &myself || node->make == Node::Make::kOther) continue;
+    const Note* const status = fresh_status(bus, node->id);
+    if (status == nullptr || !status->holding.is_empty()) waits_for_.push_back(node->id);
+  }
+  return waits_for_.empty() && !myself.lacks_data;
+}
+
+// It never tries while a living copy has newer data, because it could not win.
+bool Campaign::is_our_turn(BusContext& bus) {
+  const Node& myself = bus.myself();
+  const Roster* const roster = bus.copy.roster.get();
+  const Holding own = own_holding(bus);
+  const auto own_precedence = precedence(roster, myself.id, own, myself.is_master());
+  NodeIds newer;
+  int64_t rank = 0;
+  for (const auto& [id, last] : bus.copy.statuses) {
+    const Note* const status = fresh_status(bus, id);
+    const bool is_master = last.note.role != Note::Role::kReplica;
+    if (status == nullptr || (is_master && !status->is_heard)) continue;
+    const Holding& theirs = status->holding;
+    if (theirs.is_newer_than(own)) {
+      rank++;
+      if (roster == nullptr || contains(roster->copies(), id)) newer.push_back(id);
+    } else if (!own.is_newer_than(theirs)) {
+      rank += precedence(roster, id, theirs, is_master) < own_precedence ? 1 : 0;
+    }
+  }
+  if (!newer.empty() || (own.is_empty() && !myself.is_master()))
+    waits_for_ = newer.empty() ? NodeIds{myself.master->id} : newer;
+  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
+  return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, rests_until_ms_));
+}
+
+void Campaign::begin(BusContext& bus) {
+  epoch_ = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
+  give_promise(bus, epoch_);
+  // A master is a candidate in place of voting, so that no replica wins the same epoch.
+  if (bus.myself().is_master()) bus.last_vote_epoch = epoch_;
+  bus.note("Asking for promises in epoch " + std::to_string(epoch_));
+  stage_ = Stage::kStopsData;
+  attempts_ = std::min(attempts_ + 1, kBackOffMax);
+  asked_first_ms_ = bus.now_ms;
+  asked_ms_ = kNever;
+  is_outdated_ = gives_up_ = false;
+}
+
+// All Cobnut masters are asked as witnesses, since they vote only for whom they have allowed.
+void Campaign::ask(BusContext& bus, const Roster& roster) {
+  if (bus.since(asked_ms_) < kAskAgainMs) return;
+  asked_ms_ = bus.now_ms;
+  Note request = {.kind = Note::Kind::kAskCopy,
+                  .group = bus.copy.group,
+                  .epoch = epoch_,
+                  .holding = own_holding(bus)};
+  NodeIds copies = roster.copies();
+  add_once(copies, bus.myself().head().id);
+  for (const NodeId& copy : copies)
+    if (candidacy_->answer_of(copy) == nullptr) send_note(bus, copy, request);
+  request.kind = Note::Kind::kAskWitness;
+  NodeIds witnesses = roster.witnesses();
+  for (const NodeId& voter : cobnut_voters(bus)) add_once(witnesses, voter);
+  for (const NodeId& witness : witnesses)
+    if (!contains(candidacy_->allowed_by(), witness)) send_note(bus, witness, request);
+}
+
+bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is_ordered) {
+  const Node& master = bus.myself().head();
+  const auto has_answered = [&](const NodeId& id) { return candidacy_->answer_of(id) != nullptr; };
+  waits_for_.clear();
+  for (const CopyList& list : roster.lists) {
+    // A master needs no votes. Without witnesses, only a copy that every rival asks too keeps them
+    // from winning the same epoch. Among one or two masters, they would need its vote.
+    const bool is_unique =
+        !bus.myself().is_master() || list.has_witnesses() || bus.slots.voters() <= 2 ||
+        static_cast<size_t>(std::ranges::count_if(list.copies, has_answered)) > list.backups();
+    for (const NodeId& copy : list.copies)
+      if (!has_answered(copy) && !(is_unique && candidacy_->has_copies(list)))
+        add_once(waits_for_, copy);
+    for (const NodeId& witness : list.witnesses)
+      if (!candidacy_->has_witnesses(list) && !contains(candidacy_->allowed_by(), witness))
+        add_once(waits_for_, is_outdated_ ? master.id : witness);
+  }
+  // A master that lives must have stopped serving.
+  if (!has_answered(master.id) && (is_ordered || !master.is_failed()))
+    add_once(waits_for_, master.id);
+  return waits_for_.empty() && candidacy_->may_win(roster);
+}
+
+void Campaign::finish(BusContext& bus, Election& election, Lead& lead) {
+  Node& myself = bus.myself();
+  if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
+  if (gives_up_)
+    bus.warn("This node stops waiting for " + joined(waits_for_) +
+             ", as failover-after says. Answered writes may be lost");
+  waits_for_.clear();
+  if (myself.is_master()) {
+    bus.note("This master goes on in epoch " + std::to_string(epoch_));
+    myself.config_epoch = std::max(myself.config_epoch, epoch_);
+    bus.announces = true;
+    stage_ = Stage::kWaits;
+    retry_ms_ = kForever;
+    return gives_up_ ? lead.begin_anew(bus) : lead.begin_term(bus, epoch_);
+  }
+  stage_ = Stage::kVotes;
+  is_forced_ = gives_up_ || candidacy_->answer_of(myself.master->id) != nullptr;
+  election.ask(bus, is_forced_);
+  retry_ms_ = kForever;
+  retry_soon(bus, std::max(kVotesMs, std::min(bus.timeout_ms() / 4, turn_ms(bus) / 2)));
+}
+
+void Campaign::take_reply(BusContext& bus, const NodeId& sender, const Note& note) {
+  if (stage_ != Stage::kAsks || note.epoch != epoch_) return;
+  bus.has_changed = true;
+  if (note.is_granted && note.kind == Note::Kind::kAnswer) {
+    candidacy_->take_answer(sender, note.epoch, note.holding);
+  } else if (note.is_granted) {
+    candidacy_->take_allowance(sender, note.epoch);
+  } else if (note.holding.roster > own_holding(bus).roster) {
+    is_outdated_ = true;
+  } else {  // it has promised this epoch to another candidate, or a later one
+    bus.current_epoch = std::max(bus.current_epoch, note.promise);
+    retry_soon(bus, kOvertakenMs);
+  }
+}
+
+void Campaign::rest(BusContext& bus) {
+  rests_until_ms_ = bus.now_ms + turn_ms(bus);
+  if (stage_ != Stage::kWaits) retry_ms_ = bus.now_ms;
+  bus.tick_at(bus.now_ms);
+}
+
+// Each attempt makes many nodes save their tables, so the pauses grow.
+void Campaign::retry_soon(BusContext& bus, int64_t pause_ms) {
+  if (retry_ms_ != kForever) return;
+  retry_ms_ = bus.now_ms + attempts_ * (pause_ms + bus.random_below(2 * pause_ms));
+  bus.tick_at(retry_ms_);
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,49 @@
+// This node as a copy of its group's data, and as a witness for all groups. It is a part of
+// BusContext, and the bus thread owns it.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "cluster/backups/gate.h"
+#include "cluster/backups/note.h"
+#include "cluster/state/node.h"
+
+namespace cobnut::cluster {
+
+struct CopyState {
+  // -- nodes.conf has these while the group is ruled
+  bool is_ruled = false;  // the group has backups, so the rule holds for it
+  NodeId group;           // whose data the trust is about
+  Promise promise;
+  Trust trust_after_crash = Trust::kNone;
+
+  Trust trust = Trust::kNone;
+  std::shared_ptr<const Roster> roster;  // the newest of this group; nullptr: there is none
+
+  // -- a master
+  uint64_t term = 0;            // the epoch of the rosters that this process writes; 0: none
+  int64_t deposed_ms = kNever;  // since then it serves nothing, until it is elected again
+  bool is_deposed() const { return deposed_ms != kNever; }
+
+  struct Status {
+    Note note;
+    int64_t heard_ms;
+  };
+  std::map<NodeId, Status> statuses;  // of the other nodes in the group
+
+  Gate gate;                 // the last one that replication was given
+  uint64_t needed_gate = 0;  // what this node has promised holds from this gate on
+  // Notes of this node to itself, each with the gate after which it may be read. So it hears of its
+  // own promises no sooner than others would.
+  std::deque<std::pair<uint64_t, Note>> own_notes;
+  int64_t stirred_ms = kNever;  // something has begun then, so ticks come often for a while
+};
+
+struct WitnessedGroup {
+  Witness witness;
+  bool has_backups = false;  // by the roster that it knows
+  NodeId allowed;            // the candidate that has its promise; it is lost in a restart
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,126 @@
+#include "cluster/backups/group.h"
+
+#include "cluster/state/outbox.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kOwnNotesMax = 64;  // requests are sent again, so one that is lost does no harm
+
+}  // namespace
+
+// A master may have lost the end of its log, and then have removed keys that were due. So its
+// offset says nothing. If it is whole, it has all that any copy has of its own stream.
+Holding own_holding(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  if (copy.roster == nullptr) return {};
+  const std::optional<uint64_t> offset = bus.replication.copy.offset;
+  const RosterVersion version = copy.roster->version;
+  if (copy.roster->master == bus.myself().id)
+    return Holding::of(copy.trust, version,
+                       copy.trust == Trust::kAll ? offset.value_or(UINT64_MAX) : 0);
+  if (offset) return Holding::of(copy.trust, version, *offset);
+  return Holding::of(std::min(copy.trust, Trust::kBeginning), version, 0);
+}
+
+bool stands_still(const BusContext& bus) {
+  const CopyFacts& facts = bus.replication.copy;
+  const bool is_written = bus.copy.term == 0 || facts.roster == nullptr ||
+                          bus.copy.roster == nullptr ||
+                          facts.roster->version == bus.copy.roster->version;
+  return facts.is_still && facts.gate >= bus.copy.needed_gate && is_written;
+}
+
+bool give_promise(BusContext& bus, uint64_t epoch) {
+  if (!bus.copy.promise.give(epoch)) return false;
+  bus.copy.is_ruled = true;
+  bus.current_epoch = std::max(bus.current_epoch, epoch);
+  need_gate(bus);
+  bus.changed();
+  return true;
+}
+
+void depose(BusContext& bus, Bytes why) {
+  if (bus.copy.is_deposed()) return;
+  bus.note("This master must be elected again: " + std::string(why));
+  bus.copy.deposed_ms = bus.now_ms;
+  need_gate(bus);
+}
+
+uint64_t need_gate(BusContext& bus) {
+  stir(bus);
+  return bus.copy.needed_gate = bus.copy.gate.number + 1;
+}
+
+void stir(BusContext& bus) {
+  bus.copy.stirred_ms = bus.now_ms;
+  bus.has_changed = true;
+}
+
+int64_t turn_ms(const BusContext& bus) { return std::clamp<int64_t>(bus.timeout_ms(), 300, 1000); }
+
+const Note* last_status(const BusContext& bus, const NodeId& id) {
+  const auto found = bus.copy.statuses.find(id);
+  return found == bus.copy.statuses.end() ? nullptr : &found->second.note;
+}
+
+const Note* fresh_status(const BusContext& bus, const NodeId& id) {
+  const auto found = bus.copy.statuses.find(id);
+  const bool is_fresh =
+      found != bus.copy.statuses.end() && bus.since(found->second.heard_ms) < bus.timeout_ms();
+  return is_fresh ? &found->second.note : nullptr;
+}
+
+// A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER
+// RESET this node knows nobody.
+NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
+  const bool is_alone = bus.members.others().empty();
+  if (!is_alone && bus.members.bans().empty()) return {};
+  NodeIds gone;
+  for (const NodeIds& named : {roster.copies(), roster.witnesses()}) {
+    for (const NodeId& id : named) {
+      const bool is_known = bus.members.find(id.bytes()) != nullptr;
+      if (!is_known && (is_alone || bus.members.is_banned(id.bytes()))) add_once(gone, id);
+    }
+  }
+  return gone;
+}
+
+// After a restart, the roster says what a master is that has not been heard yet.
+NodeIds cobnut_voters(const BusContext& bus) {
+  NodeIds voters;
+  for (const auto& node : bus.members.all()) {
+    if (!node->is_voter() || node->make == Node::Make::kOther) continue;
+    const Roster* const roster = bus.copy.roster.get();
+    if (node->make == Node::Make::kCobnut || node.get() == &bus.myself() ||
+        (roster != nullptr && contains(roster->lists.back().witnesses, node->id)))
+      voters.push_back(node->id);
+  }
+  std::sort(voters.begin(), voters.end());
+  return voters;
+}
+
+bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
+  const CopyState& copy = bus.copy;
+  if (!copy.is_ruled || copy.roster == nullptr) return true;
+  const CopyList& list = copy.roster->lists.back();
+  const auto vouches = [&](const NodeId& id) {
+    const auto status = copy.statuses.find(id);
+    return status != copy.statuses.end() && status->second.heard_ms >= since_ms &&
+           status->second.note.promise <= copy.term;
+  };
+  return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
+}
+
+void send_note(BusContext& bus, const NodeId& to, const Note& note) {
+  if (to == bus.myself().id) {
+    if (bus.copy.own_notes.size() < kOwnNotesMax)
+      bus.copy.own_notes.emplace_back(need_gate(bus), note);
+    return;
+  }
+  const Node* const node = bus.members.find(to.bytes());
+  if (node == nullptr || node->make != Node::Make::kCobnut) return;
+  send(bus, *node, own_message(bus, MessageType::kModule, write_note(note)));
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,38 @@
+// What the rules of backups ask about this node's group, and how they send notes. The bus thread.
+#pragma once
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+// ---- this node
+
+Holding own_holding(const BusContext& bus);
+// Whether the promise of this node holds in replication, so that own_holding() is final (I29).
+bool stands_still(const BusContext& bus);
+// Promises an epoch to a candidate, which may be this node. False: it has promised that before.
+bool give_promise(BusContext& bus, uint64_t epoch);
+// This master serves nothing until it is elected again.
+void depose(BusContext& bus, Bytes why);
+// Replication gets a new gate in this step. Returns its number.
+uint64_t need_gate(BusContext& bus);
+// A step of a roster or an election has begun, so the next ticks come soon.
+void stir(BusContext& bus);
+// So long a candidate has for its election before other copies begin theirs.
+int64_t turn_ms(const BusContext& bus);
+
+// ---- the others
+
+const Note* last_status(const BusContext& bus, const NodeId& id);   // nullptr: there was none
+const Note* fresh_status(const BusContext& bus, const NodeId& id);  // at most a node timeout old
+// The nodes of the roster that CLUSTER FORGET has named. They will never return.
+NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
+// The masters with slots that are Cobnut nodes, in the order of their ids.
+NodeIds cobnut_voters(const BusContext& bus);
+// Whether enough copies have said since then that they still follow this master.
+bool is_vouched_for(const BusContext& bus, int64_t since_ms);
+
+// It is lost if the node is unknown, has no open link, or is no Cobnut node.
+void send_note(BusContext& bus, const NodeId& to, const Note& note);
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,63 @@
+#include "cluster/backups/note.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr Bytes kModuleId("COBNUT\0\1", 8);
+constexpr size_t kModuleHeadBytes = 13;
+constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
+constexpr uint8_t kWhole = 1, kGranted = 2, kHeard = 4, kHasBackups = 8;
+
+void put_number(std::string& to, uint64_t number, size_t bytes) {
+  while (bytes-- > 0) to += static_cast<char>(number >> (8 * bytes));
+}
+
+uint64_t take_number(Bytes& from, size_t bytes) {
+  uint64_t number = 0;
+  for (const char byte : from.substr(0, bytes)) number = number << 8 | static_cast<uint8_t>(byte);
+  from.remove_prefix(bytes);
+  return number;
+}
+
+}  // namespace
+
+std::string write_note(const Note& note) {
+  std::string data(kModuleId);
+  put_number(data, kNoteBytes, 4);
+  put_number(data, static_cast<uint8_t>(note.kind), 1);
+  data += note.group.bytes();
+  const Holding& holding = note.holding;
+  for (const uint64_t number :
+       {note.epoch, note.promise, holding.roster.epoch, holding.roster.serial, holding.offset})
+    put_number(data, number, 8);
+  put_number(data, static_cast<uint8_t>(note.role), 1);
+  put_number(data,
+             (holding.is_whole ? kWhole : 0) | (note.is_granted ? kGranted : 0) |
+                 (note.is_heard ? kHeard : 0) | (note.has_backups ? kHasBackups : 0),
+             1);
+  return data;
+}
+
+std::optional<Note> read_note(Bytes data) {
+  if (data.size() < kModuleHeadBytes + kNoteBytes || !data.starts_with(kModuleId))
+    return std::nullopt;
+  data.remove_prefix(kModuleHeadBytes - 1);
+  Note note = {.kind = static_cast<Note::Kind>(take_number(data, 1)), .group = NodeId(data)};
+  data.remove_prefix(kNodeIdBytes);
+  Holding& holding = note.holding;
+  for (uint64_t* number :
+       {&note.epoch, &note.promise, &holding.roster.epoch, &holding.roster.serial, &holding.offset})
+    *number = take_number(data, 8);
+  note.role = static_cast<Note::Role>(take_number(data, 1));
+  const uint64_t flags = take_number(data, 1);
+  holding.is_whole = (flags & kWhole) != 0;
+  note.is_granted = (flags & kGranted) != 0;
+  note.is_heard = (flags & kHeard) != 0;
+  note.has_backups = (flags & kHasBackups) != 0;
+  if (note.kind > Note::Kind::kStored || note.role > Note::Role::kDeposed ||
+      !is_node_id(note.group.bytes()))
+    return std::nullopt;
+  return note;
+}
+
+}  // namespace cobnut::cluster

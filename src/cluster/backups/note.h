@@ -1,0 +1,51 @@
+// What Cobnut nodes tell each other about backups. A note is the data of a MODULE message, which is
+// sent only to Cobnut nodes. Any thread, no state.
+//
+//   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
+//   40   group       u64  epoch        u64  promise
+//   u64  epoch, u64 serial of a roster        u64  offset
+//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups
+//
+// Numbers are big endian. A reader passes over further bytes.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cluster/backups/rule.h"
+
+namespace cobnut::cluster {
+
+struct Note {
+  enum class Kind : uint8_t {
+    kStatus,  // to the nodes of the group, again and again
+    kAskCopy,
+    kAnswer,
+    kAskWitness,
+    kAllowance,
+    kTellRoster,
+    kStored,
+  };
+  enum class Role : uint8_t {
+    kReplica,
+    kPlainMaster,  // without backups
+    kLeader,
+    kDeposed,  // a master with backups that must be elected again
+  };
+
+  Kind kind = Kind::kStatus;
+  NodeId group;
+  uint64_t epoch = 0;          // of the candidacy. In a status: that of a master's rosters; 0: none
+  uint64_t promise = 0;        // of the sender, as a copy or as a witness
+  Holding holding;             // of the sender; to and from witnesses only the roster counts
+  Role role = Role::kReplica;  // in a status
+  bool is_granted = false;     // in the three replies
+  bool is_heard = false;       // in a master's status: most masters answer it
+  bool has_backups = false;    // in kTellRoster
+  bool operator==(const Note&) const = default;
+};
+
+std::string write_note(const Note& note);
+std::optional<Note> read_note(Bytes data);  // nothing: it is of another module, or malformed
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,182 @@
+#include "cluster/backups/own_copy.h"
+
+#include "cluster/backups/group.h"
+#include "cluster/state/serving.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kStatusMsMax = 250;
+
+bool has_plain_master(const BusContext& bus) {
+  const Node* const master = bus.myself().master;
+  if (master == nullptr) return false;
+  const Note* const status = fresh_status(bus, master->id);
+  return master->make == Node::Make::kOther ||
+         (status != nullptr && status->role == Note::Role::kPlainMaster);
+}
+
+// The epoch of the master that this node is or follows, if its promise allows that. Else 0.
+uint64_t open_epoch(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  const Node* const master = bus.myself().master;
+  if (master == nullptr) return copy.is_deposed() ? 0 : copy.term;
+  const Note* const status = last_status(bus, master->id);
+  return status != nullptr && status->epoch == copy.promise.epoch() ? status->epoch : 0;
+}
+
+Note own_status(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  Note status = {.group = copy.group,
+                 .epoch = copy.term,
+                 .promise = copy.promise.epoch(),
+                 .holding = own_holding(bus)};
+  if (!bus.myself().is_master()) return status;
+  status.role = copy.is_deposed() ? Note::Role::kDeposed
+                : copy.is_ruled   ? Note::Role::kLeader
+                                  : Note::Role::kPlainMaster;
+  status.is_heard = is_heard_by_most(bus);
+  return status;
+}
+
+}  // namespace
+
+// A master without backups sends no status by itself, so it answers those of its replicas.
+void OwnCopy::take_status(BusContext& bus, const NodeId& sender, const Note& note) const {
+  bus.copy.statuses.insert_or_assign(sender, CopyState::Status{note, bus.now_ms});
+  bus.has_changed = true;
+  if (note.role == Note::Role::kReplica && bus.myself().is_master() && !bus.copy.is_ruled)
+    send_note(bus, sender, own_status(bus));
+}
+
+// A master that most others cannot hear could not be elected again. Its newer data would only keep
+// the candidate from winning.
+bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Note& note) {
+  const bool is_master = bus.myself().is_master();
+  const bool takes_part =
+      is_master ? bus.copy.is_ruled && is_heard_by_most(bus) : !has_plain_master(bus);
+  if (!takes_part || !bus.can_save) return false;
+  const bool is_new = give_promise(bus, note.epoch);
+  if (is_new) {
+    bus.note("Promising epoch " + std::to_string(note.epoch) + " to " + candidate.text());
+    promised_to_ = candidate;
+    promised_epoch_ = note.epoch;
+    if (is_master) depose(bus, "it has promised a later epoch");
+  }
+  if (promised_to_ == candidate && promised_epoch_ == note.epoch &&
+      bus.copy.promise.epoch() == note.epoch) {
+    owes_answer_ = bus.has_changed = true;
+  } else {
+    send_note(bus, candidate,
+              {.kind = Note::Kind::kAnswer,
+               .group = note.group,
+               .epoch = note.epoch,
+               .promise = bus.copy.promise.epoch()});
+  }
+  return is_new;
+}
+
+// The promise outlasts a change of the group, because epochs are those of the whole cluster.
+void OwnCopy::look_at_data(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  if (const NodeId& group = bus.myself().head().group; group != copy.group) {
+    copy.group = group;
+    copy.statuses.clear();
+    copy.term = 0;
+    lose_trust(bus);
+    if (copy.is_ruled) bus.changed();
+  }
+  std::erase_if(copy.statuses,
+                [&](const auto& entry) { return !bus.members.find(entry.first.bytes()); });
+  if (bus.myself().is_master() && copy.term != 0) return;  // it knows what it has written
+  const std::shared_ptr<const Roster>& in_data = bus.replication.copy.roster;
+  copy.roster = in_data != nullptr && in_data->group == copy.group ? in_data : nullptr;
+  if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
+  if (!bus.myself().is_master()) follow_master(bus);
+}
+
+void OwnCopy::lose_trust(BusContext& bus) {
+  bus.copy.trust = Trust::kNone;
+  token_.clear();
+}
+
+void OwnCopy::follow_master(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  if (has_plain_master(bus)) {
+    if (std::exchange(copy.is_ruled, false)) bus.changed();
+    return lose_trust(bus);
+  }
+  const Note* const status = last_status(bus, bus.myself().master->id);
+  const bool leads = status != nullptr && status->role >= Note::Role::kLeader && status->epoch != 0;
+  if (leads && (!copy.is_ruled || status->epoch > copy.promise.epoch())) {
+    copy.is_ruled = true;
+    copy.promise.follow(status->epoch);
+    bus.changed();
+  }
+  if (copy.trust == Trust::kAll || copy.roster == nullptr || token_.empty() ||
+      bus.replication.copy.tokens.find(token_) == std::string::npos)
+    return;
+  bus.note("This copy has caught up with its master, and counts in elections");
+  copy.trust = Trust::kAll;
+}
+
+void OwnCopy::tell(BusContext& bus) {
+  renew_gate(bus);
+  owes_answer_ &= promised_epoch_ == bus.copy.promise.epoch();
+  if (owes_answer_ && stands_still(bus)) {
+    owes_answer_ = false;
+    send_note(bus, promised_to_,
+              {.kind = Note::Kind::kAnswer,
+               .group = bus.copy.group,
+               .epoch = promised_epoch_,
+               .promise = promised_epoch_,
+               .holding = own_holding(bus),
+               .is_granted = true});
+  }
+  send_status(bus);
+}
+
+// The trust in nodes.conf falls at once. It rises when the disk has what was acknowledged (I30).
+void OwnCopy::renew_gate(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  const CopyFacts& facts = bus.replication.copy;
+  const Trust wanted = copy.is_ruled ? std::min(copy.trust, facts.offered) : Trust::kNone;
+  const Trust secured = facts.gate == copy.gate.number ? facts.secured : Trust::kNone;
+  const Trust saved = std::min(wanted, std::max(copy.trust_after_crash, secured));
+  if (std::exchange(copy.trust_after_crash, saved) != saved) bus.changed();
+
+  if (!copy.is_ruled || copy.trust == Trust::kAll) {
+    token_.clear();
+  } else if (token_.empty()) {
+    token_ = bus.random_id();
+  }
+  std::optional<action::SetRole>& role = bus.actions->role;
+  if (role && role->first_gate == 0 && (copy.is_ruled || copy.gate.is_ruled))
+    role->first_gate = need_gate(bus);
+  // A gate is dropped together with a save that has failed.
+  if (!std::exchange(could_save_, bus.can_save) && bus.can_save) need_gate(bus);
+
+  Gate gate = {copy.gate.number, copy.is_ruled, copy.is_ruled ? open_epoch(bus) : 0, saved,
+               wanted,           token_};
+  if (!bus.can_save || (gate == copy.gate && copy.needed_gate <= gate.number)) return;
+  gate.number++;
+  bus.actions->gate = copy.gate = gate;
+  stir(bus);
+}
+
+void OwnCopy::send_status(BusContext& bus) {
+  const Node& myself = bus.myself();
+  const bool is_asked = myself.master != nullptr && !has_plain_master(bus) &&
+                        fresh_status(bus, myself.master->id) != nullptr;
+  if (!bus.copy.is_ruled && !is_asked) return;
+  const Note status = own_status(bus);
+  Note news = status;
+  news.holding.offset = 0;
+  const bool is_due = bus.since(status_ms_) >= std::min(bus.timeout_ms() / 4, kStatusMsMax);
+  if (std::exchange(status_, news) == news && !is_due) return;
+  status_ms_ = bus.now_ms;
+  for (const auto& node : bus.members.others())
+    if (node->head().group == bus.copy.group) send_note(bus, node->id, status);
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,36 @@
+// This node as one copy among others: whom it may follow, how far its data can be trusted, and what
+// it tells its group. The bus thread.
+#pragma once
+
+#include <optional>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+class OwnCopy {
+ public:
+  void take_status(BusContext& bus, const NodeId& sender, const Note& note) const;
+  // True: it has promised a new epoch to the candidate.
+  bool take_request(BusContext& bus, const NodeId& candidate, const Note& note);
+
+  // In each step, before and after the rules of masters and candidates.
+  void look_at_data(BusContext& bus);
+  void tell(BusContext& bus);
+
+ private:
+  void lose_trust(BusContext& bus);
+  void follow_master(BusContext& bus);
+  void renew_gate(BusContext& bus);
+  void send_status(BusContext& bus);
+
+  std::string token_;  // see Gate::token
+  NodeId promised_to_;
+  uint64_t promised_epoch_ = 0;
+  bool owes_answer_ = false;
+  bool could_save_ = true;
+  Note status_;  // as it was last sent, without its offset
+  int64_t status_ms_ = kNever;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,17 @@
+// This node as a witness. It has none of a group's data, but it keeps on disk which roster is the
+// newest and which epoch it has promised. So a master can go on without copies that are silent, and
+// these cannot be elected afterwards. The bus thread.
+#pragma once
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+void take_told_roster(BusContext& bus, const NodeId& master, const Note& note);
+void take_witness_request(BusContext& bus, const NodeId& candidate, const Note& note);
+
+// Whether the group of this master has backups, and the candidate in `epoch` has passed over the
+// rule. It may be a Redis replica, or one that has never seen a roster.
+bool bypasses_witness(const BusContext& bus, const Node& master, uint64_t epoch);
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,315 @@
+#include "cluster/runtime/local_copy.h"
+
+#include <utility>
+
+#include "executor/executor.h"
+#include "replication/replicator.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using Fate = BackupState::Fate;
+
+constexpr Bytes kTokensRecord = "tokens";
+constexpr int64_t kCaughtUpMs = 500;
+constexpr int64_t kIndeterminateAfterMs = 5000;
+// If the bus has not asked for so long, this process has stood still, and its copies are excused.
+constexpr int64_t kStoppedMs = 1000;
+
+}  // namespace
+
+LocalCopy::LocalCopy(Server& server, replication::Replicator& replicator, bool is_ruled)
+    : server_(server), replicator_(replicator), is_ruled_(is_ruled), gate_{.is_ruled = is_ruled} {
+  replicator.set_copy_keeper(*this);
+}
+
+void LocalCopy::follow_options(const Options& options) {
+  const MutexLock lock(mutex_);
+  fails_on_indeterminate_ = options.fail_on_indeterminate;
+  node_timeout_ms_ = options.cluster_node_timeout;
+}
+
+// A log that began beside the keys of a full sync does not count before its first cycle has ended.
+Place LocalCopy::on_disk() const {
+  const DataLogState& data_log = server_.data_log;
+  return data_log.on.load() && data_log.log->is_whole() ? data_log.durable.load() : 0;
+}
+
+Trust LocalCopy::trust_to_keep() const {
+  return server_.data_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
+}
+
+// True: there is a roster.
+bool LocalCopy::read_records() {
+  const GroupRecords& records = server_.group_records;
+  if (const uint64_t changes = records.changes();
+      std::exchange(records_read_, changes) != changes) {
+    std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName));
+    roster_ = roster ? std::make_shared<const Roster>(std::move(*roster)) : nullptr;
+    tokens_ = records.get(kTokensRecord);
+  }
+  return roster_ != nullptr;
+}
+
+void LocalCopy::tell_loops() {
+  for (Executor* executor : server_.executors) executor->disk_waits().tell();
+}
+
+// ---- all shards are held
+
+// The next master may lack what was not answered here, and these data may be replaced by its own.
+void LocalCopy::change_role(const action::SetRole& role) {
+  MutexLock lock(mutex_);
+  if (role.first_gate != 0) {
+    first_gate_ = std::max(first_gate_, role.first_gate);
+    gate_.epoch = 0;
+  }
+  if (role.is_master) return;
+  term_.reset();
+  peers_.clear();
+  BackupState& backups = server_.backups;
+  if (!backups.holds.load()) return;
+  const Place answered = backups.answered.load();
+  backups.doubt_after.store(answered);
+  backups.doubt_until.store(replicator_.position());
+  backups.holds.store(false);
+  set_fate(Fate::kWaits);
+  lock.unlock();
+  for (Shard* shard : server_.shards) shard->log_needs = std::min(shard->log_needs, answered);
+  tell_loops();
+}
+
+// A new master may have writes that were never answered. So reads wait for its first roster, too.
+void LocalCopy::write_roster(const action::WriteRoster& action) {
+  const Place place =
+      replicator_.write_group_record(Roster::kRecordName, cluster::write_roster(*action.roster));
+  if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+  if (action.is_first) {
+    for (Shard* shard : server_.shards) shard->log_needs = place;
+  }
+  const MutexLock lock(mutex_);
+  if (action.is_first || !term_)
+    term_.emplace(Term{.first_place = place, .lag = Lag(monotonic_clock_ms())});
+  term_->roster = action.roster;
+  term_->roster_place = place;
+  if (!server_.backups.holds.exchange(true)) term_->lag = Lag(monotonic_clock_ms());
+  replicator_.look_soon();
+}
+
+void LocalCopy::write_tokens() {
+  std::string tokens;
+  {
+    const MutexLock lock(mutex_);
+    writes_tokens_ = false;
+    if (!term_ || gate_.epoch != term_->roster->version.epoch) return;
+    for (const auto& [id, peer] : peers_) tokens += peer.token;
+  }
+  replicator_.write_group_record(kTokensRecord, tokens);
+}
+
+// ---- the bus thread
+
+void LocalCopy::set_id(const std::string& id) {
+  const MutexLock lock(mutex_);
+  id_ = id;
+}
+
+void LocalCopy::set_gate(const Gate& gate) {
+  const MutexLock lock(mutex_);
+  if (gate.number < first_gate_) return;
+  if (gate.wanted > gate_.wanted && server_.data_log.on.load()) {
+    secured_at_ = replicator_.position();
+    server_.data_log.log->sync_soon();
+  }
+  secured_ = std::min(secured_, gate.wanted);
+  gate_ = gate;
+  is_ruled_.store(gate.is_ruled);
+  replicator_.look_soon();
+}
+
+void LocalCopy::close_gate() {
+  const MutexLock lock(mutex_);
+  first_gate_ = UINT64_MAX;
+  gate_.epoch = 0;
+}
+
+CopyFacts LocalCopy::facts(int64_t now_ms) {
+  const DataLogState& data_log = server_.data_log;
+  const MutexLock lock(mutex_);
+  read_records();
+  CopyFacts facts = {.roster = term_ ? term_->roster : roster_,
+                     .offset = offset_,
+                     .tokens = tokens_,
+                     .gate = gate_.number,
+                     .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
+  if (data_log.on.load() && data_log.log->is_whole()) {
+    facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
+    if (on_disk() >= secured_at_) secured_ = gate_.wanted;
+  }
+  facts.secured = secured_;
+  if (term_) {
+    facts.roster_place = term_->roster_place;
+    facts.acks = term_->acks;
+  }
+  const bool was_stopped = now_ms - std::exchange(reported_ms_, now_ms) > kStoppedMs;
+  for (auto& [id, peer] : peers_) {
+    if (was_stopped) peer.lag.excuse(now_ms - kStoppedMs);
+    const int64_t late_ms = peer.lag.late_ms(now_ms);
+    facts.peers.push_back(
+        {id, peer.is_linked, peer.is_linked && late_ms < kCaughtUpMs, late_ms, peer.behind_bytes});
+  }
+  return facts;
+}
+
+bool LocalCopy::has_new_tokens() {
+  const MutexLock lock(mutex_);
+  const auto is_new = [&tokens = tokens_](const auto& entry) {
+    return tokens.find(entry.second.token) == std::string::npos;
+  };
+  if (!term_ || gate_.epoch == 0 || std::ranges::none_of(peers_, is_new)) return false;
+  return !std::exchange(writes_tokens_, true);
+}
+
+// ---- the replication thread
+
+uint64_t LocalCopy::begin_look() {
+  const MutexLock lock(mutex_);
+  return gate_.number;
+}
+
+void LocalCopy::end_look(uint64_t gate, std::optional<int64_t> offset, bool is_idle) {
+  const MutexLock lock(mutex_);
+  offset_ = offset;
+  still_gate_ = is_idle ? gate : 0;
+}
+
+bool LocalCopy::may_follow() const {
+  const MutexLock lock(mutex_);
+  return !gate_.is_ruled || gate_.epoch != 0;
+}
+
+void LocalCopy::begin_stream() {
+  const MutexLock lock(mutex_);
+  marks_.clear();
+  marked_roster_ = {};
+  kept_ = -1;
+}
+
+void LocalCopy::applied(int64_t offset) {
+  const MutexLock lock(mutex_);
+  if (!read_records() || !roster_->has_backups()) return;
+  const Place place = replicator_.position();
+  if (std::exchange(marked_roster_, roster_->version) != roster_->version) {
+    roster_place_ = place;
+    if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+  }
+  if (marks_.size() == kMarksMax) marks_.pop_back();  // the new one stands for it, too
+  marks_.push_back({offset, place, roster_place_, marked_roster_.epoch});
+}
+
+replication::CopyReport LocalCopy::report() {
+  const MutexLock lock(mutex_);
+  const bool has_log = server_.data_log.on.load() && server_.data_log.log->is_whole();
+  const Trust trust = trust_to_keep();
+  for (; !marks_.empty() && (has_log || trust == Trust::kNone); marks_.pop_front()) {
+    const Mark& mark = marks_.front();
+    if (mark.roster_epoch > gate_.epoch || gate_.epoch == 0 ||
+        !may_acknowledge(trust, mark.place, mark.roster_place, on_disk()))
+      break;
+    kept_ = mark.offset;
+  }
+  return {id_, kept_, gate_.token};
+}
+
+void LocalCopy::Lag::note(Place has, Place end, int64_t now_ms) {
+  if (has >= sample_) excuse(sampled_ms_);
+  if (has >= end) excuse(now_ms);
+  if (has < sample_ && sample_ != UINT64_MAX) return;
+  sample_ = end;
+  sampled_ms_ = now_ms;
+}
+
+// A copy that says nothing is late, also if it lacks nothing.
+void LocalCopy::note_peer(const replication::LinkedCopy& copy, Place end, int64_t now_ms) {
+  const replication::CopyReport& report = *copy.report;
+  if (!is_node_id(report.node)) return;
+  const NodeId id(report.node);
+  Peer& peer = peers_.try_emplace(id, Peer{Lag(now_ms - kCaughtUpMs)}).first->second;
+  peer.is_linked = true;
+  peer.behind_bytes = copy.behind_bytes;
+  peer.token = is_node_id(report.token) ? report.token : "";
+  const bool counts = term_ && term_->roster->has_backups();
+  const int64_t has = counts ? copy.kept : copy.applied;
+  if (has < 0) return;
+  peer.lag.note(static_cast<Place>(has), end, copy.heard_ms);
+  if (counts) term_->acks.take(id, static_cast<Place>(has));
+}
+
+void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
+  const int64_t now_ms = monotonic_clock_ms();
+  const Place end = replicator_.position();
+  MutexLock lock(mutex_);
+  for (auto& [id, peer] : peers_) peer.is_linked = false;
+  for (const replication::LinkedCopy& copy : copies) note_peer(copy, end, now_ms);
+  const Term* const term = term_ ? &*term_ : nullptr;
+  std::erase_if(peers_, [term](const auto& entry) {
+    return !entry.second.is_linked && !(term && contains(term->roster->copies(), entry.first));
+  });
+  for (auto& [id, peer] : peers_)
+    if (!peer.is_linked) peer.behind_bytes = end - std::min(end, term->acks.of(id));
+  if (term == nullptr || !answer(end, now_ms)) return;
+  lock.unlock();
+  tell_loops();
+}
+
+// True: the fate of some replies has changed.
+bool LocalCopy::answer(Place end, int64_t now_ms) {
+  BackupState& backups = server_.backups;
+  Term& term = *term_;
+  const Roster& roster = *term.roster;
+  if (!roster.has_backups()) {
+    term.acks.take(roster.master, end);
+    set_fate(Fate::kWaits);
+    return backups.holds.exchange(false);
+  }
+  if (!backups.holds.load()) return false;
+  const Place before = backups.answered.load();
+  Place answered = before;
+  if (gate_.epoch == roster.version.epoch) {
+    const Place disk = on_disk();
+    const bool keeps_all = may_acknowledge(trust_to_keep(), end, term.roster_place, disk);
+    term.acks.take(roster.master, keeps_all ? end : std::min(disk, end));
+    answered = std::max(before, std::min(term.acks.answerable(roster, term.first_place),
+                                         term.acks.of(roster.master)));
+    backups.answered.store(answered);
+  }
+  // A master that is alone waits for nobody. Its replies need not pass this thread.
+  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 && answered >= term.roster_place)
+    backups.holds.store(false);
+
+  // With fail-on-indeterminate no, a master that is cut off must have stopped before it answers.
+  term.lag.note(answered, end, now_ms);
+  const int64_t patience_ms =
+      std::max(kIndeterminateAfterMs, fails_on_indeterminate_ ? 0 : node_timeout_ms_);
+  const bool is_stalled = backups.holds.load() && term.lag.late_ms(now_ms) >= patience_ms;
+  const Fate stalled =
+      fails_on_indeterminate_ || gate_.epoch == 0 ? Fate::kInDoubt : Fate::kUnbacked;
+  return set_fate(is_stalled ? stalled : Fate::kWaits) || answered != before;
+}
+
+// True: it is another one.
+bool LocalCopy::set_fate(Fate fate) {
+  if (server_.backups.unanswered.load() == fate) return false;
+  server_.replication.lacks_backups.store(fate == Fate::kInDoubt);
+  server_.saving.watch_writes(Saving::kBackupsWatch, fate == Fate::kInDoubt);
+  server_.backups.unanswered.store(fate);
+  if (fate == Fate::kWaits) {
+    log::info("cluster", "replies no longer wait in vain for backups");
+  } else {
+    log::warning("cluster", "the backups have not confirmed changes for 5 s, so %s",
+                 fate == Fate::kInDoubt ? "writes are refused" : "replies leave without them");
+  }
+  return true;
+}
+
+}  // namespace cobnut::cluster
