@@ -238,6 +238,7 @@ Result<CommandLine> parse_trial(const WordSorter& sorted) {
     reading.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
                                " nodes, and these would be " + to_text(line.trial.nodes()));
   }
+  reading.options.cluster_enabled = true;  // as on each node
   reading.finish();
   if (!reading.problems.empty()) return Error{reading.problem_text()};
   return line;
