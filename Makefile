@@ -140,7 +140,7 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
 
-simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with random faults, and one of 1,000 nodes
+simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with faults, one of 1,000 nodes, a million walks of backups
 	@tools/setup run
 	@test -f build/build.ninja || $(CMAKE) -B build
 	@$(call BUILD,build,cluster_test)
