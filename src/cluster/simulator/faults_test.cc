@@ -6,68 +6,12 @@
 #include <cstdlib>
 
 #include "base/numbers.h"
-#include "cluster/simulator/test_cluster.h"
+#include "cluster/simulator/test_trouble.h"
 
 namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kTimeout = SimulatedCluster::kTimeoutMs;
-
-enum class Trouble : uint8_t {
-  kDeath,
-  kPause,
-  kIsolation,
-  kMute,
-  kDeaf,
-  kRandomCuts,
-  kBrokenLinks,
-  kDelay,
-  kClockJump,
-  kFailover,
-  kCount
-};
-
-void cut_links(Network& network, Trouble trouble, size_t victim, int64_t ms) {
-  for (size_t other = 0; other < network.size(); other++) {
-    if (trouble == Trouble::kRandomCuts) {
-      for (size_t to = 0; to < network.size(); to++)
-        if (network.random_below(3) == 0) network.cut(other, to, ms);
-      continue;
-    }
-    if (trouble != Trouble::kDeaf) network.cut(victim, other, ms);
-    if (trouble != Trouble::kMute) network.cut(other, victim, ms);
-  }
-}
-
-void make_trouble(Network& network) {
-  const size_t victim = network.random_below(network.size());
-  const int64_t ms = kTimeout / 10 + network.random_below(3 * kTimeout);
-  const auto trouble =
-      static_cast<Trouble>(network.random_below(static_cast<int>(Trouble::kCount)));
-  Machine& machine = network[victim];
-  if (!machine.is_alive() || machine.process.paused_until_ms > network.now_ms()) return;
-  switch (trouble) {
-    case Trouble::kDeath:
-      if (network.random_below(3) == 0) machine.offset = 0;
-      return network.kill(victim);
-    case Trouble::kPause:
-      return network.pause(victim, ms);
-    case Trouble::kBrokenLinks:
-      return network.break_links(victim);
-    case Trouble::kDelay:
-      network.delay_ms_max = 1 + network.random_below(kTimeout / 20);
-      network.save_ms = 1 + network.random_below(kTimeout / 20);
-      return;
-    case Trouble::kClockJump:
-      machine.clock_error_ms = network.random_below(20 * kTimeout) - 10 * kTimeout;
-      return;
-    case Trouble::kFailover:
-      network.order(victim, cluster_order::Failover{cluster_order::Failover::How::kAgreed});
-      return;
-    default:
-      return cut_links(network, trouble, victim, ms);
-  }
-}
 
 struct Totals {
   size_t elections = 0;
@@ -80,7 +24,11 @@ void run_with_faults(uint64_t seed, int faults, Totals& totals) {
   const size_t masters = 3 + seed % 3;
   SimulatedCluster cluster(2 * masters + seed % 5, masters, seed);
   for (int fault = 1; fault <= faults; fault++) {
-    make_trouble(cluster);
+    const size_t victim = cluster.random_below(cluster.size());
+    make_trouble(cluster, victim, [&] {
+      if (cluster.random_below(3) == 0) cluster[victim].offset = 0;
+      cluster.kill(victim);
+    });
     for (int64_t left_ms = cluster.random_below(2 * kTimeout); left_ms > 0; left_ms -= kLookMs) {
       cluster.run_for(kLookMs);
       totals.ms += kLookMs;

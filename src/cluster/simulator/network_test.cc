@@ -23,17 +23,23 @@ std::string common_text(ClusterView view) {
   }
   std::ranges::sort(view.nodes, {}, &NodeView::id);
   view.last_vote_epoch = 0;
+  view.copy = {};
+  view.witnessed.clear();
   return write_nodes_conf(view);
 }
 
 }  // namespace
 
-Network::Network(size_t machines, uint64_t seed, const BusSettings& settings)
+Network::Network(size_t machines, uint64_t seed, const BusSettings& settings,
+                 const std::vector<Durability>& durabilities)
     : machines_(machines), random_(seed) {
   for (size_t i = 0; i < machines; i++) {
     machines_[i].ip = "192.0.2.1";
     machines_[i].settings = settings;
     machines_[i].settings.port = machines_[i].settings.bus_port = kFirstPort + i;
+    if (durabilities.empty()) continue;
+    machines_[i].copy =
+        std::make_unique<SimulatedCopy>(*this, i, durabilities[i % durabilities.size()]);
   }
 }
 
@@ -92,13 +98,24 @@ void Network::start(size_t machine) {
   const NodeView myself = view(machine).myself();
   if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
   input::Start start;
-  if (self.offset > 0 && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  bool has_keys = self.offset > 0;
+  if (self.copy != nullptr) {
+    self.copy->start(saved && !saved->copy.group_id.empty());
+    start.copy = self.copy->facts().copy;
+    has_keys = self.copy->newest().has_keys;
+  }
+  if (has_keys && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
   self.process.serve =
       step(machine, start).serve.value();  // it holds before the first client comes
 }
 
-void Network::kill(size_t machine) {
+void Network::kill(size_t machine, Death death) {
   Machine& self = machines_[machine];
+  if (death == Death::kShutdown) {
+    step(machine, input::End{});
+    self.disk = write_nodes_conf(view(machine));
+  }
+  if (self.copy != nullptr) self.copy->end(death);
   while (!self.process.links.empty()) close(machine, self.process.links.begin()->first);
   self.process = {};
   self.life++;
@@ -112,6 +129,7 @@ void Network::pause(size_t machine, int64_t ms) {
 void Network::cut(size_t from, size_t to, int64_t ms) { cuts_[{from, to}] = now_ms_ + ms; }
 
 void Network::break_links(size_t machine) {
+  if (machines_[machine].copy != nullptr) machines_[machine].copy->break_streams();
   const auto& links = machines_[machine].process.links;
   while (!links.empty()) {
     const LinkId link = links.begin()->first;
@@ -121,30 +139,25 @@ void Network::break_links(size_t machine) {
 }
 
 Actions Network::step(size_t machine, const Input& input) {
-  static const bool prints = std::getenv("SIMULATION_LOG") != nullptr;
   Machine& self = machines_[machine];
   Machine::Process& process = self.process;
   Actions actions;
   process.state->step(input, {now_ms_, kUnixStartMs + now_ms_ + self.clock_error_ms}, &actions);
-  for (const action::Log& line : actions.logs)
-    if (prints)
-      std::printf("%ld #%zu %.6s %s\n", now_ms_, machine, self.id.c_str(), line.text.c_str());
+  for (const action::Log& line : actions.logs) say(machine, line.text);
   for (const action::Connect& wanted : actions.connects) connect(machine, wanted);
   for (const LinkId link : actions.closes) close(machine, link);
-  if (actions.role) {
-    process.role = *actions.role;
-    process.synced_ms = 0;
-    if (actions.role->is_master && std::holds_alternative<input::Received>(input))
-      REQUIRE_MESSAGE(winners.emplace(view(machine).myself().config_epoch, machine).second,
-                      "an epoch has two winners");
-  }
-  for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
+  if (actions.backups) process.backups = *actions.backups;
+  if (actions.role && actions.role->is_master && std::holds_alternative<input::Received>(input))
+    REQUIRE_MESSAGE(winners.emplace(view(machine).myself().config_epoch, machine).second,
+                    "an epoch has two winners");
+  tell_shards(machine, actions);
 
   // Saves that wait for the disk share its next sync.
   int64_t& done_ms = process.disk_busy_until_ms;
   if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
   std::string conf = actions.saves && fills_disks ? write_nodes_conf(view(machine)) : "";
-  if (actions.saves || actions.serve || actions.pause_writes_until_ms || !actions.sends.empty())
+  if (actions.saves || actions.gate || actions.serve || actions.pause_writes_until_ms ||
+      !actions.sends.empty())
     at(done_ms, machine,
        [this, machine, actions, conf = std::move(conf)] { finish(machine, actions, conf); });
 
@@ -154,15 +167,50 @@ Actions Network::step(size_t machine, const Input& input) {
   return actions;
 }
 
+void Network::tell_shards(size_t machine, const Actions& actions) {
+  Machine::Process& process = machines_[machine].process;
+  if (actions.role) {
+    process.role = *actions.role;
+    process.synced_ms = 0;
+  }
+  for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
+  SimulatedCopy* const copy = machines_[machine].copy.get();
+  if (copy == nullptr) return;
+  if (!actions.slots.empty()) {
+    const auto first = std::ranges::find_if(process.slots, is_owned);
+    process.first_slot.reset();
+    if (first != process.slots.end()) process.first_slot = first - process.slots.begin();
+  }
+  if (actions.role) copy->change_role(*actions.role);
+  if (actions.roster) copy->write_roster(*actions.roster);
+}
+
+void Network::take_answer(size_t machine, uint16_t slot, Place place) {
+  Ledger& ledger = ledgers[slot];
+  const uint64_t losses = ledger.losses();
+  ledger.take_answer(machines_[machine].copy->log(), place);
+  if (ledger.losses() != losses) say(machine, "Answered writes are lost");
+}
+
+void Network::say(size_t machine, const std::string& text) const {
+  static const bool prints = std::getenv("SIMULATION_LOG") != nullptr;
+  if (prints)
+    std::printf("%ld #%zu %.6s %s\n", now_ms_, machine, machines_[machine].id.c_str(),
+                text.c_str());
+}
+
 void Network::finish(size_t machine, const Actions& actions, const std::string& conf) {
   Machine& self = machines_[machine];
   const bool has_failed = actions.saves && self.has_broken_disk;
   if (actions.saves && !has_failed) self.disk = conf;
   if (actions.saves) step(machine, input::Saved{!has_failed});
+  if (actions.gate && !has_failed && self.copy != nullptr) self.copy->set_gate(*actions.gate);
   if (actions.serve) self.process.serve = *actions.serve;
   if (actions.pause_writes_until_ms) {
     self.process.writes_paused_until_ms = *actions.pause_writes_until_ms;
-    if (*actions.pause_writes_until_ms != 0) step(machine, input::WritesPaused{self.offset});
+    const bool pauses = *actions.pause_writes_until_ms != 0;
+    if (pauses && self.copy != nullptr) self.copy->await_final_offset();
+    if (pauses && self.copy == nullptr) step(machine, input::WritesPaused{self.offset});
   }
   for (const action::Send& send : actions.sends) {
     if (has_failed) {
@@ -178,6 +226,10 @@ void Network::tick(size_t machine) {
   Machine::Process& process = self.process;
   if (now_ms_ < process.tick_ms) return;
   process.tick_ms = kForever;
+  if (self.copy != nullptr) {
+    step(machine, self.copy->facts());
+    return;
+  }
   input::Tick facts;
   if (process.role.is_master) {
     if (self.takes_writes && process.is_writable(now_ms_)) self.offset++;

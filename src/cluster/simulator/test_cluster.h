@@ -18,8 +18,9 @@ class SimulatedCluster : public Network {
   static constexpr int64_t kTimeoutMs = 1000;
 
   SimulatedCluster(size_t machines, size_t masters, uint64_t seed = 1,
-                   const BusSettings& settings = {.node_timeout_ms = kTimeoutMs})
-      : Network(machines, seed, settings), masters_(masters) {
+                   const BusSettings& settings = {.node_timeout_ms = kTimeoutMs},
+                   const std::vector<Durability>& durabilities = {})
+      : Network(machines, seed, settings, durabilities), masters_(masters) {
     ClusterView table = {.current_epoch = masters};
     for (size_t i = 0; i < machines; i++) table.nodes.push_back(first_line(i, table));
     for (size_t i = 0; i < machines; i++) {

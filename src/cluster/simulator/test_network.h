@@ -3,6 +3,7 @@
 //
 // Links behave like TCP: they keep their order, and a cut holds their bytes back until it ends. The
 // data of a node are only an offset, which rises while a master serves, and which replicas copy.
+// Tests of backups ask for more: then each machine has a SimulatedCopy.
 //
 // These rules are checked all the time: a node votes once in an epoch, also across restarts; no
 // epoch has two winners; and every message and nodes.conf that a node writes can be read.
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "cluster/bus_state.h"
+#include "cluster/simulator/test_copy.h"
 
 namespace cobnut::cluster {
 
@@ -32,6 +34,8 @@ struct Machine {
     std::unique_ptr<BusState> state;
     std::unordered_map<LinkId, LinkEnd> links;
     std::vector<SlotState> slots = std::vector<SlotState>(kSlots);
+    std::optional<uint16_t> first_slot;  // of those that it owns
+    BackupFacts backups;
     action::SetRole role = {.is_master = true};
     action::Serve serve;
     int64_t tick_ms = kForever, disk_busy_until_ms = 0, writes_paused_until_ms = 0;
@@ -51,6 +55,7 @@ struct Machine {
   int64_t clock_error_ms = 0;
   bool takes_writes = false;
   uint64_t offset = 0;
+  std::unique_ptr<SimulatedCopy> copy;  // nullptr: `offset` is all of its data
   size_t deliveries = 0;
   uint64_t life = 0;  // events for an earlier process are dropped
   uint64_t voted_epoch = 0;
@@ -61,7 +66,10 @@ struct Machine {
 
 class Network {
  public:
-  Network(size_t machines, uint64_t seed, const BusSettings& settings);
+  // The machines take the durabilities in turn. Without any, they have no SimulatedCopy.
+  Network(size_t machines, uint64_t seed, const BusSettings& settings,
+          const std::vector<Durability>& durabilities = {});
+  Network(const Network&) = delete;
 
   Machine& operator[](size_t machine) { return machines_[machine]; }
   size_t size() const { return machines_.size(); }
@@ -78,8 +86,10 @@ class Network {
   std::string order(size_t machine, const ClusterOrder& order);  // returns the answer
   Actions step(size_t machine, const Input& input);
 
+  void say(size_t machine, const std::string& text) const;  // with SIMULATION_LOG
+
   void start(size_t machine);
-  void kill(size_t machine);
+  void kill(size_t machine, Death death = Death::kCrash);
   void pause(size_t machine, int64_t ms);
   void cut(size_t from, size_t to, int64_t ms);  // one way
   void break_links(size_t machine);
@@ -87,9 +97,11 @@ class Network {
   bool fills_disks = true;  // false saves time, if no machine will restart
   int64_t delay_ms_max = 2, save_ms = 2;
   std::map<uint64_t, size_t> winners;  // by epoch
+  std::map<uint16_t, Ledger> ledgers;  // by the first slot of a group
   uint64_t messages = 0;
 
  private:
+  friend class SimulatedCopy;
   using Arrival = std::function<void(size_t peer, LinkId peer_link)>;
   struct Event {
     size_t machine;
@@ -102,6 +114,8 @@ class Network {
   int64_t arrival_ms(size_t from, size_t to);
   Machine* machine_at(const std::string& ip, uint16_t port);
   void tick(size_t machine);
+  void tell_shards(size_t machine, const Actions& actions);
+  void take_answer(size_t machine, uint16_t slot, Place place);
   void finish(size_t machine, const Actions& actions, const std::string& conf);
   void connect(size_t machine, const action::Connect& wanted);
   void carry(size_t machine, LinkId link, const Arrival& arrive);
@@ -111,6 +125,7 @@ class Network {
   std::vector<Machine> machines_;
   std::mt19937_64 random_;
   int64_t now_ms_ = 1000;
+  uint64_t changes_ = 0;
   std::multimap<int64_t, Event> events_;               // those of one time keep their order
   std::map<std::pair<size_t, size_t>, int64_t> cuts_;  // when they end
 };

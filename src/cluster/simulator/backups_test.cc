@@ -1,0 +1,293 @@
+// Whole clusters with backups. SIMULATION_SEED=n repeats one run of the long case, which runs only
+// with --no-skip.
+#include <doctest/doctest.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "base/numbers.h"
+#include "cluster/simulator/test_trouble.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using How = cluster_order::Failover::How;
+constexpr int64_t kSecondMs = 1000;
+
+// Machine i belongs to group i % masters. Unless a test says otherwise, it is about group 0.
+class BackedCluster : public SimulatedCluster {
+ public:
+  BackedCluster(size_t masters, size_t replicas_each, BusSettings settings,
+                const std::vector<Durability>& durabilities = {Durability::kEverysec},
+                uint64_t seed = 1)
+      : SimulatedCluster(masters * (1 + replicas_each), masters, seed, timed(std::move(settings)),
+                         durabilities) {
+    REQUIRE(becomes_safe());
+  }
+
+  // All machines are whole, and all that live are on the rosters.
+  bool becomes_safe() {
+    return run_until([this] { return is_safe(); }, 30 * kSecondMs, 50);
+  }
+  const Ledger& ledger(size_t group = 0) { return ledgers[first_slot(group)]; }
+  bool answers_within(int64_t ms, size_t group = 0) {
+    run_for(50);  // replies that were about to leave
+    const uint64_t before = ledger(group).answers();
+    return run_until([&] { return ledger(group).answers() > before; }, ms - 50);
+  }
+  // This machine answers writes, and has all that were ever answered.
+  bool leads_without_loss(size_t machine, int64_t within_ms = 10 * kSecondMs) {
+    return run_until([&] { return serves(machine, 0); }, within_ms) && answers_within(within_ms) &&
+           serves(machine, 0) && ledger().is_in((*this)[machine].copy->log()) && losses() == 0;
+  }
+  uint64_t losses() const {
+    uint64_t all = 0;
+    for (const auto& [slot, each] : ledgers) all += each.losses();
+    return all;
+  }
+  void set_backup_count(int64_t count) {
+    for (size_t i = 0; i < size(); i++) {
+      (*this)[i].settings.backup_count = count;
+      step(i, (*this)[i].settings);
+    }
+  }
+
+  // Whether each list that names the victim has a backup to spare.
+  bool bears_loss_of(size_t victim) {
+    const NodeId id((*this)[victim].id);
+    for (size_t i = 0; i < size(); i++) {
+      const Roster* const roster = (*this)[i].copy->newest().roster.get();
+      if (roster == nullptr) continue;
+      for (const CopyList& list : roster->lists)
+        if (contains(list.copies, id) && hurt_others(list, victim) >= list.backups()) return false;
+    }
+    return true;
+  }
+
+ private:
+  static BusSettings timed(BusSettings settings) {
+    settings.node_timeout_ms = kTimeoutMs;
+    return settings;
+  }
+
+  bool is_safe() {
+    for (size_t i = 0; i < size(); i++) {
+      const Machine& machine = (*this)[i];
+      if (!machine.is_alive() || machine.settings.backup_count == 0) continue;
+      const Roster* const roster = machine.copy->newest().roster.get();
+      if (roster == nullptr || roster->lists.size() != 1 ||
+          !contains(roster->lists[0].copies, NodeId(machine.id)) ||
+          roster->lists[0].backup_count != static_cast<size_t>(machine.settings.backup_count))
+        return false;
+      const BackupFacts& facts = machine.process.backups;
+      if (!facts.is_whole || (machine.process.role.is_master && !facts.is_settled)) return false;
+    }
+    return serves_all();
+  }
+
+  size_t hurt_others(const CopyList& list, size_t victim) {
+    size_t hurt = 0;
+    for (size_t i = 0; i < size(); i++) {
+      const Machine& machine = (*this)[i];
+      const bool is_whole = machine.is_alive() && machine.process.backups.is_whole &&
+                            machine.copy->newest().roster != nullptr;
+      hurt += i != victim && !is_whole && contains(list.copies, NodeId(machine.id)) ? 1 : 0;
+    }
+    return hurt;
+  }
+};
+
+// ---- random faults
+
+struct BackupTotals {
+  uint64_t answers = 0, losses = 0, elections = 0, crashes = 0;
+};
+
+// A death that hurts no copy may come at any time.
+void kill_within_bounds(BackedCluster& cluster, size_t victim, BackupTotals& totals) {
+  auto death = static_cast<Death>(cluster.random_below(3));
+  const bool hurts = death == Death::kWipedData || cluster[victim].copy->is_hurt_by_crash();
+  if (hurts && !cluster.bears_loss_of(victim)) death = Death::kShutdown;
+  totals.crashes += death == Death::kShutdown ? 0 : 1;
+  cluster.say(victim, "Death " + std::to_string(static_cast<int>(death)));
+  cluster.kill(victim, death);
+}
+
+void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& totals) {
+  CAPTURE(seed);
+  CAPTURE(backup_count);
+  using enum Durability;
+  const std::vector<Durability> mixes[] = {
+      {kEverysec}, {kAlways}, {kNoLog}, {kAlways, kEverysec, kEverysec, kAlways, kNoLog}};
+  const size_t masters = seed % 5 == 0 ? 4 : 3;
+  BackedCluster cluster(masters, std::max<int64_t>(backup_count, 1) + (seed % 3 == 0 ? 1 : 0),
+                        {.backup_count = backup_count}, mixes[seed % 4], seed);
+  for (int fault = 1; fault <= faults; fault++) {
+    // Most faults hit group 0, and many come before it has got over the last one.
+    size_t victim = cluster.random_below(cluster.size());
+    if (cluster.random_below(3) != 0) victim -= victim % masters;
+    const auto kill = [&] { kill_within_bounds(cluster, victim, totals); };
+    if (cluster[victim].is_alive() && cluster.random_below(4) == 0) kill();
+    make_trouble(cluster, victim, kill);
+    cluster.run_for(cluster.random_below(cluster.random_below(3) == 0 ? 100 : 2 * kSecondMs));
+    for (size_t i = 0; i < cluster.size(); i++)
+      if (!cluster[i].is_alive() && (fault == faults || cluster.random_below(3) == 0))
+        cluster.start(i);
+  }
+  cluster.run_for(4 * kSecondMs);  // all pauses and cuts end
+  CHECK(cluster.becomes_safe());
+  for (size_t group = 0; group < masters; group++) {
+    CHECK(cluster.answers_within(10 * kSecondMs, group));
+    totals.answers += cluster.ledger(group).answers();
+  }
+  if (backup_count > 0) CHECK(cluster.losses() == 0);
+  totals.losses += cluster.losses();
+  totals.elections += cluster.winners.size();
+}
+
+TEST_CASE("backups: random faults lose no answered write") {
+  BackupTotals totals;
+  for (uint64_t seed = 1; seed <= 4; seed++) run_backed(seed, seed <= 2 ? 2 : 1, 15, totals);
+  CHECK(totals.elections > 0);
+  CHECK(totals.crashes > 0);
+}
+
+TEST_CASE("backups: without them the same faults lose answered writes") {
+  BackupTotals totals;
+  for (uint64_t seed = 1; seed <= 10 && totals.losses == 0; seed++) run_backed(seed, 0, 15, totals);
+  CHECK(totals.losses > 0);
+}
+
+TEST_CASE("long simulation: 1000 clusters with backups and random faults" * doctest::skip()) {
+  const char* chosen = std::getenv("SIMULATION_SEED");
+  const std::optional<uint64_t> only = parse_uint(chosen != nullptr ? chosen : "");
+  BackupTotals totals;
+  for (uint64_t seed = only.value_or(1); seed <= only.value_or(1000); seed++)
+    run_backed(seed, seed % 7 < 4 ? 1 : 2, 40, totals);
+  std::printf("%lu answered writes, %lu crashes, %lu elections, %lu losses\n", totals.answers,
+              totals.crashes, totals.elections, totals.losses);
+}
+
+// ---- one story each
+
+TEST_CASE("backups: a pair goes on alone, and its replica comes back and can take over") {
+  BackedCluster cluster(3, 1, {.backup_count = 1});
+  cluster.kill(3);
+  CHECK_FALSE(cluster.answers_within(kSecondMs / 2));
+  CHECK(cluster.answers_within(5 * kSecondMs / 2));
+  CHECK(cluster[0].process.backups.backups_missing == 1);
+  cluster.start(3);
+  REQUIRE(cluster.becomes_safe());
+  cluster.kill(0, Death::kWipedData);
+  CHECK(cluster.leads_without_loss(3));
+}
+
+// Machine 3 was dropped and lacks answered writes. It lives, and its master is dead.
+void strand_replica(BackedCluster& cluster) {
+  cluster.kill(3, Death::kShutdown);
+  REQUIRE(cluster.answers_within(3 * kSecondMs));
+  cluster.kill(0, Death::kShutdown);
+  cluster.start(3);
+}
+
+TEST_CASE("backups: a replica that was dropped does not take over") {
+  BackedCluster cluster(3, 1, {.backup_count = 1});
+  strand_replica(cluster);
+  CHECK_FALSE(cluster.answers_within(8 * kSecondMs));
+  CHECK(cluster[3].process.backups.waits_for == std::vector{cluster[0].id});
+  cluster.start(0);
+  CHECK(cluster.leads_without_loss(0));
+  CHECK(cluster.becomes_safe());
+}
+
+TEST_CASE("backups: FORCE and TAKEOVER make a dropped replica lead, and lose writes") {
+  for (const How how : {How::kForce, How::kTakeover}) {
+    BackedCluster cluster(3, 1, {.backup_count = 1});
+    strand_replica(cluster);
+    cluster.run_for(3 * kSecondMs);
+    CHECK(cluster.order(3, cluster_order::Failover{how}) == "OK");
+    CHECK(cluster.answers_within(3 * kSecondMs));
+    CHECK(cluster.losses() == 1);
+    cluster.start(0);
+    CHECK(cluster.becomes_safe());
+    CHECK(cluster.serves(3, 0));
+    CHECK(cluster.losses() == 1);
+  }
+}
+
+TEST_CASE("backups: after failover-after a dropped replica stops waiting") {
+  BackedCluster cluster(3, 1, {.backup_count = 1, .failover_after_ms = 5 * kSecondMs});
+  strand_replica(cluster);
+  CHECK_FALSE(cluster.answers_within(5 * kSecondMs));
+  CHECK(cluster.answers_within(5 * kSecondMs));
+  CHECK(cluster.serves(3, 0));
+  CHECK(cluster.losses() == 1);
+}
+
+TEST_CASE("backups: CLUSTER FAILOVER loses nothing, there and back") {
+  BackedCluster cluster(3, 2, {.backup_count = 1});
+  for (const size_t heir : {3, 6, 0}) {
+    CHECK(cluster.order(heir, cluster_order::Failover{How::kAgreed}) == "OK");
+    CHECK(cluster.leads_without_loss(heir, kSecondMs));
+    REQUIRE(cluster.becomes_safe());
+  }
+}
+
+TEST_CASE("backups: all nodes restart") {
+  for (const auto& [durability, death] : {std::pair(Durability::kNoLog, Death::kShutdown),
+                                          std::pair(Durability::kAlways, Death::kCrash),
+                                          std::pair(Durability::kEverysec, Death::kCrash),
+                                          std::pair(Durability::kNoLog, Death::kCrash)}) {
+    BackedCluster cluster(3, 1, {.backup_count = 1}, {durability});
+    cluster.run_for(kSecondMs);
+    for (size_t i = 0; i < cluster.size(); i++) cluster.kill(i, death);
+    for (size_t i = 0; i < cluster.size(); i++) cluster.start(i);
+    for (size_t group = 0; group < 3; group++) CHECK(cluster.answers_within(10 * kSecondMs, group));
+    CHECK(cluster.becomes_safe());
+    if (durability == Durability::kAlways || death == Death::kShutdown)
+      CHECK(cluster.losses() == 0);
+  }
+}
+
+TEST_CASE("backups: FORGET ends the wait for a copy that never returns") {
+  BackedCluster cluster(3, 2, {.backup_count = 1});
+  cluster.kill(6);
+  cluster.kill(0);
+  CHECK_FALSE(cluster.answers_within(5 * kSecondMs));
+  CHECK(cluster[3].process.backups.waits_for.size() == 2);
+  CHECK(cluster.order(3, cluster_order::Forget{cluster[6].id}) == "OK");
+  CHECK(cluster.answers_within(5 * kSecondMs));
+  CHECK(cluster.serves(3, 0));
+}
+
+TEST_CASE("backups: backup-count rises and falls at run time") {
+  BackedCluster cluster(3, 2, {});
+  for (const int64_t count : {1, 2, 0}) {
+    cluster.set_backup_count(count);
+    CHECK(cluster.becomes_safe());
+    CHECK(cluster.answers_within(kSecondMs));
+  }
+  cluster.run_for(kSecondMs);
+  cluster.pause(3, kSecondMs);
+  cluster.pause(6, kSecondMs);
+  CHECK(cluster.answers_within(kSecondMs / 5));  // it waits for nobody
+  cluster.set_backup_count(2);
+  REQUIRE(cluster.becomes_safe());
+  cluster.kill(0, Death::kWipedData);
+  cluster.kill(3, Death::kWipedData);
+  CHECK(cluster.leads_without_loss(6));
+}
+
+TEST_CASE("backups: without witnesses a copy is dropped only while enough others live") {
+  BackedCluster cluster(1, 2, {.backup_count = 1});
+  cluster.kill(2);
+  cluster.run_for(3 * kSecondMs);
+  CHECK(cluster.answers_within(kSecondMs));
+  cluster.kill(1);
+  CHECK_FALSE(cluster.answers_within(5 * kSecondMs));
+  cluster.start(1);
+  CHECK(cluster.leads_without_loss(0));
+}
+
+}  // namespace
+}  // namespace cobnut::cluster

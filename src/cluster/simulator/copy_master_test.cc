@@ -1,0 +1,148 @@
+// A simulated copy as a master.
+#include "cluster/simulator/test_network.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kPeerCaughtUpMs = 500, kProcessStoppedMs = 1000;  // as in LocalCopy
+
+}  // namespace
+
+// ---- changes
+
+Change& SimulatedCopy::append() {
+  log_.push_back(newest());
+  log_.back().number = ++network_.changes_;
+  log_.back().written_ms = now_ms();
+  has_history_ = true;
+  if (durability_ == Durability::kAlways) sync_soon();
+  return log_.back();
+}
+
+// The client writes to the first slot of this master.
+void SimulatedCopy::write() {
+  constexpr size_t kPipelineMax = 20;
+  const Machine::Process& process = self().process;
+  if (!self().takes_writes || !process.first_slot || !process.is_writable(now_ms()) ||
+      run_.waiting.size() == kPipelineMax)
+    return;
+  append().has_keys = true;
+  run_.waiting.emplace_back(log_.size(), *process.first_slot);
+}
+
+void SimulatedCopy::write_roster(const action::WriteRoster& action) {
+  Change& change = append();
+  change.roster = action.roster;
+  change.roster_place = log_.size();
+  sync_soon();
+  if (action.is_first || !run_.term) run_.term = Term{log_.size()};
+  run_.holds = true;
+}
+
+void SimulatedCopy::write_tokens() {
+  if (!run_.term || run_.gate.epoch != newest().roster->version.epoch) return;
+  std::string tokens;
+  bool has_new = false;
+  for (const auto& [id, peer] : run_.peers) {
+    tokens += peer.token;
+    has_new |= newest().tokens.find(peer.token) == std::string::npos;
+  }
+  if (has_new) append().tokens = tokens;
+}
+
+// ---- replicas
+
+// `has`: how many changes the replica has; 0 if it knows no history.
+void SimulatedCopy::accept(const StreamPtr& stream, Place has, uint64_t last_number) {
+  constexpr int64_t kSnapshotMsMax = 200;
+  run_.streams.push_back(stream);
+  if (!self().process.role.is_master || self().process.serve.refuses_replicas) return close(stream);
+  has_history_ = true;
+  if (has > 0 && has <= log_.size() && log_[has - 1].number == last_number) {
+    stream->sent = has;
+  } else {
+    carry(stream, [](SimulatedCopy& replica) { replica.begin_full_sync(); });
+    stream->to_replica_ms += network_.random_below(kSnapshotMsMax);
+  }
+  const Place end = std::max(stream->sent, sendable());
+  carry(stream, [changes = Changes(log_.begin() + stream->sent, log_.begin() + end)](
+                    SimulatedCopy& replica) { replica.apply(changes); });
+  stream->sent = end;
+}
+
+void SimulatedCopy::send_changes() {
+  for (const StreamPtr& stream : run_.streams) {
+    if (stream->sent >= sendable()) continue;
+    carry(stream, [changes = Changes(log_.begin() + stream->sent, log_.begin() + sendable())](
+                      SimulatedCopy& replica) { replica.apply(changes); });
+    stream->sent = sendable();
+  }
+}
+
+void SimulatedCopy::take_report(size_t replica, const Report& report) {
+  const NodeId id(network_[replica].id);
+  Peer& peer = run_.peers.try_emplace(id, Peer{now_ms() - kPeerCaughtUpMs}).first->second;
+  peer.is_linked = true;
+  peer.token = report.token;
+  const bool counts = run_.term && newest().roster->has_backups();
+  const std::optional<Place> has = counts ? report.kept : report.applied;
+  if (!has) return;
+  peer.had_all_ms =
+      std::max(peer.had_all_ms, *has == log_.size() ? now_ms() : log_.at(*has).written_ms);
+  if (counts) run_.term->acks.take(id, *has);
+  look();
+}
+
+void SimulatedCopy::tell_of_peers(CopyFacts& facts) {
+  std::erase_if(run_.peers, [this](const auto& entry) {
+    return !entry.second.is_linked &&
+           !(run_.term && contains(newest().roster->copies(), entry.first));
+  });
+  const bool was_stopped = now_ms() - std::exchange(run_.asked_ms, now_ms()) > kProcessStoppedMs;
+  for (auto& [id, peer] : run_.peers) {
+    if (was_stopped) peer.had_all_ms = std::max(peer.had_all_ms, now_ms() - kProcessStoppedMs);
+    const int64_t late_ms = now_ms() - peer.had_all_ms;
+    facts.peers.push_back(
+        {id, peer.is_linked, peer.is_linked && late_ms < kPeerCaughtUpMs, late_ms});
+  }
+  if (!run_.term) return;
+  facts.roster_place = newest().roster_place;
+  facts.acks = run_.term->acks;
+}
+
+// ---- replies
+
+void SimulatedCopy::count_acknowledgements() {
+  if (!run_.term) return;
+  Acknowledgements& acks = run_.term->acks;
+  const Roster& roster = *newest().roster;
+  const Place end = log_.size(), roster_place = newest().roster_place;
+  if (!roster.has_backups()) {
+    acks.take(roster.master, end);
+    run_.holds = false;
+  }
+  if (!run_.holds) return;
+  if (run_.gate.epoch == roster.version.epoch) {
+    acks.take(roster.master,
+              may_acknowledge(trust_to_keep(), end, roster_place, on_disk()) ? end : on_disk());
+    const Place reach = acks.answerable(roster, run_.term->first_place);
+    run_.answered = std::max(run_.answered, std::min(reach, acks.of(roster.master)));
+  }
+  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 && run_.answered >= roster_place)
+    run_.holds = false;
+}
+
+void SimulatedCopy::answer() {
+  const Place backed = run_.holds ? run_.answered : log_.size();
+  const Place answerable = std::min(backed, sendable());
+  while (!run_.waiting.empty() && run_.waiting.front().first <= answerable &&
+         now_ms() < self().process.serve.until_ms) {
+    const auto [place, slot] = run_.waiting.front();
+    network_.take_answer(machine_, slot, place);
+    run_.waiting.pop_front();
+  }
+  if (backed == log_.size() && std::exchange(run_.owes_final_offset, false))
+    network_.step(machine_, input::WritesPaused{log_.size()});
+}
+
+}  // namespace cobnut::cluster

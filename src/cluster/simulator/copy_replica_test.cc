@@ -1,0 +1,68 @@
+// A simulated copy as a replica.
+#include "cluster/simulator/test_network.h"
+
+namespace cobnut::cluster {
+
+void SimulatedCopy::follow() {
+  constexpr int64_t kHandshakeMs = 1000;
+  if (run_.gate.is_ruled && run_.gate.epoch == 0) return break_streams();
+  if (run_.is_streaming) return report();
+  if (run_.stream != nullptr || now_ms() < run_.retry_ms) return;
+  const action::SetRole& role = self().process.role;
+  Machine* const master = network_.machine_at(role.master_ip, role.master_port);
+  if (master == nullptr) return;
+  const size_t index = master->copy->machine_;
+  const StreamPtr stream = run_.stream =
+      std::make_shared<Stream>(Stream{index, machine_, master->life, self().life});
+  // A master that dies before it has accepted the stream cannot close it.
+  network_.at(now_ms() + kHandshakeMs, machine_, [this, stream] {
+    if (run_.stream == stream && !run_.is_streaming && !run_.loads) close(stream);
+  });
+  stream->to_master_ms = network_.arrival_ms(machine_, index);
+  network_.at(stream->to_master_ms, index,
+              [master, stream, has = has_history_ ? log_.size() : 0, last = newest().number] {
+                master->copy->accept(stream, has, last);
+              });
+}
+
+void SimulatedCopy::begin_full_sync() {
+  if (std::exchange(log_counts_, false)) stored_.assign(log_.begin(), log_.begin() + on_disk_);
+  log_.clear();
+  on_disk_ = run_.secured_at = 0;
+  full_syncs_++;
+  has_history_ = false;
+  run_.loads = true;
+  run_.link_up_ms.reset();
+}
+
+// The first changes of a stream may be none, or the snapshot.
+void SimulatedCopy::apply(const Changes& changes) {
+  if (!std::exchange(run_.is_streaming, true)) run_.reported = {};
+  run_.loads = false;
+  has_history_ = true;
+  log_.insert(log_.end(), changes.begin(), changes.end());
+  if (durability_ == Durability::kAlways || !log_counts_ || on_disk_ < newest().roster_place)
+    sync_soon();
+  report();
+}
+
+void SimulatedCopy::report() {
+  constexpr int64_t kReportMs = 1000;
+  Report report = {log_.size(), run_.reported.kept, run_.gate.token};
+  const Trust trust = trust_to_keep();
+  const bool may_keep = run_.gate.epoch != 0 && (log_counts_ || trust == Trust::kNone);
+  for (Place place = log_.size(); may_keep && place > report.kept.value_or(0); place--) {
+    const Change& change = log_[place - 1];
+    if (change.roster == nullptr || !change.roster->has_backups()) break;
+    if (change.roster->version.epoch <= run_.gate.epoch &&
+        may_acknowledge(trust, place, change.roster_place, on_disk()))
+      report.kept = place;
+  }
+  if (report == run_.reported && now_ms() - run_.reported_ms < kReportMs) return;
+  run_.reported = report;
+  run_.reported_ms = now_ms();
+  carry(run_.stream,
+        [report, from = machine_](SimulatedCopy& master) { master.take_report(from, report); });
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,172 @@
+// A simulated copy in both roles: its process, its disk, the gate, and the ends of streams.
+#include "cluster/simulator/test_network.h"
+
+namespace cobnut::cluster {
+
+Machine& SimulatedCopy::self() const { return network_[machine_]; }
+
+int64_t SimulatedCopy::now_ms() const { return network_.now_ms(); }
+
+const Change& SimulatedCopy::newest() const {
+  static const Change nothing;
+  return log_.empty() ? nothing : log_.back();
+}
+
+// ---- the process
+
+void SimulatedCopy::start(bool is_ruled) {
+  run_.gate.is_ruled = is_ruled;
+  network_.at(now_ms() + 1, machine_, [this] { beat(); });
+}
+
+void SimulatedCopy::end(Death death) {
+  break_streams();
+  run_ = {};
+  if (death == Death::kWipedData) {
+    log_.clear();
+  } else if (death == Death::kCrash && !log_counts_) {
+    log_ = stored_;
+  } else if (death == Death::kCrash) {
+    log_.resize(on_disk_ + network_.random_below(log_.size() - on_disk_ + 1));
+  }
+  // A crash may leave data without the bookmark that says where they are in the stream.
+  if (death != Death::kShutdown) has_history_ = !log_.empty() && network_.random_below(2) == 0;
+  on_disk_ = log_.size();
+  log_counts_ = durability_ != Durability::kNoLog;
+  stored_ = log_counts_ ? Changes() : log_;
+}
+
+void SimulatedCopy::beat() {
+  constexpr int64_t kBeatMs = 40, kSyncMs = 1000;
+  network_.at(now_ms() + 1 + network_.random_below(kBeatMs), machine_, [this] { beat(); });
+  if (now_ms() - run_.synced_ms >= kSyncMs) sync_soon();
+  if (self().process.role.is_master) write();
+  look();
+}
+
+void SimulatedCopy::look() {
+  if (!self().process.role.is_master) return follow();
+  send_changes();
+  count_acknowledgements();
+  answer();
+}
+
+// ---- the disk
+
+// The first cycle of a new log takes longer than a sync.
+void SimulatedCopy::sync_soon() {
+  constexpr int64_t kCycleMs = 300;
+  if (durability_ == Durability::kNoLog || run_.loads || std::exchange(run_.syncs, true)) return;
+  run_.synced_ms = now_ms();
+  const int64_t done_ms = now_ms() + network_.save_ms + (log_counts_ ? 0 : kCycleMs);
+  network_.at(done_ms, machine_, [this, place = log_.size(), full_syncs = full_syncs_] {
+    run_.syncs = false;
+    if (full_syncs == full_syncs_) {
+      on_disk_ = place;
+      log_counts_ = true;
+    }
+    const Place needed = durability_ == Durability::kAlways ? log_.size() : newest().roster_place;
+    if (!log_counts_ || on_disk_ < std::max(needed, std::min<Place>(run_.secured_at, log_.size())))
+      sync_soon();
+    look();
+  });
+}
+
+Trust SimulatedCopy::trust_to_keep() const {
+  if (durability_ == Durability::kAlways && log_counts_) return Trust::kAll;
+  return std::max(run_.gate.saved, run_.gate.wanted);
+}
+
+// ---- the bus
+
+void SimulatedCopy::change_role(const action::SetRole& role) {
+  if (role.first_gate != 0) {
+    run_.first_gate = std::max(run_.first_gate, role.first_gate);
+    run_.gate.epoch = 0;
+  }
+  break_streams();
+  run_.link_up_ms.reset();
+  run_.retry_ms = 0;
+  if (role.is_master) return;
+  run_.term.reset();
+  run_.peers.clear();
+  run_.waiting.clear();
+  run_.holds = run_.owes_final_offset = false;
+  run_.answered = 0;
+}
+
+void SimulatedCopy::set_gate(const Gate& gate) {
+  if (gate.number < run_.first_gate) return;
+  if (gate.wanted > run_.gate.wanted) {
+    run_.secured_at = log_.size();
+    sync_soon();
+  }
+  run_.secured = std::min(run_.secured, gate.wanted);
+  run_.gate = gate;
+  if (!self().process.role.is_master) follow();
+}
+
+input::Tick SimulatedCopy::facts() {
+  input::Tick tick = {.has_keys = newest().has_keys, .replaces_keys = run_.loads};
+  CopyFacts& facts = tick.copy;
+  if (has_history_) facts.offset = log_.size();
+  if (self().process.role.is_master) {
+    tick.offset = facts.offset.value_or(0);
+    write_tokens();
+    tell_of_peers(facts);
+  } else {
+    if (run_.is_streaming) run_.link_up_ms = now_ms();
+    tick.offset = run_.link_up_ms ? log_.size() : 0;
+    tick.link_down_ms = run_.link_up_ms ? now_ms() - *run_.link_up_ms : kForever;
+  }
+  facts.roster = newest().roster;
+  facts.tokens = newest().tokens;
+  facts.gate = run_.gate.number;
+  facts.is_still = run_.gate.epoch == 0 && !run_.loads;
+  if (log_counts_) {
+    facts.offered = durability_ == Durability::kAlways ? Trust::kAll : Trust::kBeginning;
+    if (on_disk_ >= run_.secured_at) run_.secured = run_.gate.wanted;
+  }
+  facts.secured = run_.secured;
+  return tick;
+}
+
+// ---- streams
+
+bool SimulatedCopy::is_at_end_of(const StreamPtr& stream) const {
+  return run_.stream == stream || std::ranges::count(run_.streams, stream) != 0;
+}
+
+// Runs `arrive` at the other end, after all that was sent before.
+void SimulatedCopy::carry(const StreamPtr& stream, std::function<void(SimulatedCopy&)> arrive) {
+  const bool is_master = stream->master == machine_;
+  const size_t peer = is_master ? stream->replica : stream->master;
+  if (network_[peer].life != (is_master ? stream->replica_life : stream->master_life)) return;
+  int64_t& arrival_ms = is_master ? stream->to_replica_ms : stream->to_master_ms;
+  arrival_ms = std::max(arrival_ms, network_.arrival_ms(machine_, peer));
+  network_.at(arrival_ms, peer,
+              [&other = *network_[peer].copy, stream, arrive = std::move(arrive)] {
+                if (other.is_at_end_of(stream)) arrive(other);
+              });
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the caller's pointer is removed here
+void SimulatedCopy::close(StreamPtr stream) {
+  constexpr int64_t kRetryMs = 100;
+  carry(stream, [stream](SimulatedCopy& other) { other.close(stream); });
+  if (std::erase(run_.streams, stream) != 0) {
+    const auto peer = run_.peers.find(NodeId(network_[stream->replica].id));
+    if (peer != run_.peers.end()) peer->second.is_linked = false;
+    return;
+  }
+  run_.stream = nullptr;
+  run_.is_streaming = run_.loads = false;
+  run_.retry_ms = now_ms() + kRetryMs;
+}
+
+void SimulatedCopy::break_streams() {
+  if (run_.stream != nullptr) close(run_.stream);
+  while (!run_.streams.empty()) close(run_.streams.back());
+}
+
+}  // namespace cobnut::cluster

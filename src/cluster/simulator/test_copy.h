@@ -1,0 +1,133 @@
+// What runtime/local_copy.h, replication and the data log do on one simulated machine: it obeys the
+// gate, streams changes or acknowledges them, and answers the writes of one client.
+//
+// Streams are delayed and cut like the links of the bus. A full sync empties the replica first.
+// Its disk keeps the old data until the new log counts.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "cluster/bus_step.h"
+#include "cluster/simulator/test_data.h"
+
+namespace cobnut::cluster {
+
+class Network;
+struct Machine;
+
+class SimulatedCopy {
+ public:
+  SimulatedCopy(Network& network, size_t machine, Durability durability)
+      : network_(network), machine_(machine), durability_(durability) {}
+
+  const Changes& log() const { return log_; }
+  const Change& newest() const;
+  // Whether it would not come back from a crash as a whole copy.
+  bool is_hurt_by_crash() const { return run_.gate.saved != Trust::kAll || !log_counts_; }
+
+  // -- for the network
+  void start(bool is_ruled);
+  void end(Death death);
+  void change_role(const action::SetRole& role);
+  void write_roster(const action::WriteRoster& action);
+  void set_gate(const Gate& gate);
+  void await_final_offset() { run_.owes_final_offset = true; }
+  void break_streams();
+  input::Tick facts();
+
+ private:
+  struct Report {
+    std::optional<Place> applied, kept;
+    std::string token;
+    bool operator==(const Report&) const = default;
+  };
+  // Both ends share it. Each learns late that the other has closed it.
+  struct Stream {
+    size_t master, replica;
+    uint64_t master_life, replica_life;
+    int64_t to_master_ms = 0, to_replica_ms = 0;  // the last arrivals
+    Place sent = 0;
+  };
+  using StreamPtr = std::shared_ptr<Stream>;
+  struct Peer {
+    int64_t had_all_ms;
+    bool is_linked = false;
+    std::string token;
+  };
+  struct Term {
+    Place first_place;
+    Acknowledgements acks;
+  };
+  // What is lost when the process ends.
+  struct Run {
+    Gate gate;
+    uint64_t first_gate = 0;
+    Trust secured = Trust::kNone;
+    Place secured_at = 0;
+    bool syncs = false;
+    int64_t synced_ms = 0, asked_ms = 0;
+
+    // -- a master
+    std::optional<Term> term;
+    std::vector<StreamPtr> streams;
+    std::map<NodeId, Peer> peers;
+    bool holds = false;  // replies wait for backups
+    Place answered = 0;
+    std::deque<std::pair<Place, uint16_t>> waiting;  // writes, each with its slot
+    bool owes_final_offset = false;
+
+    // -- a replica
+    StreamPtr stream;
+    bool is_streaming = false, loads = false;
+    int64_t retry_ms = 0, reported_ms = 0;
+    std::optional<int64_t> link_up_ms;  // when it last was, to this master
+    Report reported;
+  };
+
+  // -- both roles: copy_test.cc
+  Machine& self() const;
+  int64_t now_ms() const;
+  void beat();
+  void look();
+  void sync_soon();
+  Place on_disk() const { return log_counts_ ? on_disk_ : 0; }
+  Trust trust_to_keep() const;
+  bool is_at_end_of(const StreamPtr& stream) const;
+  void carry(const StreamPtr& stream, std::function<void(SimulatedCopy&)> arrive);
+  void close(StreamPtr stream);
+
+  // -- a master: copy_master_test.cc
+  Change& append();
+  void write();
+  void write_tokens();
+  void accept(const StreamPtr& stream, Place has, uint64_t last_number);
+  Place sendable() const { return durability_ == Durability::kAlways ? on_disk() : log_.size(); }
+  void send_changes();
+  void take_report(size_t replica, const Report& report);
+  void count_acknowledgements();
+  void answer();
+  void tell_of_peers(CopyFacts& facts);
+
+  // -- a replica: copy_replica_test.cc
+  void follow();
+  void begin_full_sync();
+  void apply(const Changes& changes);
+  void report();
+
+  Network& network_;
+  size_t machine_;
+  Durability durability_;
+
+  Changes log_;
+  bool has_history_ = false;  // its offset is known
+  bool log_counts_ = durability_ != Durability::kNoLog;
+  Place on_disk_ = 0;
+  Changes stored_;  // what the disk has while the log does not count
+  uint64_t full_syncs_ = 0;
+  Run run_;
+};
+
+}  // namespace cobnut::cluster

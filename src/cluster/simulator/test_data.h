@@ -1,0 +1,60 @@
+// The data of a simulated machine as a log of changes, and the judge of what clients were told. A
+// place in the stream is a number of changes.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/backups/rule.h"
+
+namespace cobnut::cluster {
+
+// A write or a group record, with what the data hold after it.
+struct Change {
+  uint64_t number = 0;  // no other has it, so it also stands for all changes before it
+  int64_t written_ms = 0;
+  bool has_keys = false;
+  std::shared_ptr<const Roster> roster;
+  Place roster_place = 0;
+  std::string tokens;
+};
+using Changes = std::vector<Change>;
+
+enum class Durability : uint8_t { kNoLog, kEverysec, kAlways };
+
+// How a process ends.
+enum class Death : uint8_t {
+  kShutdown,   // its disk gets all
+  kCrash,      // what was not synced may be gone
+  kWipedData,  // only nodes.conf is left
+};
+
+// The answered writes of one group. They must all be in one line of changes.
+class Ledger {
+ public:
+  uint64_t answers() const { return answers_; }
+  uint64_t losses() const { return losses_; }
+
+  // A master with this log has answered the write at `place`. That may be late: its successor may
+  // have answered more by now.
+  void take_answer(const Changes& log, Place place) {
+    answers_++;
+    const size_t common = std::min<size_t>(place, line_.size());
+    if (common > 0 && line_[common - 1] != log[common - 1].number) {
+      losses_++;
+      line_.clear();
+    }
+    while (line_.size() < place) line_.push_back(log[line_.size()].number);
+  }
+  bool is_in(const Changes& log) const {
+    return line_.empty() ||
+           (log.size() >= line_.size() && log[line_.size() - 1].number == line_.back());
+  }
+
+ private:
+  std::vector<uint64_t> line_;
+  uint64_t answers_ = 0, losses_ = 0;
+};
+
+}  // namespace cobnut::cluster
