@@ -243,6 +243,7 @@ void Executor::begin_hold() {
 [[gnu::cold]] void Executor::record_effects() {
   if (recording_ != nullptr) return;  // time goes on for shards that were entered before
   recording_ = &effects_;
+  refused_.clear();
   effects_.begin(server_.change_listeners);
   for (const uint32_t index : entered_) effects_.attach(*server_.shards[index]);
 }
@@ -295,6 +296,8 @@ template <bool kHasModes>
   const size_t before = clock_.weighs() ? output.written() : 0;
   const Outcome outcome = kHasModes ? call.run(Way::kRun) : call.run();
   clock_.ended(request, outcome, call.reply);
+  if (outcome != Outcome::kRan) [[unlikely]]
+    spare_refused(request);
   if (clock_.weighs()) [[unlikely]]
     clock_.weigh(request, output.written() - before);
   return outcome;
@@ -336,50 +339,13 @@ void Executor::run_transaction(const Request& exec) {
   open_output(session);
   const size_t before = session.output.written();
   Call call(server_, exec, session.client, {now_ms_, &entered_mark_, recording_}, session.output);
-  if (call.run_timed(Way::kRun) != Outcome::kRan) note_refusal(session, exec, server_);
+  if (call.run_timed(Way::kRun) != Outcome::kRan) {
+    note_refusal(session, exec, server_);
+    spare_refused(exec);
+  }
   call.account(clock_);
   if (clock_.weighs()) clock_.weigh(exec, session.output.written() - before);
   note_choice_used(session);
-}
-
-void Executor::refuse(const Request& request, Bytes why, Output& output) {
-  Session& session = *request.session;
-  Reply reply(output, session.client.resp);
-  reply_refusal(request, why, reply);
-  clock_.account(request, {refused_outcome(request), 0, reply.error_code()});
-  note_refusal(session, request, server_);
-}
-
-void Executor::refuse_queued() {
-  const bool loads = !server_.lifecycle.has_data();
-  if (!loads && !server_.pause.is_busy()) return;  // it has ended meanwhile
-  // Clients that wait for eviction are refused too: the script may hold the keys that may go.
-  if (server_.pause.is_full()) waiting_.resume_paused();
-  const Bytes why = loads ? err::kLoadingData : busy_error(server_);
-  const uint32_t runs_now = loads ? kLoading : kAllowBusy;
-  for (Completion* const command : queued_) {
-    const Request request = command->request();
-    if ((request.spec->flags & runs_now) || !command->withdraw()) continue;
-    Output reply;
-    reply.open(nullptr);
-    refuse(request, why, reply);
-    reply.close();
-    complete(*request.session, reply);
-  }
-}
-
-void Executor::drop_queued() {
-  for (Completion* const command : queued_) {
-    if (!command->withdraw()) continue;
-    Output nothing;
-    complete(*command->request().session, nothing);
-  }
-  waiting_.resume_parked();
-}
-
-void refuse_queued_everywhere(Server& server) {
-  for (Executor* executor : server.executors)
-    executor->port().post_call([executor] { executor->refuse_queued(); });
 }
 
 // Gives a complete reply to its client, unless CLIENT REPLY has turned replies off.
@@ -411,6 +377,7 @@ void Executor::leave_entered() {
 
 [[gnu::cold]] void Executor::hold_replies() {
   for (const Request& request : std::span(batch_, batch_size_)) {
+    if (std::ranges::find(refused_, &request) != refused_.end()) continue;
     // PING, say, shows nothing of what others have changed.
     const bool is_exec = request.spec != nullptr && request.spec->route == Route::kQueued;
     if (request.args.key_count() > 0 || is_exec) request.session->need_log(log_needs_);
@@ -469,7 +436,7 @@ void Executor::run_solo(Session& session, Request& request) {
   close_output();
   leave_entered();
   const uint64_t needs = std::exchange(log_needs_, 0);
-  if (tells_of_keys(*request.spec)) session.need_log(needs);
+  if (tells_of_keys(*request.spec) && refused_.empty()) session.need_log(needs);
   if (session.state() == Session::State::kBlocked) waiting_.block(session);
 }
 

@@ -181,6 +181,7 @@ class Executor {
   static void hand_over(Session& session, Output& reply);
   void leave_entered();
   void record_effects();
+  void spare_refused(const Request& request);
   void hold_replies();
   void serve_entered();
   bool enter_targets(const Request& request);
@@ -248,9 +249,10 @@ class Executor {
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
   bool clients_wait_ = false;        // for keys of a shard that this batch holds
   ShardSet entered_mark_;
-  std::vector<uint32_t> entered_;  // shards that this batch holds
-  Effects* recording_ = nullptr;   // effects_, while this batch has changes recorded
-  uint64_t log_needs_ = 0;         // what the replies of this batch depend on (data_log.h)
+  std::vector<uint32_t> entered_;        // shards that this batch holds
+  Effects* recording_ = nullptr;         // effects_, while this batch has changes recorded
+  uint64_t log_needs_ = 0;               // what the replies of this batch depend on (data_log.h)
+  std::vector<const Request*> refused_;  // of this batch, if it is recorded
   Effects effects_;
   ShardSet wanted_mark_;
   std::vector<Shard*> wanted_;
