@@ -280,8 +280,8 @@ if(LTO)
   target_link_options(cobnut PRIVATE -flto=2 -O3 ${FALSE_ALARMS})
 endif()
 
-# Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, and for replicas.
-foreach(client read_through exchanges steady_writes replica_lag)
+# Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas and backups.
+foreach(client read_through exchanges steady_writes replica_lag backed_writes)
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 
@@ -336,6 +336,11 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
+
+# Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
+add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/run crash replica_dies forced no_witnesses waiting_read
+         no_backups checks --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
+set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
 add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000

@@ -9,6 +9,7 @@ FUZZ_SECONDS ?= 60
 # TESTS are ctest's options, for `make test` and `make asan-integration` as well: TESTS='-R limits'.
 TARGETS ?= all
 TESTS ?=
+BACKUPS ?=
 BENCH ?=
 CLUSTER ?=
 COMPAT ?=
@@ -139,6 +140,12 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
+
+.PHONY: backups
+backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
+	@tools/setup run test
+	@$(MAKE) --no-print-directory program
+	@tests/backups/run $(BACKUPS)
 
 simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with random faults, and one of 1,000 nodes
 	@tools/setup run

@@ -133,12 +133,15 @@ class Cluster:
                       "--repl-diskless-sync-delay", "0", "--shutdown-timeout", "0"]
         self.endings = contextlib.ExitStack()
 
+    def flags_of(self, name: str, program: str, port: int) -> list[str]:
+        return self.flags + (["--threads", "2"] if peers.is_cobnut(program) else [])
+
     def start_node(self, program: str = "") -> Node:
         """It knows no other node yet."""
         number = len(self.nodes)
         program = program or self.programs[number % len(self.programs)]
-        flags = self.flags + (["--threads", "2"] if peers.is_cobnut(program) else [])
-        node = Node(chr(ord("a") + number), program, self.folder, flags, self.endings.enter_context(reserved_ports(1)))
+        name, port = chr(ord("a") + number), self.endings.enter_context(reserved_ports(1))
+        node = Node(name, program, self.folder, self.flags_of(name, program, port), port)
         self.endings.callback(node.kill)
         self.nodes.append(node)
         assert len(node.id) == 40
@@ -146,14 +149,18 @@ class Cluster:
 
     def form(self, replicas: int = 0) -> list[Node]:
         """Starts three masters with a third of the slots each, then a replica for each of the first `replicas`."""
-        nodes = [self.start_node() for _ in range(3 + replicas)]
-        for node, slots in zip(nodes, THIRDS):
+        return self.form_groups(THIRDS, range(replicas))
+
+    def form_groups(self, ranges: Sequence[range], followed: Sequence[int]) -> list[Node]:
+        """Starts a master for each range of slots, then a replica for each number of a master in `followed`."""
+        nodes = [self.start_node() for _ in range(len(ranges) + len(followed))]
+        for node, slots in zip(nodes, ranges):
             node.order("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1])
         for epoch, node in enumerate(nodes, 1):
             node.order("CLUSTER", "SET-CONFIG-EPOCH", epoch)
         for node, other in itertools.combinations(nodes, 2):
             node.order("CLUSTER", "MEET", "127.0.0.1", other.port)
-        for master, replica in zip(nodes, nodes[3:]):
+        for master, replica in zip((nodes[number] for number in followed), nodes[len(ranges):]):
             until(f"{replica.name} knows {master.name}", lambda: master.id in replica.table())
             replica.order("CLUSTER", "REPLICATE", master.id)
         self.settle()

@@ -21,6 +21,7 @@ import sys
 import tempfile
 import time
 
+import backups
 import cluster
 import exchanges
 import hits
@@ -93,7 +94,7 @@ def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
             [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
-            replicas.ROW_NAMES + cluster.ROW_NAMES)
+            replicas.ROW_NAMES + cluster.ROW_NAMES + backups.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -273,6 +274,7 @@ class Bench:
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.keys(),
                      self.options.restart_keys or 5 * self.keys(), self.amount)
         cluster.run(self.wanted, self.ours, self.redis, self.options.rounds, self.keys(), self.amount)
+        backups.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -308,7 +310,7 @@ def main():
     parser.add_argument("--exchanges", default="build/exchanges",
                         help="the client of transactions and messages (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
-                        help="the client of the rows snapshot and replica (default %(default)s)")
+                        help="the client of the rows snapshot and replica, beside that of backup (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
     parser.add_argument("--rounds", type=int, default=3)
