@@ -142,8 +142,22 @@ def forced(grid: Grid) -> None:
     assert read(replica) == b"newest" and not master.is_master()
 
 
+def impatient(grid: Grid) -> None:
+    """so does `failover-after`"""
+    _, replica = strand(grid)
+    replica.order("CONFIG", "SET", "failover-after", 100)
+    check_goes_on(grid, replica)
+
+
 def forgotten(grid: Grid) -> None:
-    """CLUSTER FORGET of a copy that never returns ends an election that waits for it"""
+    """so does CLUSTER FORGET of the dead master"""
+    master, replica = strand(grid)
+    replica.order("CLUSTER", "FORGET", master.id)
+    check_goes_on(grid, replica)
+
+
+def two_die(grid: Grid) -> None:
+    """with one backup, the last of three copies waits for the other replica, until CLUSTER FORGET names that"""
     master, _, _, dead, replica = grid.build(Shape(3, [0, 0], 1))
     write(master, "old")
     until("all copies have the write", lambda: fact(master, "copies_behind").count("=0") == 2)

@@ -42,11 +42,11 @@ class Caller:
             reply = self.connections[node].call(*words)
         except OSError:
             reply = UNANSWERED if node in self.connections else UNSENT
-            if reply is UNANSWERED:
-                self.connections.pop(node).close()
         if isinstance(reply, resp.Error):
             del self.owners[slot]
-            if reply.startswith("MOVED"):
+            if reply.startswith("INDETERMINATE"):  # the node closes the connection after it
+                self.connections.pop(node).close()
+            elif reply.startswith("MOVED"):
                 self.owners[slot] = self.grid.node_at(int(reply.rpartition(":")[2]))
         return reply
 
