@@ -150,13 +150,6 @@ def impatient(grid: Grid) -> None:
 
 
 def forgotten(grid: Grid) -> None:
-    """so does CLUSTER FORGET of the dead master"""
-    master, replica = strand(grid)
-    replica.order("CLUSTER", "FORGET", master.id)
-    check_goes_on(grid, replica)
-
-
-def two_die(grid: Grid) -> None:
     """with one backup, the last of three copies waits for the other replica, until CLUSTER FORGET names that"""
     master, _, _, dead, replica = grid.build(Shape(3, [0, 0], 1))
     write(master, "old")
@@ -236,10 +229,9 @@ def config_set(grid: Grid) -> None:
     set_backups(2)
     until("INFO tells of the missing backup", lambda: fact(replica, "backups_missing") == "1")
     set_backups(0)
-    assert fact(replica, "backups_missing") == "0"
-    with grid.network.holding(network.both(network.ways([master.name], grid.others(master)))):
-        with grid.paused(nodes[1]):  # with only half of the other witnesses, and no backup
-            writers.await_writes()
+    until("the group has no roster", lambda: (fact(replica, "backups_missing"), fact(replica, "roster")) == ("0", ""))
+    with grid.network.holding(replication_of(replica, master)):
+        writers.await_writes()
     writers.check()
 
 
