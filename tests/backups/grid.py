@@ -25,7 +25,18 @@ class Shape(NamedTuple):
         return f"groups of {copies} nodes, backup-count {self.backups}"
 
 
+class Member(Node):
+    def ask(self, *words: object) -> object:
+        """A master that may have lost its slots closes its clients, whatever they have asked."""
+        if words[0] in ("INFO", "CLUSTER"):
+            with contextlib.suppress(ConnectionError):
+                return super().ask(*words)
+        return super().ask(*words)
+
+
 class Grid(Cluster):
+    node_type = Member
+
     def __init__(self, program: str, folder: str, timeout_ms: int) -> None:
         super().__init__([program], folder)
         self.timeout = timeout_ms / 1000

@@ -171,8 +171,8 @@ def no_witnesses(grid: Grid) -> None:
     write(master, "backed")
     grid.kill(replica)
     assert is_error(reply := master.ask("SET", KEY, "uncertain"), "INDETERMINATE"), reply
+    assert master.info("default")["cluster_replies_without_backup"] == "0"
     assert is_error(reply := master.ask("SET", OTHER_KEY, "refused"), "NOREPLICAS"), reply
-    assert fact(master, "replies_without_backup") == "0"
     grid.revive(replica)
     write(master, "backed again")
     assert read(master, OTHER_KEY) is None, "a write that got -NOREPLICAS has happened"

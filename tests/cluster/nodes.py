@@ -124,6 +124,8 @@ class Node(peers.Server):
 class Cluster:
     """Its nodes run the programs in turn."""
 
+    node_type = Node
+
     def __init__(self, programs: Sequence[str], folder: str) -> None:
         self.programs = programs
         self.folder = folder
@@ -141,7 +143,7 @@ class Cluster:
         number = len(self.nodes)
         program = program or self.programs[number % len(self.programs)]
         name, port = chr(ord("a") + number), self.endings.enter_context(reserved_ports(1))
-        node = Node(name, program, self.folder, self.flags_of(name, program, port), port)
+        node = self.node_type(name, program, self.folder, self.flags_of(name, program, port), port)
         self.endings.callback(node.kill)
         self.nodes.append(node)
         assert len(node.id) == 40
