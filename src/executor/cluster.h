@@ -15,6 +15,7 @@
 namespace cobnut {
 
 class Effects;
+class SlotMover;
 
 // The host that clients get for a node, by the option cluster-preferred-endpoint-type.
 inline Bytes endpoint_of(const NodeView& node, EndpointType type) {
@@ -54,6 +55,8 @@ class Cluster {
   virtual BusFacts bus_facts() = 0;
   // This master has come back empty. A full sync would wipe the replica that should take over.
   virtual bool refuses_replicas() const = 0;
+
+  virtual SlotMover* mover() = 0;  // nullptr only in tests
 
   // Carries the order out, and sets its field `has_keys` for that. `done` is called once, on any
   // thread, when nodes.conf is saved. No shard is needed for that.

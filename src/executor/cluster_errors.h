@@ -59,6 +59,9 @@ inline constexpr char kUnknownDirection[] = "ERR Unknown direction %.*s";
 inline constexpr char kInvalidNodePort[] = "ERR Invalid %s port specified: %.*s";
 inline constexpr char kSlotRangeBackwards[] =
     "ERR start slot number %d is greater than end slot number %d";
+inline constexpr Bytes kNoMoves = "ERR No migrations ongoing";
+inline constexpr Bytes kSyncslotsOutsideMove =
+    "ERR CLUSTER SYNCSLOTS should only be used by slot migration clients";
 
 // Redis has no such case.
 inline constexpr Bytes kOrderNeedsAllKeys =

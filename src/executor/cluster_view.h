@@ -139,6 +139,11 @@ struct SetSlot {
   std::string id;
   bool has_keys;  // in this slot
 };
+// The end of a move of whole slots: this node claims those that the source still has.
+struct TakeSlots {
+  std::vector<SlotRange> ranges;  // REQUIRES: as in AddSlots
+  std::string source;
+};
 struct BumpEpoch {};
 struct SetConfigEpoch {
   int64_t epoch;
@@ -146,7 +151,7 @@ struct SetConfigEpoch {
 struct SaveConfig {};
 
 using Any = std::variant<Meet, Forget, Replicate, Failover, Reset, AddSlots, DeleteSlots,
-                         FlushSlots, SetSlot, BumpEpoch, SetConfigEpoch, SaveConfig>;
+                         FlushSlots, SetSlot, TakeSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
 }  // namespace cluster_order
 using ClusterOrder = cluster_order::Any;
 

@@ -11,6 +11,7 @@
 #include "executor/cluster_errors.h"
 #include "executor/held_shards.h"
 #include "executor/migrate_link.h"
+#include "executor/migrator.h"
 #include "executor/remove_key.h"
 #include "rdb/codec.h"
 
@@ -115,7 +116,7 @@ class Transfer {
     for (const auto& [shard, keys] : wanted_) {
       for (const Key& key : keys) server_.cluster.slots.set_closed(slot_of(key.position), closed);
     }
-    server_.pause.set_migrating(closed);
+    server_.cluster.migrator->count_closed(closed);
   }
 
   // Takes a batch off the front of `left`.

@@ -22,7 +22,8 @@ constexpr int64_t kWarnEveryMs = 60'000;
 // Between two migrations in a row, so that the commands that have waited get their turn.
 constexpr std::chrono::milliseconds kBreak{1};
 
-// A node logs in at other nodes as it would at its master.
+}  // namespace
+
 std::vector<std::string> login_of_node(const Options& options) {
   const std::string& password =
       options.masterauth.empty() ? options.requirepass : options.masterauth;
@@ -30,8 +31,6 @@ std::vector<std::string> login_of_node(const Options& options) {
   if (options.masteruser.empty()) return {password};
   return {options.masteruser, password};
 }
-
-}  // namespace
 
 Migrator::Migrator(Server& server) : server_(server) { server.cluster.migrator = this; }
 
@@ -62,6 +61,17 @@ void Migrator::send_strays(uint16_t slot) {
   strays_due_ms_ = 0;
   if (const Status woken = wake(); !woken.ok())
     log::warning("cluster", "keys of slot %d stay on this node: %s", slot, woken.error().c_str());
+}
+
+bool Migrator::has_strays() {
+  const MutexLock lock(mutex_);
+  return !strays_.empty();
+}
+
+void Migrator::count_closed(bool closes) {
+  const MutexLock lock(mutex_);
+  closings_ += closes ? 1 : -1;
+  server_.pause.set_migrating(closings_ > 0);
 }
 
 void Migrator::end() {

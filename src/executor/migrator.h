@@ -18,6 +18,10 @@
 
 namespace cobnut {
 
+// The words after AUTH with which a node logs in at other nodes, as it would at its master. Empty:
+// there is no password.
+std::vector<std::string> login_of_node(const Options& options);
+
 class Migrator {
  public:
   explicit Migrator(Server& server);  // enters itself there
@@ -32,6 +36,10 @@ class Migrator {
   // Strays are keys that were left in a migrating slot when another master took it. They are sent
   // to the owner of the slot, again and again until it has them (I25). For a loop (I21).
   void send_strays(uint16_t slot);
+  bool has_strays();
+
+  // Commands look for closed slots while MIGRATE or a move of whole slots has closed some.
+  void count_closed(bool closes);
 
   size_t links() const { return link_count_.load(); }  // that are kept for the next migration
   // What runs or waits fails. REQUIRES: the loops still run, and nobody keeps a shard for ever.
@@ -54,6 +62,7 @@ class Migrator {
   Thread thread_ GUARDED_BY(mutex_);
   std::deque<std::pair<Migration, Done>> queue_ GUARDED_BY(mutex_);
   std::map<uint16_t, Migration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
+  int closings_ GUARDED_BY(mutex_) = 0;
   int64_t strays_due_ms_ GUARDED_BY(mutex_) = 0;
 
   // -- its thread

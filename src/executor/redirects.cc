@@ -133,7 +133,9 @@ std::string redirect_by_slot(const Question& q) {
   if (fate == Fate::kRuns)
     return std::string(in_script ? keep_to_one_slot(*q.script, needs.slot) : Bytes());
   const std::shared_ptr<const ClusterView> view = q.server.cluster.cluster->view();
-  if (view->owner_of(needs.slot) == nullptr)
+  const NodeView* const owner = view->owner_of(needs.slot);
+  // A slot that this node owns and does not serve is given away, and its target has not answered.
+  if (owner == nullptr || (fate == Fate::kMoved && owner == &view->myself()))
     return std::string(in_script ? err::kScriptSlotNotServed : err::kSlotNotServed);
   if (in_script) return script_error(fate, *q.request.spec);
   return client_error(fate, needs.slot, *view,

@@ -15,6 +15,9 @@
 
 namespace cobnut {
 
+class Keyspace;
+struct Server;
+
 using SlotSet = std::bitset<kSlots>;
 
 struct MoveOrder {
@@ -68,6 +71,18 @@ class SlotMover {
   virtual bool has_closed() const = 0;
   // The slots whose keys are here without belonging to this group. nullopt: there is none.
   virtual std::optional<SlotSet> hidden_slots() const = 0;
+};
+
+// SlotMover::hidden_slots() of the server, also outside of cluster mode. KEYS, SCAN, RANDOMKEY and
+// DBSIZE pass over these slots.
+class HiddenSlots {
+ public:
+  explicit HiddenSlots(const Server& server);
+  bool hides(Bytes key) const { return slots_ && (*slots_)[key_slot(key)]; }
+  size_t shown_keys(const Keyspace& keyspace, int db) const;  // REQUIRES: its shard is held
+
+ private:
+  std::optional<SlotSet> slots_;
 };
 
 }  // namespace cobnut

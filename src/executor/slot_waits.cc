@@ -1,7 +1,9 @@
 #include "executor/slot_waits.h"
 
+#include "executor/cluster.h"
 #include "executor/request_keys.h"
 #include "executor/server.h"
+#include "executor/slot_mover.h"
 
 namespace cobnut {
 namespace {
@@ -19,6 +21,15 @@ bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Ser
   return may;
 }
 
+bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server& server) {
+  const SlotMover* mover = server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  if (mover == nullptr || !mover->has_closed() || (spec.flags & kPubsub)) return false;
+  if (spec.flags & kRests) return true;  // a script: any key
+  bool may = false;
+  for_each_key(spec, args, [&](const Key& key) { may |= mover->is_closed(slot_of(key.position)); });
+  return may;
+}
+
 }  // namespace
 
 bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms) {
@@ -29,7 +40,8 @@ bool must_wait_for_slots(const Request& request, const Server& server, int64_t n
   bool waits = false;
   for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
     waits = waits || (lapsed && needs_lease(spec)) ||
-            (migrates && may_change_closed_slot(spec, args, server));
+            (migrates && (may_change_closed_slot(spec, args, server) ||
+                          may_use_moving_slot(spec, args, server)));
   });
   return waits;
 }

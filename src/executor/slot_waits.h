@@ -1,6 +1,7 @@
 // Which commands have to wait for their slots:
 //
 //   - While MIGRATE has closed a slot, those that may change one of its keys (I23). Reads go on.
+//   - While a move of whole slots has closed them, all that may use one of their keys (I31).
 //   - While the lease of a master has run out, all that use keys (I24).
 //
 // A command waits in its input, as under CLIENT PAUSE. One that was in the queue of a shard already

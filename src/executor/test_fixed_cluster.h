@@ -10,6 +10,7 @@ struct FixedCluster final : Cluster {
   std::shared_ptr<const ClusterView> newest_view() override { return shown; }
   BusFacts bus_facts() override { return {}; }
   bool refuses_replicas() const override { return false; }
+  SlotMover* mover() override { return nullptr; }
   void submit(ClusterOrder, Done) override {}
   Answer carry_out(ClusterOrder, Effects*) override { return {}; }
   void publish(bool, Bytes, Bytes) override {}

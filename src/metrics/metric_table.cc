@@ -576,6 +576,8 @@ const Metric kTable[] = {
      "times that replies have left without their backups: fail-on-indeterminate no"},
     {"Cluster", "cluster_election_waits_for", kInfo, of_node<&Node::waits_for>,
      "the nodes without which this node cannot become a master"},
+    {"Cluster", "cluster_moves_active", kGauge, of_node<&Node::moves>,
+     "moves of whole slots from and to this node"},
 };
 
 }  // namespace

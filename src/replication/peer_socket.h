@@ -25,8 +25,9 @@ class PeerSocket final : private Stream::Owner {
   // Takes the descriptor. nullptr: it cannot be polled.
   static PeerSocket* open(Loop& loop, int fd, Owner& owner);
   void send(Bytes bytes);
-  void rest(bool rests) { stream_.rest(rests); }  // reads nothing meanwhile
-  void close();                                   // the last call; the owner hears nothing more
+  bool is_backed_up() const { return !waiting_.empty(); }  // the socket has not taken all yet
+  void rest(bool rests) { stream_.rest(rests); }           // reads nothing meanwhile
+  void close();  // the last call; the owner hears nothing more
 
  private:
   explicit PeerSocket(Owner& owner) : stream_(*this), owner_(&owner) {}

@@ -264,6 +264,7 @@ void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& servic
   await_stopped(loops, INT64_MAX);
   if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
   ending.finish();
+  if (services.bus != nullptr) services.bus->end_moves();
   if (services.bus != nullptr) services.bus->await_jobs();
   services.migrator.end();
   services.replicator.stop_syncs();

@@ -53,6 +53,7 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       state_(settings_of(options, bus_port_), saved),
       local_(server),
       copy_(server, replicator, saved != nullptr && !saved->copy.group_id.empty()),
+      mover_(server, *this, options),
       file_(std::move(file)),
       loop_(*this),
       sockets_(loop_, *this, state_, server.channels) {
@@ -73,6 +74,7 @@ Status BusThread::start() {
       return;
     }
     start->copy = copy_.facts(monotonic_clock_ms());
+    mover_.amend(*start);
     state_.start(std::move(*start));
     tell_shards(effects);
   });
@@ -83,10 +85,11 @@ Status BusThread::start() {
   Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
-  return Ok{};
+  return mover_.start_thread();
 }
 
 void BusThread::stop(bool is_stored) {
+  mover_.stop();
   copy_.close_gate();
   if (thread_.joinable()) {
     post_call([this] { ends_ = true; });
@@ -131,6 +134,7 @@ void BusThread::post_job(std::function<void(Effects*)> job) {
 void BusThread::follow_options(const Options& before, const Options& after) {
   if (after.bind != before.bind)
     log::warning("cluster", "the bus listens on the old addresses of bind until the next start");
+  mover_.follow_options(after);
   state_.set_settings(settings_of(after, bus_port_));
   copy_.follow_options(after);
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
@@ -169,7 +173,8 @@ void BusThread::begin_order(ClusterOrder order, Done done, Effects* effects) {
 }
 
 void BusThread::tell_shards(Effects* effects) {
-  const LocalChange change = state_.begin_change();
+  LocalChange change = state_.begin_change();
+  mover_.amend(change.slots);
   if (change.role) copy_.change_role(*change.role);
   local_.apply(change, effects);
   if (change.roster) copy_.write_roster(*change.roster);

@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "base/thread.h"
+#include "cluster/moves/mover.h"
 #include "cluster/runtime/bus_sockets.h"
 #include "cluster/runtime/local_copy.h"
 #include "cluster/runtime/local_node.h"
@@ -37,6 +38,8 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   void stop(bool is_stored);
   // Waits for the jobs on the loops. REQUIRES: the shards are free, and no command begins any more.
   void await_jobs() const;
+  // The same for the thread that moves slots.
+  void end_moves() { mover_.end(); }
   ~BusThread() override;
 
   // What CONFIG SET has changed takes effect. Any thread.
@@ -47,6 +50,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   std::shared_ptr<const ClusterView> newest_view() override { return state_.newest_view(); }
   BusFacts bus_facts() override { return state_.bus_facts(); }
   bool refuses_replicas() const override { return refuses_replicas_.load(); }
+  SlotMover* mover() override { return &mover_; }
   void submit(ClusterOrder order, Done done) override;
   Answer carry_out(ClusterOrder order, Effects* effects) override;
   void publish(bool is_sharded, Bytes channel, Bytes message) override;
@@ -85,6 +89,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   SharedState state_;
   LocalNode local_;
   LocalCopy copy_;
+  Mover mover_;
 
   // -- any thread
   std::atomic<bool> refuses_replicas_{false};

@@ -92,6 +92,29 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
   return done();
 }
 
+// The epoch is always a new one, because the source may have that of this node too.
+Outcome take_moved_slots(BusContext& bus, const order::TakeSlots& take) {
+  Node& myself = bus.myself();
+  if (!myself.is_master()) return Error{"This node is no master"};
+  std::vector<uint16_t> slots;
+  for (const SlotRange& range : take.ranges) {
+    for (uint16_t slot = range.first; slot <= range.last; slot++) {
+      const Node* owner = bus.slots.owner(slot);
+      if (owner == &myself) continue;
+      if (owner != nullptr && owner->id.bytes() != take.source)
+        return Error{"Slots are no longer owned by source node"};
+      slots.push_back(slot);
+    }
+  }
+  for (const uint16_t slot : slots) {
+    bus.slots.end_move(slot);
+    bus.slots.assign(slot, &myself);
+  }
+  if (!slots.empty()) myself.config_epoch = ++bus.current_epoch;
+  bus.announces = true;
+  return done();
+}
+
 struct Clerk {
   BusContext& bus;
   Election& election;
@@ -193,6 +216,8 @@ struct Clerk {
     bus.slots.end_move(set.slot);
     return done();
   }
+
+  Outcome operator()(const order::TakeSlots& take) const { return take_moved_slots(bus, take); }
 
   Outcome operator()(const order::BumpEpoch&) const {
     const char* word = bump_epoch(bus) ? "BUMPED " : "STILL ";

@@ -5,13 +5,15 @@
 #include "commands/families.h"
 #include "executor/cluster_errors.h"
 #include "executor/server.h"
+#include "executor/slot_mover.h"
 
 namespace cobnut {
 namespace {
 
 void cmd_dbsize(Context& cx, Args) {
+  const HiddenSlots hidden(cx.server);
   size_t keys = 0;
-  for (Shard* shard : cx.keys.shards()) keys += shard->keyspace.size(cx.keys.db());
+  for (Shard* shard : cx.keys.shards()) keys += hidden.shown_keys(shard->keyspace, cx.keys.db());
   cx.reply.integer(static_cast<int64_t>(keys));
 }
 

@@ -11,6 +11,7 @@
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 #include "executor/server.h"
+#include "executor/slot_mover.h"
 
 namespace cobnut {
 namespace {
@@ -22,10 +23,11 @@ void reply_keys(Context& cx, const std::vector<Bytes>& keys) {
 
 void cmd_keys(Context& cx, Args args) {
   const ScanPattern pattern{args[1]};
+  const HiddenSlots hidden(cx.server);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
   for (Shard* shard : cx.keys.shards()) {
     shard->keyspace.for_each(cx.keys.db(), [&](Bytes key, const Entry&) {
-      if (pattern.takes(key)) keys.push_back(key);
+      if (pattern.takes(key) && !hidden.hides(key)) keys.push_back(key);
     });
   }
   reply_keys(cx, keys);
@@ -45,8 +47,9 @@ void cmd_scan(Context& cx, Args args) {
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.words().subspan(2), ScanExtra::kType, &options)) return;
   std::vector<Bytes> keys;
+  const HiddenSlots hidden(cx.server);
   const uint64_t next = walk_keys(cx, *cursor, options.count, [&](Bytes key, const Entry& entry) {
-    if (!options.pattern.takes(key)) return;
+    if (!options.pattern.takes(key) || hidden.hides(key)) return;
     if (!options.type || equal_ignore_case(*options.type, type_name(entry.type())))
       keys.push_back(key);
   });
@@ -60,6 +63,7 @@ void cmd_scan(Context& cx, Args args) {
 void cmd_randomkey(Context& cx, Args) {
   constexpr int kDrawsMax = 1000;  // against a database full of due keys
   const int db = cx.keys.db();
+  const HiddenSlots hidden(cx.server);
   std::string key;
   for (int draw = 0; draw < kDrawsMax; ++draw) {
     size_t total = 0;
@@ -73,11 +77,13 @@ void cmd_randomkey(Context& cx, Args) {
         continue;
       }
       if (!shard->keyspace.random_key(db, fast_random(), &key)) break;
+      if (hidden.hides(key)) break;
       if (cx.keys.peek(Key(key))) return cx.reply.bulk(key);
       break;
     }
   }
-  const bool drawn = !key.empty() && cx.keys.shards()[0]->keyspace.expiry_paused();
+  const bool drawn =
+      !key.empty() && !hidden.hides(key) && cx.keys.shards()[0]->keyspace.expiry_paused();
   drawn ? cx.reply.bulk(key) : cx.reply.null();
 }
 

@@ -14,6 +14,7 @@
 #include "config/option_table.h"
 #include "executor/cluster.h"
 #include "executor/migrator.h"
+#include "executor/slot_mover.h"
 #include "keyspace/collection.h"
 #include "keyspace/compaction.h"
 #include "memory/large.h"
@@ -179,6 +180,8 @@ void gather_cluster(const Server& server, MetricFacts& facts) {
   facts.cluster.serves = !server.cluster.is_down.load() &&
                          monotonic_clock_ms() < server.cluster.serves_until_ms.load();
   gather_backups(server, facts.cluster);
+  if (const SlotMover* mover = server.cluster.cluster->mover())
+    facts.cluster.moves = mover->active();
 }
 
 void gather_channels(Server& server, MetricFacts& facts) {

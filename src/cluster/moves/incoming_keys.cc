@@ -1,0 +1,136 @@
+#include "cluster/moves/incoming_keys.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "command/request.h"
+#include "command/table.h"
+#include "executor/held_shards.h"
+#include "replication/converter.h"
+#include "resp/parser.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kShownBytes = 128;  // of the source's words, in errors
+
+// Whether the key is the same afterwards, whatever it was before.
+bool replaces_key(const CommandSpec& spec, std::span<const Bytes> words) {
+  if (spec.name == "set")
+    return words.size() == 3 || (words.size() == 5 && equal_ignore_case(words[3], "pxat"));
+  return spec.name == "del" || spec.name == "unlink" || spec.name == "restore";
+}
+
+// The same for the members that it names.
+bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
+  constexpr Bytes kNames[] = {"hdel", "hmset", "hset", "srem", "zrem"};
+  if (spec.name == "hsetex") return equal_ignore_case(words[2], "pxat");
+  return std::ranges::find(kNames, spec.name) != std::end(kNames);
+}
+
+}  // namespace
+
+IncomingKeys::IncomingKeys(const MoveContext& context, const SlotSet& slots)
+    : context_(context), slots_(slots), replay_(context.server) {
+  run_with_all_shards(context_.server, [this] {
+    context_.server.change_listeners.add(*this);
+  }).wait();
+}
+
+IncomingKeys::~IncomingKeys() {
+  run_with_all_shards(context_.server, [this] {
+    context_.server.change_listeners.remove(*this);
+  }).wait();
+}
+
+Status IncomingKeys::apply(std::span<const Bytes> words, Effects* effects) {
+  constexpr Bytes kMark = replication::Converter::kHiddenMark;
+  const auto is = [&](Bytes name) { return equal_ignore_case(words[0], name); };
+  if (is("multi") || is("exec")) {
+    is_in_transaction_ = is("multi");
+  } else if (is("select") && words.size() == 2) {
+    is_in_other_database_ = words[1] != "0";
+  } else if (is("echo") && words.size() == 2 && words[1].starts_with(kMark)) {
+    RequestParser parser;
+    Arena arena;
+    const RequestParser::Outcome read =
+        parser.next(words[1].substr(kMark.size()), {.bulk_bytes_max = UINT32_MAX}, arena);
+    if (read != RequestParser::Outcome::kRequest || parser.words().empty())
+      return Error{"The source has sent a malformed command"};
+    return run(parser.words(), effects);
+  } else if (!is("ping") && !is("spublish")) {
+    return run(words, effects);
+  }
+  return Ok{};
+}
+
+Status IncomingKeys::run(std::span<const Bytes> words, Effects* effects) {
+  const auto failure = [&](const std::string& why) {
+    return Error{"The command " + printable(words[0], kShownBytes) + " of the source " + why};
+  };
+  const CommandSpec* const spec = replay_.row_of(words);
+  if (spec == nullptr || spec->route == Route::kLoop || !routable(spec, words))
+    return failure("cannot run here");
+  if (is_in_other_database_) return failure("is not for database 0, the only one here");
+  const KeyRange range = spec->keys.first == 0 ? KeyRange{} : key_range(*spec, words);
+  if (range.count == 0) return failure("names no key");
+  keys_.clear();
+  for (size_t i = 0; i < range.count; i++) {
+    const uint32_t slot = slot_of(keys_.emplace_back(words[range.first + i * range.step]).position);
+    if (!slots_[slot] || context_.server.cluster.slots.state(slot) != SlotState::kElsewhere)
+      return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
+  }
+  if (!may_run(*spec, words)) return Ok{};
+  Result<std::string> ran = replay_.run_request(words, 0, effects);
+  if (!ran.ok()) return failure("cannot run here");
+  return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
+}
+
+bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words) {
+  const MutexLock lock(mutex_);
+  if (gone_.empty()) return true;
+  if (replaces_key(spec, words)) {
+    for (const Key& key : keys_) {
+      if (gone_.erase(key.position) > 0) stale_.erase(std::string(key.bytes));
+    }
+    return true;
+  }
+  const bool misses = std::ranges::any_of(keys_, [&, &gone = gone_](const Key& key) {
+    const auto found = gone.find(key.position);
+    return found != gone.end() &&
+           (found->second != Gone::kMembers || !replaces_members(spec, words));
+  });
+  if (!misses) return true;
+  for (const Key& key : keys_) {
+    Gone& how = gone_.try_emplace(key.position, Gone::kExpired).first->second;
+    if (how != Gone::kEvicted) stale_.emplace(key.bytes);
+  }
+  return false;
+}
+
+void IncomingKeys::hear(const Effects& effects) {
+  for (const Effects::Change& change : effects.changes()) {
+    const Event event = change.event;
+    const bool is_of_members =
+        event == Event::kHexpired || event == Event::kSexpired || event == Event::kZexpired;
+    // A key goes with its last member, and no command of the source has asked for that.
+    const bool is_removed = change.kind == Mutation::Kind::kRemoved && !effects.nothing_due();
+    if (!is_of_members && !is_removed && !change.is_whole()) continue;
+    const MutexLock lock(mutex_);
+    if (change.is_whole()) problem_ = "Data was flushed";
+    if (gone_.size() >= kGoneMax) problem_ = "Too many keys were evicted or have expired here";
+    if (!problem_.empty() || !slots_[slot_of(change.key.position)]) continue;
+    const Gone how = event == Event::kEvicted ? Gone::kEvicted
+                     : is_removed             ? Gone::kExpired
+                                              : Gone::kMembers;
+    Gone& noted = gone_[change.key.position];
+    noted = std::max(noted, how);
+  }
+}
+
+std::string IncomingKeys::problem() {
+  const MutexLock lock(mutex_);
+  return problem_;
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,59 @@
+// Stores at the target what the source sends.
+//
+// The target expires and evicts these keys like all others. So a change may find that its key, or a
+// member of it, is gone here and not at the source. Such a change is left out. An evicted key then
+// stays away. An expired one is stale, until the source removes it or sends all of it.
+//
+// Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.
+#pragma once
+
+#include <set>
+#include <span>
+#include <string>
+#include <unordered_map>
+
+#include "base/mutex.h"
+#include "cluster/moves/move_context.h"
+#include "command/change_listeners.h"
+#include "executor/replay.h"
+
+namespace cobnut::cluster {
+
+class IncomingKeys final : private ChangeListener {
+ public:
+  static constexpr size_t kGoneMax = 1'000'000;  // keys, at about 40 bytes each
+
+  // Both wait for all shards.
+  IncomingKeys(const MoveContext& context, const SlotSet& slots);
+  ~IncomingKeys() override;
+  IncomingKeys(const IncomingKeys&) = delete;
+  IncomingKeys& operator=(const IncomingKeys&) = delete;
+
+  // REQUIRES: all shards are held. It leaves their time at 0.
+  Status apply(std::span<const Bytes> words, Effects* effects);
+  bool is_in_transaction() const { return is_in_transaction_; }
+
+  std::set<std::string, std::less<>> take_stale() { return std::exchange(stale_, {}); }
+  std::string problem();  // why this node can never have all; empty: it can
+
+ private:
+  enum class Gone : uint8_t { kMembers, kExpired, kEvicted };
+
+  void hear(const Effects& effects) override;
+  bool wants_records() const override { return false; }
+  Status run(std::span<const Bytes> words, Effects* effects);
+  bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
+
+  const MoveContext& context_;
+  const SlotSet slots_;
+  Replay replay_;
+  bool is_in_transaction_ = false, is_in_other_database_ = false;
+  std::vector<Key> keys_;  // of the request that runs
+  std::set<std::string, std::less<>> stale_;
+
+  Mutex mutex_;
+  std::unordered_map<Position, Gone> gone_ GUARDED_BY(mutex_);
+  std::string problem_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,56 @@
+// What other threads see of the moves of this node: their facts, and the slots that are closed. The
+// mover's thread writes it, except that any thread may add a move. Any thread reads.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "base/mutex.h"
+#include "executor/slot_mover.h"
+
+namespace cobnut::cluster {
+
+class MoveBoard {
+ public:
+  static constexpr size_t kActiveMax = 256;
+  static constexpr size_t kEndedMax = 1000;  // that are remembered
+
+  struct Entry {
+    MoveFacts facts;
+    SlotSet slots;
+    bool is_cancelled = false;  // that was asked for
+  };
+  // Adds all or none: no slot may be in two active moves of one direction.
+  Status add(const std::vector<Entry>& entries);
+  Status has_room_for(const Entry& entry) const;
+  // These two do nothing when the move has ended.
+  void set_state(const std::string& name, Bytes state);
+  void end(const std::string& name, MoveFacts::End end, const std::string& message);
+  void acknowledge(const std::string& name);
+
+  bool cancel_exports();  // false: none is active
+  bool take_cancel(const std::string& name);
+
+  size_t active() const;
+  std::optional<MoveFacts> last_export() const;
+  std::vector<MoveFacts> all() const;
+
+  void set_closed(const SlotSet& slots, bool closed);  // once with true, then once with false
+  bool is_closed(uint32_t slot) const { return closed_[slot].load(); }
+  bool has_closed() const { return closings_.load() > 0; }
+
+ private:
+  Entry* find(const std::string& name) NEEDS(mutex_);
+  Status fits(const Entry& entry) const NEEDS(mutex_);
+
+  mutable Mutex mutex_;
+  std::vector<Entry> active_ GUARDED_BY(mutex_);    // the newest last
+  std::deque<MoveFacts> ended_ GUARDED_BY(mutex_);  // the newest first
+
+  std::array<std::atomic<bool>, kSlots> closed_{};
+  std::atomic<int> closings_{0};
+};
+
+}  // namespace cobnut::cluster

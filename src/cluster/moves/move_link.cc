@@ -1,0 +1,113 @@
+#include "cluster/moves/move_link.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "base/text.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr size_t kWriteBytes = 256 << 10;             // at once; below PeerSocket::kWaitingMax
+constexpr size_t kUnreadMax = 1 << 20;                // above it the other side has to wait
+constexpr size_t kRequestBytesMax = size_t{4} << 30;  // one value
+constexpr size_t kLineBytesMax = 4096;
+
+}  // namespace
+
+MoveLink::MoveLink(Loop& loop, int fd) : loop_(loop), heard_ms_(monotonic_clock_ms()) { open(fd); }
+
+MoveLink::MoveLink(Loop& loop, LoopPort& port, ConnectTo to)
+    : loop_(loop), heard_ms_(monotonic_clock_ms()) {
+  connecting_ = replication::Connecting::begin(
+      std::move(to), port, [this](Result<int> fd) { fd.ok() ? open(*fd) : end(fd.error()); });
+}
+
+MoveLink::~MoveLink() { end({}); }
+
+void MoveLink::open(int fd) {
+  socket_ = replication::PeerSocket::open(loop_, fd, *this);
+  if (socket_ == nullptr) end("its socket cannot be polled");
+}
+
+void MoveLink::on_lost(const std::string& why) {
+  socket_ = nullptr;
+  end(why);
+}
+
+void MoveLink::end(const std::string& why) {
+  if (socket_ != nullptr) std::exchange(socket_, nullptr)->close();
+  if (problem_.empty()) problem_ = why;
+}
+
+// ---- sending
+
+void MoveLink::send(std::span<const std::string> words) {
+  out_ += "*" + std::to_string(words.size()) + "\r\n";
+  for (const std::string& word : words)
+    out_.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
+}
+
+void MoveLink::say(Bytes step, Bytes argument) {
+  const std::string words[] = {"CLUSTER", "SYNCSLOTS", std::string(step), std::string(argument)};
+  send(words);
+}
+
+void MoveLink::say(Bytes step) {
+  const std::string words[] = {"CLUSTER", "SYNCSLOTS", std::string(step)};
+  send(words);
+}
+
+void MoveLink::flush() {
+  while (socket_ != nullptr && unsent() > 0 && !socket_->is_backed_up()) {
+    const Bytes piece = Bytes(out_).substr(sent_, kWriteBytes);
+    sent_ += piece.size();
+    socket_->send(piece);
+  }
+  if (sent_ >= unsent()) out_.erase(0, std::exchange(sent_, 0));
+  const bool rests = !is_drained_ && in_.size() - read_ > kUnreadMax;
+  if (socket_ != nullptr && std::exchange(rests_, rests) != rests) socket_->rest(rests);
+}
+
+// ---- receiving
+
+void MoveLink::on_bytes(Bytes bytes) {
+  if (read_ >= in_.size() - read_) in_.erase(0, std::exchange(read_, 0));
+  in_.append(bytes);
+  is_drained_ = false;
+  heard_ms_ = monotonic_clock_ms();
+  if (in_.size() - read_ > kRequestBytesMax) end("a request is too long");
+}
+
+std::optional<std::string> MoveLink::read_line() {
+  const Bytes rest = Bytes(in_).substr(read_);
+  const size_t size = rest.find("\r\n");
+  if (size == Bytes::npos) {
+    if (rest.size() > kLineBytesMax) end("a reply is too long");
+    return std::nullopt;
+  }
+  read_ += size + 2;
+  return std::string(rest.substr(0, size));
+}
+
+std::span<const Bytes> MoveLink::read_request() {
+  while (read_ < in_.size()) {
+    arena_.reset();
+    const RequestParser::Outcome outcome =
+        parser_.next(Bytes(in_).substr(read_), {.bulk_bytes_max = UINT32_MAX}, arena_);
+    if (outcome == RequestParser::Outcome::kError) problem_ = parser_.error();
+    if (outcome != RequestParser::Outcome::kRequest) break;
+    read_ += parser_.consumed();
+    if (!parser_.words().empty()) return parser_.words();
+  }
+  is_drained_ = true;
+  return {};
+}
+
+std::string step_of(std::span<const Bytes> words) {
+  const bool is_step = words.size() >= 3 && equal_ignore_case(words[0], "cluster") &&
+                       equal_ignore_case(words[1], "syncslots");
+  return is_step ? to_upper(words[2]) : std::string();
+}
+
+}  // namespace cobnut::cluster

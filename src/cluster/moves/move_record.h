@@ -1,0 +1,51 @@
+// What a group remembers of a move. It is a group record (executor/group_records.h) named
+// "move:<name>", so a new or restarted master has it. Its value is a line such as
+//
+//   given <id of the other master> <id of its group> 0-99 200-200
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "executor/slot_mover.h"
+
+namespace cobnut::cluster {
+
+struct MoveRecord {
+  enum class Kind : uint8_t {
+    kGiven,     // at the source: only the target may serve the slots, unless it refuses
+    kArriving,  // at the target: the keys are not complete
+    kTaken,     // at the target: they are, and the source has granted the slots
+    kDropped,   // the keys are to be dropped: the target refuses, or the source has lost the slots
+  };
+  static constexpr Bytes kPrefix = "move:";
+
+  std::string name;
+  Kind kind = Kind::kArriving;
+  std::string peer, peer_group;
+  SlotSet slots;
+
+  bool operator==(const MoveRecord&) const = default;
+};
+
+std::string value_of(const MoveRecord& record);
+// nullopt: it is another kind of group record, or malformed.
+std::optional<MoveRecord> read_move_record(Bytes full_name, Bytes value);
+
+SlotSet slots_in(std::span<const SlotRange> ranges);
+std::vector<SlotRange> ranges_of(const SlotSet& slots);  // ascending
+std::string ranges_text(const SlotSet& slots);           // "0-99 200-200"
+
+// The slots of the set for which `is_chosen` says true.
+template <typename Predicate>
+SlotSet slots_where(const SlotSet& slots, const Predicate& is_chosen) {
+  SlotSet chosen;
+  for (uint32_t slot = 0; slot < kSlots; slot++) {
+    if (slots[slot] && is_chosen(slot)) chosen.set(slot);
+  }
+  return chosen;
+}
+
+}  // namespace cobnut::cluster

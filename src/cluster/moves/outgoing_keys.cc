@@ -1,0 +1,122 @@
+#include "cluster/moves/outgoing_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "executor/held_shards.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kWalkUs = 200;     // for which a shard is held
+constexpr size_t kKeysPerLook = 16;  // at the clock
+
+void append_words(std::string& to, std::initializer_list<Bytes> words) {
+  append_record(to, {.words = std::span(words.begin(), words.size())});
+}
+
+void append_key(std::string& to, const Keyspace& home, Bytes name, const Entry& entry) {
+  std::string value;
+  append_record(to, record_of_value(home, home.now_ms(), 0, name, entry, &value));
+  if (entry.stays()) append_words(to, {"stick", name});
+}
+
+}  // namespace
+
+OutgoingKeys::OutgoingKeys(const MoveContext& context, const SlotSet& slots)
+    : context_(context), slots_(slots), walks_(context.server.shards.size()) {
+  run_with_all_shards(context_.server, [this] {
+    context_.server.change_listeners.add(*this);
+  }).wait();
+}
+
+OutgoingKeys::~OutgoingKeys() {
+  run_with_all_shards(context_.server, [this] {
+    context_.server.change_listeners.remove(*this);
+  }).wait();
+}
+
+// False: the rest of the shard has none of the slots.
+bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace) {
+  const ScanPoint at = scan_point(cursor_);
+  const uint32_t end = keyspace.first_slot() + keyspace.slot_count();
+  uint32_t slot = at.slot;
+  while (slot < end && !slots_[slot]) slot++;
+  const bool is_begun = at.width_log2 != ScanPoint::kUnknown;
+  if (!is_begun || slot >= at.slot + (1u << at.width_log2)) cursor_ = scan_cursor_at(slot);
+  return slot < end;
+}
+
+void OutgoingKeys::walk() {
+  Keyspace& keyspace = context_.server.shards[shard_]->keyspace;
+  Walk& walk = walks_[shard_];
+  bool is_over = !skip_to_own_slots(keyspace);
+  with_shard(context_.server, shard_, [&] {
+    std::string records;
+    const auto visit = [&](Bytes name, const Entry& entry) {
+      const Position position = key_position(name);
+      if (slots_[slot_of(position)] && !walk.progress.has_passed(position))
+        append_key(records, keyspace, name, entry);
+    };
+    for (const int64_t until_us = monotonic_clock_us() + kWalkUs; !is_over;) {
+      cursor_ = keyspace.scan(0, cursor_, kKeysPerLook, visit);
+      is_over = cursor_ == kScanEnd || !skip_to_own_slots(keyspace);
+      if (!is_over) walk.progress.rest_at(cursor_);
+      if (monotonic_clock_us() >= until_us) break;
+    }
+    walk.is_over = is_over;
+    add(records);
+  });
+  if (is_over && ++shard_ < walks_.size())
+    cursor_ = scan_cursor_at(context_.server.shards[shard_]->keyspace.first_slot());
+}
+
+void OutgoingKeys::add_key(Bytes name) {
+  const Key key(name);
+  if (!slots_[slot_of(key.position)]) return;
+  Keyspace& keyspace = context_.server.shards.of(key.position).keyspace;
+  const Found found = keyspace.peek(0, key);
+  std::string records;
+  found ? append_key(records, keyspace, name, *found.entry) : append_words(records, {"del", name});
+  add(records);
+}
+
+// The target hides the keys until it has all, so a transaction need not stay one.
+void OutgoingKeys::hear(const Effects& effects) {
+  if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) {
+    const MutexLock lock(mutex_);
+    problem_ = "Data was flushed";
+  }
+  std::string records;
+  std::vector<Bytes> words;
+  Record record;
+  for (Bytes left = effects.records(); hears_ && read_record(&left, &words, &record);) {
+    if (!record.has_key()) continue;
+    const Position position = key_position(record.key_name());
+    if (!slots_[slot_of(position)]) continue;
+    const Walk& walk = walks_[context_.server.shards.index_of(position)];
+    if (!walk.is_over && !walk.progress.has_passed(position)) continue;
+    record.flags &= static_cast<uint8_t>(~Record::kJoined);
+    append_record(records, record);
+  }
+  if (!records.empty()) add(records);
+}
+
+void OutgoingKeys::add(const std::string& records) {
+  const MutexLock lock(mutex_);
+  if (records_.size() > kWaitingMax) problem_ = "The slots change faster than the target reads";
+  if (problem_.empty()) records_.append(records);
+}
+
+std::string OutgoingKeys::take() {
+  const MutexLock lock(mutex_);
+  return std::exchange(records_, {});
+}
+
+std::string OutgoingKeys::problem() {
+  const MutexLock lock(mutex_);
+  return problem_;
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,62 @@
+// What the source sends: the keys of some slots, and their changes. No snapshot is needed. A walk
+// goes over the slots in slices. A change is sent if the walk has passed its key. Otherwise the
+// walk finds the new value later.
+//
+// Owner: the mover's thread. Holders of shards add the changes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/moves/move_context.h"
+#include "command/change_listeners.h"
+#include "command/record.h"
+#include "keyspace/scan_progress.h"
+
+namespace cobnut::cluster {
+
+class OutgoingKeys final : private ChangeListener {
+ public:
+  static constexpr size_t kWaitingMax = 256 << 20;  // bytes of changes that the target is behind
+
+  // Both wait for all shards.
+  OutgoingKeys(const MoveContext& context, const SlotSet& slots);
+  ~OutgoingKeys() override;
+  OutgoingKeys(const OutgoingKeys&) = delete;
+  OutgoingKeys& operator=(const OutgoingKeys&) = delete;
+
+  bool is_walked() const { return shard_ == walks_.size(); }
+  void walk();            // one slice. REQUIRES: !is_walked()
+  std::string take();     // the records (command/record.h) since the last call
+  std::string problem();  // why the target can never have all; empty: it can
+
+  // -- REQUIRES: all shards are held
+  void add_key(Bytes name);  // as it is now, or its removal
+  void end_changes() { hears_ = false; }
+
+ private:
+  // Only the holder of its shard touches it.
+  struct Walk {
+    ScanProgress progress;
+    bool is_over = false;
+  };
+
+  void hear(const Effects& effects) override;
+  bool wants_records() const override { return true; }
+  bool skip_to_own_slots(const Keyspace& keyspace);
+  void add(const std::string& records);
+
+  const MoveContext& context_;
+  const SlotSet slots_;
+  std::vector<Walk> walks_;  // by shard
+  size_t shard_ = 0;         // that is being walked
+  uint64_t cursor_ = 0;      // in it
+  bool hears_ = true;
+
+  Mutex mutex_;
+  std::string records_ GUARDED_BY(mutex_);
+  std::string problem_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut::cluster

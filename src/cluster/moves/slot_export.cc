@@ -1,0 +1,326 @@
+#include "cluster/moves/slot_export.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "cluster/moves/incoming_keys.h"
+#include "cluster/moves/move_rules.h"
+#include "executor/migrator.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using End = MoveFacts::End;
+
+constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests
+constexpr int64_t kConnectMs = 5000;
+constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
+constexpr size_t kReplyShown = 200;  // bytes
+
+}  // namespace
+
+SlotExport::SlotExport(MoveContext& context, MoveRecord record, bool is_given)
+    : context_(context),
+      record_(std::move(record)),
+      role_(context.server.replication.epoch.load()),
+      is_cobnut_(is_given) {
+  is_given ? enter(Phase::kGiven, "failover-granted") : enter(Phase::kConnecting, "connecting");
+}
+
+void SlotExport::enter(Phase phase, Bytes state) {
+  phase_ = phase;
+  entered_ms_ = monotonic_clock_ms();
+  context_.board.set_state(name(), state);
+}
+
+int64_t SlotExport::end(End how, const std::string& message) {
+  open_slots();
+  context_.board.end(name(), how, message);
+  return kOver;
+}
+
+int64_t SlotExport::step(int64_t now_ms) {
+  if (link_ != nullptr) read(now_ms);
+  const std::shared_ptr<const ClusterView> view = context_.cluster.view();
+  const int64_t next = phase_ == Phase::kLeft    ? release(now_ms)
+                       : phase_ == Phase::kGiven ? hand_over(*view, now_ms)
+                                                 : send(*view, now_ms);
+  if (link_ == nullptr) return next;
+  link_->flush();
+  return link_->unsent() > 0 && link_->problem().empty() ? std::min(next, kSoon) : next;
+}
+
+// ---- the link
+
+void SlotExport::connect(const NodeView& target, int64_t now_ms) {
+  link_ = std::make_unique<MoveLink>(
+      context_.loop, context_.port,
+      ConnectTo{target.ip, target.port, context_.settings.from, kConnectMs});
+  linked_to_ = target.id;
+  connected_ms_ = now_ms;
+  granted_ms_ = 0;
+  refusal_.clear();
+  std::vector<std::string> words = context_.settings.login;
+  words.insert(words.begin(), "AUTH");
+  replies_due_ = words.size() > 1 ? 2 : 1;
+  words.size() > 1 ? link_->send(words) : introduce();
+}
+
+void SlotExport::introduce() {
+  std::vector<std::string> words = {"CLUSTER",
+                                    "SYNCSLOTS",
+                                    phase_ == Phase::kGiven ? "RESUME" : "ESTABLISH",
+                                    "SOURCE",
+                                    context_.cluster.view()->myself().id,
+                                    "NAME",
+                                    name(),
+                                    "SLOTSRANGE"};
+  for (const SlotRange& range : ranges_of(record_.slots)) {
+    words.push_back(std::to_string(range.first));
+    words.push_back(std::to_string(range.last));
+  }
+  link_->send(words);
+}
+
+void SlotExport::read(int64_t now_ms) {
+  while (replies_due_ > 0) {
+    const std::optional<std::string> line = refusal_.empty() ? link_->read_line() : std::nullopt;
+    if (!line) return;
+    if (!line->starts_with('+')) {
+      refusal_ = "The target has replied " + printable(*line, kReplyShown);
+    } else if (--replies_due_ == 1) {
+      introduce();
+    } else {
+      acknowledged_ms_ = 0;
+    }
+  }
+  if (now_ms - acknowledged_ms_ >= kAckEveryMs && link_->unsent() <= kUnsentMax) {
+    link_->say("ACK");
+    acknowledged_ms_ = now_ms;
+  }
+  for (auto words = link_->read_request(); !words.empty(); words = link_->read_request())
+    take_step(words);
+}
+
+void SlotExport::take_step(std::span<const Bytes> words) {
+  const std::string step = step_of(words);
+  if (step == "ACK") {
+    context_.board.acknowledge(name());
+  } else if (step == "CAPA") {
+    is_cobnut_ |= words.size() > 3 && words[3] == "cobnut";
+  } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kStreaming) {
+    wants_pause_ = true;
+  } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kClosed) {
+    wants_keys_ = true;
+  } else if (step == "RESEND" && words.size() == 4 &&
+             wanted_keys_.size() < IncomingKeys::kGoneMax) {
+    wanted_keys_.emplace_back(words[3]);
+  } else if (step == "REQUEST-FAILOVER" && phase_ == Phase::kClosed) {
+    wants_slots_ = true;
+  } else if (step == "REFUSED" && phase_ == Phase::kGiven) {
+    refuses_ = true;
+  } else if (step == "FAILED" && words.size() == 4) {
+    refusal_ = "The target has given up: " + printable(words[3], kReplyShown);
+  } else {
+    refusal_ = "The target has sent " + printable(step.empty() ? words[0] : step, kReplyShown) +
+               " out of turn";
+  }
+}
+
+std::string SlotExport::link_problem(int64_t now_ms) const {
+  if (!refusal_.empty()) return refusal_;
+  if (!link_->problem().empty()) return "Connection lost to target: " + link_->problem();
+  const bool is_silent = now_ms - link_->heard_ms() > context_.settings.silence_ms;
+  return is_silent ? "The target has been silent for longer than repl-timeout" : "";
+}
+
+// ---- before the slots are given
+
+int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
+  if (context_.board.take_cancel(name())) return end(End::kCancelled);
+  // A walk over all slots is too dear for each slice, and close_slots() looks again.
+  if (now_ms - checked_ms_ >= kLater) {
+    checked_ms_ = now_ms;
+    if (!serves_all()) return end(End::kFailed, "Slots are no longer owned by myself");
+  }
+  const NodeView* const target = view.find(record_.peer);
+  if (target == nullptr || target->has(node_flag::kFailed))
+    return end(End::kFailed, "The target has failed, or has left the cluster");
+  if (link_ == nullptr) connect(*target, now_ms);
+  std::string problem = link_problem(now_ms);
+  if (problem.empty() && keys_ != nullptr) problem = keys_->problem();
+  if (!problem.empty()) return end(End::kFailed, problem);
+  if (replies_due_ > 0) return kLater;
+  if (phase_ == Phase::kConnecting) {
+    link_->say("CAPA", "cobnut");
+    keys_ = std::make_unique<OutgoingKeys>(context_, record_.slots);
+    converter_ = std::make_unique<replication::Converter>(*link_);
+    converter_->set_know_field_deadlines(true);
+    enter(Phase::kSnapshot, "snapshotting");
+  }
+  return phase_ == Phase::kClosed ? await_request(now_ms) : send_keys();
+}
+
+bool SlotExport::serves_all() const {
+  return context_.leads(role_) &&
+         context_.in_state(record_.slots, SlotState::kServed) == record_.slots;
+}
+
+int64_t SlotExport::send_keys() {
+  if (link_->unsent() > kUnsentMax) return kSoon;
+  const bool is_caught_up = link_->unsent() == 0;
+  if (phase_ == Phase::kSnapshot) keys_->walk();
+  const bool closes = wants_pause_ && is_caught_up && close_slots();
+  converter_->convert(keys_->take());
+  if (closes) {
+    link_->say("PAUSED");
+    enter(Phase::kClosed, "failover-paused");
+    closed_ms_ = entered_ms_;
+  } else if (phase_ == Phase::kSnapshot && keys_->is_walked()) {
+    link_->say("SNAPSHOT-EOF");
+    enter(Phase::kStreaming, "replicating");
+  }
+  return phase_ == Phase::kSnapshot ? kAtOnce : kSoon;
+}
+
+// Slots that have only just come here stay until their own move is settled.
+bool SlotExport::close_slots() {
+  for (const MoveRecord& other : context_.records()) {
+    if ((other.slots & record_.slots).any()) return false;
+  }
+  context_.write(role_, [this](Effects*) {
+    if (!serves_all()) return;
+    keys_->end_changes();
+    context_.board.set_closed(record_.slots, true);
+    context_.server.cluster.migrator->count_closed(true);
+    is_closed_ = true;
+  });
+  return is_closed_;
+}
+
+void SlotExport::open_slots() {
+  if (!std::exchange(is_closed_, false)) return;
+  context_.board.set_closed(record_.slots, false);
+  context_.server.cluster.migrator->count_closed(false);
+  context_.server.resume_clients();
+}
+
+int64_t SlotExport::await_request(int64_t now_ms) {
+  const SourceStep step =
+      source_step({.is_closed = is_closed_,
+                   .is_requested = wants_slots_,
+                   .is_late = now_ms - closed_ms_ > context_.settings.closed_ms});
+  if (step == SourceStep::kReopen) return end(End::kFailed, "Unpaused before failover completed");
+  if (step == SourceStep::kRecord) {
+    bool gives = false;
+    context_.write(role_, [&](Effects* effects) {
+      gives = serves_all() && keys_->problem().empty() &&
+              (!is_cobnut_ || context_.store(record_, effects));
+    });
+    if (!gives) return kSoon;
+    position_ = context_.position();
+    enter(Phase::kGiven, "failover-granted");
+    return kAtOnce;
+  }
+  if (!wants_keys_) return kSoon;
+  wants_keys_ = !context_.write(role_, [this](Effects*) {
+    for (const std::string& key : std::exchange(wanted_keys_, {})) keys_->add_key(key);
+  });
+  converter_->convert(keys_->take());
+  if (!wants_keys_) link_->say("PAUSED");
+  return kSoon;
+}
+
+// ---- afterwards
+
+bool SlotExport::store(MoveRecord::Kind kind) {
+  record_.kind = kind;
+  if (!context_.write(role_, [this](Effects* effects) { context_.store(record_, effects); }))
+    return false;
+  position_ = context_.position();
+  return true;
+}
+
+int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
+  if (owned_by(view, record_.slots, view.myself().id).none()) return leave(view);
+  if (!context_.leads(role_)) return end(End::kFailed, "The role of this node has changed");
+  if (!is_cobnut_) return grant_to_valkey(now_ms);
+  // This master cannot know how far the record of its predecessor has come.
+  if (!position_ && !store(MoveRecord::Kind::kGiven)) return kLater;
+  if (is_closed_ && now_ms - closed_ms_ > context_.settings.closed_ms) withhold_slots();
+  // CLUSTER FORGET and CANCELSLOTMIGRATIONS together say that the target is gone for good.
+  const NodeView* const target = peer_master(view, record_);
+  is_abandoned_ |= context_.board.take_cancel(name()) && target == nullptr;
+  const SourceStep step = source_step({.has_record = true,
+                                       .is_answered = context_.is_answered(*position_),
+                                       .is_refused = refuses_ || is_abandoned_});
+  if (step == SourceStep::kTakeBack) return take_back();
+  if (step == SourceStep::kGrant && target != nullptr) grant(*target, now_ms);
+  return is_closed_ ? kSoon : kLater;
+}
+
+// From here on, commands for the slots get an error and wait no more.
+void SlotExport::withhold_slots() {
+  context_.hold([this](Effects* effects) {
+    const SlotSet served = context_.in_state(record_.slots, SlotState::kServed);
+    context_.set_state(served, SlotState::kElsewhere, effects);
+  });
+  open_slots();
+  keys_.reset();
+}
+
+// The grant is repeated, because a higher epoch of this node may undo the target's claim.
+void SlotExport::grant(const NodeView& target, int64_t now_ms) {
+  if (link_ == nullptr || linked_to_ != target.id || !link_problem(now_ms).empty()) {
+    converter_.reset();
+    if (now_ms - connected_ms_ >= kRepeatMs) connect(target, now_ms);
+  } else if (replies_due_ == 0 && link_->unsent() == 0 && now_ms - granted_ms_ >= kRepeatMs) {
+    link_->say("FAILOVER-GRANTED");
+    granted_ms_ = now_ms;
+  }
+}
+
+// Valkey keeps no record and never refuses. So only the time can end the wait.
+int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
+  if (granted_ms_ == 0) {
+    link_->say("FAILOVER-GRANTED");
+    granted_ms_ = now_ms;
+  }
+  if (now_ms - granted_ms_ <= context_.settings.closed_ms) return kSoon;
+  return end(End::kFailed, "Unpaused before failover completed");
+}
+
+int64_t SlotExport::take_back() {
+  const bool took = context_.write(role_, [this](Effects* effects) {
+    context_.erase(record_, effects);
+    const std::shared_ptr<const ClusterView> view = context_.cluster.view();
+    const SlotSet own = owned_by(*view, record_.slots, view->myself().id);
+    context_.set_state(context_.in_state(own, SlotState::kElsewhere), SlotState::kServed, effects);
+  });
+  if (!took) return kSoon;
+  return refuses_ ? end(End::kFailed, "The target has refused the slots") : end(End::kCancelled);
+}
+
+int64_t SlotExport::leave(const ClusterView& view) {
+  open_slots();
+  keys_.reset();
+  if (!store(MoveRecord::Kind::kDropped) && context_.leads(role_)) return kSoon;
+  const NodeView* const target = peer_master(view, record_);
+  if (target == nullptr || owned_by(view, record_.slots, target->id) != record_.slots)
+    return end(End::kFailed, "Slots are no longer owned by myself");
+  end(End::kSuccess);
+  enter(Phase::kLeft, {});
+  return kAtOnce;
+}
+
+int64_t SlotExport::release(int64_t now_ms) {
+  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0) return kOver;
+  if (context_.leads(role_) && !context_.is_answered(*position_))
+    return now_ms - entered_ms_ > context_.settings.closed_ms ? kOver : kSoon;
+  link_->say("RELEASED");
+  return kOver;
+}
+
+}  // namespace cobnut::cluster

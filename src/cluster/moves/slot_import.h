@@ -1,0 +1,72 @@
+// One move at its target. README.md has the conversation, and move_rules.h the rules of its end.
+// When it fails, its record stays, and Leftovers drops the keys. Owner: the mover's thread.
+#pragma once
+
+#include <future>
+#include <memory>
+#include <string>
+
+#include "cluster/moves/incoming_keys.h"
+#include "cluster/moves/move_context.h"
+#include "cluster/moves/move_link.h"
+#include "cluster/moves/move_rules.h"
+
+namespace cobnut::cluster {
+
+class SlotImport final : public Move {
+ public:
+  // Takes the descriptor. `resumes`: as in ImportOrder.
+  SlotImport(MoveContext& context, MoveRecord record, bool resumes, int fd);
+
+  const std::string& name() const override { return record_.name; }
+  bool is_import() const override { return true; }
+  int64_t step(int64_t now_ms) override;
+
+ private:
+  enum class Phase : uint8_t {
+    kClearing,   // older keys of the slots are dropped
+    kSnapshot,   // the source walks over the slots
+    kStreaming,  // it sends only changes
+    kComplete,   // it has closed the slots, and all has arrived
+    kResumed,    // no keys come over this link
+  };
+
+  int64_t advance(int64_t now_ms);
+  int64_t fail(const std::string& message);
+  std::string problem(int64_t now_ms);
+
+  // -- the keys
+  int64_t clear();
+  int64_t receive();
+  Status store_slice(Effects* effects);
+  Status take_step(const std::string& step, std::span<const Bytes> words);
+  Status take_pause();
+
+  // -- the slots
+  int64_t decide(int64_t now_ms);
+  Verdict recorded_verdict() const;
+  int64_t record(Verdict verdict);
+  int64_t claim();
+  int64_t finish();
+
+  MoveContext& context_;
+  MoveRecord record_;
+  const uint64_t role_;
+  Phase phase_;
+  MoveLink link_;
+  std::unique_ptr<IncomingKeys> keys_;
+  int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
+
+  // -- what the source has said
+  bool is_cobnut_;
+  bool is_acknowledged_ = false;  // Valkey reads nothing but the reply before its first ACK
+  bool owes_pause_request_ = false;
+  bool is_granted_ = false;  // and that is not answered yet
+  bool is_released_ = false;
+
+  Verdict verdict_ = Verdict::kNone;  // that this master has written
+  uint64_t position_ = 0;             // after its record
+  std::future<Cluster::Answer> claimed_;
+};
+
+}  // namespace cobnut::cluster
