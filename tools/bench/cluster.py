@@ -3,8 +3,10 @@
 cluster_cpu       µs of processor time that cluster mode adds to a GET and a SET, 16 at a time: one node with all slots
 cluster_failover  three masters with a replica each: from kill -9 of a master until its replica takes a write
 cluster_move      `redis-cli --cluster reshard`: keys a second, and the slowest GET of a client of these keys
+cluster_migrate   the same by CLUSTER MIGRATESLOTS, with SET; the peer has figures only if it is Valkey 9
 """
 import binascii
+import concurrent.futures
 import contextlib
 import itertools
 import random
@@ -19,7 +21,7 @@ import report
 import servers
 from replicas import medians
 
-CPU, FAILOVER, MOVE = ROW_NAMES = ["cluster_cpu", "cluster_failover", "cluster_move"]
+CPU, FAILOVER, MOVE, MIGRATE = ROW_NAMES = ["cluster_cpu", "cluster_failover", "cluster_move", "cluster_migrate"]
 COMMANDS = [["GET", f"key:{load.R}"], ["SET", f"key:{load.R}", "x" * 64]]
 SLOTS = 16384
 NODE_TIMEOUT_MS = 1000  # of the row cluster_failover
@@ -99,13 +101,14 @@ def failover_seconds(kind: servers.Kind) -> float:
         return time.monotonic() - killed
 
 
-def get_times_ms(node: servers.Server, keys: Sequence[str], goes_on: Callable[[], bool]) -> list[float]:
-    """How long the node took to answer each GET, with the value or with a redirect."""
+def get_times_ms(node: servers.Server, keys: Sequence[str], goes_on: Callable[[], bool],
+                 command: Sequence[str] = ("GET",)) -> list[float]:
+    """How long the node took to answer the command for each key, with its reply or with a redirect."""
     times = []
     with node.connect() as connection:
         while goes_on():
             sent = time.monotonic()
-            connection.sendall(servers.encode("GET", random.choice(keys)))
+            connection.sendall(servers.encode(command[0], random.choice(keys), *command[1:]))
             connection.recv(4096)
             times.append(1000 * (time.monotonic() - sent))
             time.sleep(0.001)
@@ -129,6 +132,25 @@ def move(kind: servers.Kind, count: int) -> list[float]:
         return [len(keys) / seconds, times[len(times) * 99 // 100], times[-1]]
 
 
+def migrate(kind: servers.Kind, count: int) -> list[float]:
+    """The same figures for a move of whole slots, with SETs. Zeros: the server has no such command."""
+    keys = [f"{tag}{n}" for tag in map(tag_of, range(MOVED_SLOTS)) for n in range(count // MOVED_SLOTS)]
+    with started(kind, 2) as (source, target), concurrent.futures.ThreadPoolExecutor() as pool:
+        if source.ask("CLUSTER", "GETSLOTMIGRATIONS").startswith(b"-"):
+            return [0, 0, 0]
+        source.load((servers.encode("SET", key, "x" * 64) for key in keys), len(keys))
+        words = ["MIGRATESLOTS", "SLOTSRANGE", 0, MOVED_SLOTS - 1, "NODE", id_of(target)]
+        began = time.monotonic()
+        order(source, *words)
+        moved = pool.submit(until, "the slots have moved", lambda: source.ask("EXISTS", keys[0]) != b":1", 0.005)
+        times = sorted(get_times_ms(source, keys, lambda: not moved.done(), ["SET", "y" * 64])) or [0]
+        seconds = time.monotonic() - began
+        moved.result()
+        if target.ask("DBSIZE") != b":%d" % len(keys):
+            raise RuntimeError(f"{kind.name}: CLUSTER MIGRATESLOTS did not move all keys")
+        return [len(keys) / seconds, times[len(times) * 99 // 100], times[-1]]
+
+
 def run(wanted: Callable[[str], bool], ours: servers.Kind, redis: servers.Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     kinds = [ours, redis]
@@ -149,3 +171,9 @@ def run(wanted: Callable[[str], bool], ours: servers.Kind, redis: servers.Kind, 
         report.line(f"{MOVE}: keys a second", mine[0], its[0], None, None)
         report.line(f"{MOVE}: ms of a GET, 99th percentile", mine[1], its[1], None, None)
         report.line(f"{MOVE}: ms of the slowest GET", mine[2], its[2], 10, None)
+    if wanted(MIGRATE):
+        mine, its = medians(kinds, rounds, lambda kind: migrate(kind, keys))
+        figures = [("keys a second", None), ("ms of a SET, 99th percentile", None), ("ms of the slowest SET", 10)]
+        for (label, most), ours_has, peer_has in zip(figures, mine, its):
+            report.row(f"{MIGRATE}: {label}", report.shown(ours_has), report.shown(peer_has) if its[0] else "",
+                       str(most or ""), "", report.verdict(ours_has, most, None))
