@@ -1,5 +1,7 @@
 #include "executor/slot_mover.h"
 
+#include <algorithm>
+
 #include "executor/cluster.h"
 #include "executor/server.h"
 
@@ -17,6 +19,17 @@ size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {
     if ((*slots_)[slot]) keys -= keyspace.keys_in_slot(db, slot);
   }
   return keys;
+}
+
+std::string HiddenSlots::shown_key_near(Keyspace& keyspace, int db, size_t n) const {
+  std::string key;
+  for (uint32_t i = 0; i < keyspace.slot_count() && key.empty(); i++) {
+    const uint32_t slot = keyspace.first_slot() + i;
+    const size_t keys = (*slots_)[slot] ? 0 : keyspace.keys_in_slot(db, slot);
+    if (n < keys) keyspace.for_each_in_slot(db, slot, 1, [&](Bytes name, auto&) { key = name; });
+    n -= std::min(n, keys);
+  }
+  return key;
 }
 
 }  // namespace cobnut

@@ -79,7 +79,10 @@ class HiddenSlots {
  public:
   explicit HiddenSlots(const Server& server);
   bool hides(Bytes key) const { return slots_ && (*slots_)[key_slot(key)]; }
-  size_t shown_keys(const Keyspace& keyspace, int db) const;  // REQUIRES: its shard is held
+  // -- REQUIRES: the shard of the keyspace is held
+  size_t shown_keys(const Keyspace& keyspace, int db) const;
+  // A key of the slot that has the n-th shown key, or nothing. REQUIRES: hides() has said true.
+  std::string shown_key_near(Keyspace& keyspace, int db, size_t n) const;
 
  private:
   std::optional<SlotSet> slots_;

@@ -140,7 +140,20 @@ class FileParser {
     return name;
   }
 
+  // A move of slots to the server that wrote the file: its name, and its ranges.
+  Status slot_import() {
+    in_.text(&name_);
+    for (uint64_t ranges = in_.length(); ranges > 0 && !in_.failed(); ranges--) {
+      in_.length();
+      in_.length();
+    }
+    return Ok{};
+  }
+
   Status other(uint8_t code) {
+    constexpr uint8_t kSlotImport = 243;  // of Valkey 9; in files of Redis it means something else
+    constexpr uint16_t kValkeyVersion = 80;
+    if (code == kSlotImport && version_ >= kValkeyVersion) return slot_import();
     switch (static_cast<Opcode>(code)) {
       case Opcode::kDatabase:
         return database();

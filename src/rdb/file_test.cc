@@ -183,6 +183,12 @@ TEST_CASE("file: damage, and what could not be kept, is told") {
         std::string::npos);
 }
 
+TEST_CASE("file: a move of slots that Valkey 9 has noted is passed over") {
+  const std::string move = "\xf3\x04name\x02\x01\x02\x07\x09", end = "\xff" + std::string(8, 0);
+  CHECK(read_keys("VALKEY080" + move + end) == read_keys("VALKEY080" + end));
+  CHECK(!read_keys("VALKEY080" + end).starts_with("error"));
+}
+
 // What only the server that wrote it can mend: the message has all that its user needs.
 TEST_CASE("file: a value that has no place here is named with its key") {
   const std::string head = "REDIS0004\xfe\x03";

@@ -120,6 +120,7 @@ def check_errors(source: Node, target: Node) -> None:
 def check_hidden(cluster: Cluster, gate: Gate, source: Node, target: Node, replica: Node) -> None:
     """The target and its replica show no key of a move, and drop all when it ends early."""
     keys = target.ask("DBSIZE")
+    assert keys == 1
     for state, node, words in [(b"cancelled", source, ["CLUSTER", "CANCELSLOTMIGRATIONS"]),
                                (b"failed", target, ["FLUSHALL"])]:
         gate.close_at("SNAPSHOT-EOF")
@@ -129,7 +130,7 @@ def check_hidden(cluster: Cluster, gate: Gate, source: Node, target: Node, repli
             until(f"{copy.name} has the keys", lambda: keys_in_slots(copy) == keys_in_slots(source))
             assert copy.ask("DBSIZE") == len(copy.ask("KEYS", "*")) == keys
             assert copy.ask("SCAN", 0, "MATCH", "*filler*", "COUNT", 100_000)[1] == []
-            assert b"filler" not in copy.ask("RANDOMKEY")
+            assert copy.ask("RANDOMKEY") == copy.ask("KEYS", "*")[0]
         assert source.info("cluster")["cluster_moves_active"] == target.info("cluster")["cluster_moves_active"] == "1"
         node.order(*words)
         until("the source or the target has given up", lambda: is_idle(node))

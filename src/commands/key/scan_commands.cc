@@ -67,23 +67,22 @@ void cmd_randomkey(Context& cx, Args) {
   std::string key;
   for (int draw = 0; draw < kDrawsMax; ++draw) {
     size_t total = 0;
-    for (Shard* shard : cx.keys.shards()) total += shard->keyspace.size(db);
+    for (Shard* shard : cx.keys.shards()) total += hidden.shown_keys(shard->keyspace, db);
     if (total == 0) break;
     size_t at = fast_random() % total;
     for (Shard* shard : cx.keys.shards()) {
-      const size_t size = shard->keyspace.size(db);
+      const size_t size = hidden.shown_keys(shard->keyspace, db);
       if (at >= size) {
         at -= size;
         continue;
       }
       if (!shard->keyspace.random_key(db, fast_random(), &key)) break;
-      if (hidden.hides(key)) break;
+      if (hidden.hides(key)) key = hidden.shown_key_near(shard->keyspace, db, at);
       if (cx.keys.peek(Key(key))) return cx.reply.bulk(key);
       break;
     }
   }
-  const bool drawn =
-      !key.empty() && !hidden.hides(key) && cx.keys.shards()[0]->keyspace.expiry_paused();
+  const bool drawn = !key.empty() && cx.keys.shards()[0]->keyspace.expiry_paused();
   drawn ? cx.reply.bulk(key) : cx.reply.null();
 }
 
