@@ -188,6 +188,7 @@ cobnut_folder(loop loop DEPS base PkgConfig::UV)
 cobnut_folder(resp resp DEPS memory)
 cobnut_folder(config config DEPS base)
 cobnut_folder(metrics metrics DEPS base)
+cobnut_folder(access access DEPS base)
 cobnut_folder(keyspace keyspace DEPS memory metrics)
 cobnut_folder(types_listpack types/listpack DEPS keyspace)
 cobnut_folder(types_stream types/stream DEPS types_listpack)
@@ -226,7 +227,7 @@ set_tests_properties(shard_yield PROPERTIES TIMEOUT 600 LABELS shared)
 add_dependencies(unit_tests linearizability_test shard_yield_test)
 add_dependencies(shared_tests shard_yield_test)
 cobnut_folder(command command DEPS shard resp metrics rdb)
-cobnut_folder(clients clients DEPS command config)
+cobnut_folder(clients clients DEPS command config access)
 cobnut_folder(executor executor DEPS clients loop)
 cobnut_folder(persist persist DEPS executor)
 cobnut_folder(replication replication DEPS loop persist)
@@ -336,6 +337,10 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
+
+# Users and their rights: in files, between servers, and taken away under load.
+add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/run --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
 add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000

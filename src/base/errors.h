@@ -287,6 +287,15 @@ constexpr Bytes kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 constexpr Bytes kRoleChanged =
     "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
+constexpr Bytes kDefaultUserStays = "ERR The 'default' user cannot be removed";
+constexpr Bytes kNoAclFile =
+    "ERR This instance is not configured to use an ACL file. Set aclfile, or keep the users in the "
+    "configuration file with CONFIG REWRITE.";
+constexpr const char* kUserNotFound = "ERR User '%.*s' not found";
+constexpr const char* kCommandNotFound = "ERR Command '%.*s' not found";
+constexpr Bytes kSortByDenied = "ERR BY option of SORT denied due to insufficient ACL permissions.";
+constexpr Bytes kSortGetDenied =
+    "ERR GET option of SORT denied due to insufficient ACL permissions.";
 constexpr const char* kUnknownCategory = "ERR Unknown category '%.*s'";
 constexpr Bytes kPasswordBits =
     "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "

@@ -237,6 +237,11 @@ void Channels::forget(Session& session) {
 
 // ---- any thread
 
+void Channels::each_subscriber(const std::function<void(Subscriber&)>& look) {
+  const MutexLock guard(mutex_);
+  for (const auto& [session, subscriber] : subscribers_) look(*subscriber);
+}
+
 size_t Channels::publish(ChannelKind kind, Bytes channel, Bytes message) {
   const WakesLater wakes;
   const MutexLock guard(mutex_);

@@ -86,6 +86,8 @@ class Channels {
   // Bytes of a message that somebody else posts to a loop, and their arrival.
   void posted(size_t bytes);
   void delivered(size_t bytes);
+  // Calls `look` for each client that has ever subscribed, under the mutex.
+  void each_subscriber(const std::function<void(Subscriber&)>& look);
 
   // -- PUBSUB and INFO
   std::vector<std::string> active(ChannelKind kind, Bytes pattern);

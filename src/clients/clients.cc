@@ -1,5 +1,7 @@
 #include "clients/clients.h"
 
+#include "access/user.h"
+
 namespace cobnut {
 
 void Clients::add(std::shared_ptr<ClientInfo> info) {
@@ -42,6 +44,17 @@ void Clients::set_library(ClientInfo& info, std::string ClientLibrary::*field, s
 ClientLibrary Clients::library(const ClientInfo& info) {
   MutexLock guard(mutex_);
   return info.library != nullptr ? *info.library : ClientLibrary();
+}
+
+void Clients::set_user(ClientInfo& info, std::shared_ptr<const acl::User> user) {
+  MutexLock guard(mutex_);
+  info.user = std::move(user);
+}
+
+std::string Clients::user_name(const ClientInfo& info) {
+  MutexLock guard(mutex_);
+  if (info.user != nullptr) return info.user->name();
+  return info.peer == ClientInfo::Peer::kMaster ? "(superuser)" : std::string(acl::kDefaultUser);
 }
 
 std::vector<std::shared_ptr<ClientInfo>> Clients::all() {

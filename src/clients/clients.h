@@ -16,6 +16,9 @@
 
 namespace cobnut {
 
+namespace acl {
+class User;
+}
 class Executor;
 struct CommandSpec;
 class Session;
@@ -32,7 +35,8 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::string local_address;
   int64_t connected_ms = 0;  // monotonic
   bool unix_socket = false;
-  bool local = true;  // of this machine
+  bool local = true;           // of this machine
+  bool needs_no_login = true;  // `default` was open when it came
   // A connection to another server belongs to the replication thread, and has no loop.
   enum class Peer : uint8_t { kNone, kReplica, kMaster };
   Peer peer = Peer::kNone;
@@ -44,6 +48,9 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // under the registry's mutex
   std::string name;
   std::unique_ptr<ClientLibrary> library;  // CLIENT SETINFO; nullptr: it has said nothing
+  // Only the client's loop changes it, so whoever runs its command needs no mutex. nullptr:
+  // `default`, before it has been looked up.
+  std::shared_ptr<const acl::User> user;
 
   // the client's loop writes, anybody reads
   std::atomic<const CommandSpec*> last_command{nullptr};
@@ -56,7 +63,6 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::atomic<bool> no_touch{false};
   std::atomic<bool> reads_replica{false};
   std::atomic<bool> monitor{false};
-  std::atomic<bool> authenticated{true};
   std::atomic<int> queued{-1};             // commands since MULTI; -1: not between MULTI and EXEC
   std::atomic<int> watching{0};            // keys
   std::atomic<int> subscriptions[3] = {};  // channels, patterns, shard channels (channels.h)
@@ -76,7 +82,12 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::unique_ptr<std::string> kept_pushes;
 
   // anybody writes, the client's loop reads before every command
-  std::atomic<bool> killed{false};
+  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // executor/users.h has the second
+  std::atomic<uint8_t> alerts{0};
+
+  void kill() { alerts.fetch_or(kKilled); }  // it runs nothing more
+  bool is_killed() const { return (alerts.load() & kKilled) != 0; }
+  bool has_new_rights() const { return (alerts.load() & kRightsChanged) != 0; }
 };
 
 class Clients {
@@ -94,6 +105,8 @@ class Clients {
   std::shared_ptr<ClientInfo> find(uint64_t id);  // nullptr: none
   void set_library(ClientInfo& info, std::string ClientLibrary::*field, std::string value);
   ClientLibrary library(const ClientInfo& info);
+  void set_user(ClientInfo& info, std::shared_ptr<const acl::User> user);
+  std::string user_name(const ClientInfo& info);
   // In the order of their ids. A listed client may disconnect any time; its facts stay readable.
   std::vector<std::shared_ptr<ClientInfo>> all();
 

@@ -23,8 +23,10 @@ struct Client {
   uint64_t id = 0;
   int db = 0;
   int resp = 2;
+  // It has not logged in, or its user may not do everything (executor/access_check.h).
+  bool judged = false;
+  bool routed = false;  // it may be sent to another server (executor/redirects.h)
   bool authenticated = true;
-  bool routed = false;         // it may be sent to another server (executor/redirects.h)
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
   bool asking = false;         // ASKING: it may use a slot that is being imported
   bool no_touch = false;

@@ -176,20 +176,11 @@ void check_whole(ConfigReading& reading) {
 }
 
 // With these options the nodes of a trial would get in each other's way, or could not be reached.
-constexpr Bytes kNotInTrials[] = {"bind",
-                                  "cluster-announce-*",
-                                  "cluster-config-file",
-                                  "cluster-enabled",
-                                  "cluster-port",
-                                  "daemonize",
-                                  "include",
-                                  "logfile",
-                                  "pidfile",
-                                  "rename-command",
-                                  "replicaof",
-                                  "requirepass",
-                                  "slaveof",
-                                  "unixsocket"};
+constexpr Bytes kNotInTrials[] = {
+    "aclfile",         "bind",         "cluster-announce-*", "cluster-config-file",
+    "cluster-enabled", "cluster-port", "daemonize",          "include",
+    "logfile",         "pidfile",      "rename-command",     "replicaof",
+    "requirepass",     "slaveof",      "unixsocket",         "user"};
 
 int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigReading& reading) {
   const std::string text = join(flag.values, " ");
@@ -283,6 +274,7 @@ Result<CommandLine> parse_command_line(std::span<const char* const> words, Renam
     return Error{reading.problem_text() + (all ? "\n" + join(line.notes, "\n") : "")};
   }
   line.options = std::move(reading.options);
+  line.users = std::move(reading.users);
   return line;
 }
 

@@ -50,6 +50,7 @@ struct CommandLine {
   std::string path;    // of kCheckLog and kDumpLog
   ClusterTrial trial;  // of kTryCluster
   Options options;
+  std::vector<UserSetting> users;
   ConfigSource source;             // the file, and where the program was started
   std::vector<std::string> notes;  // what may not do what its writer thinks; printable
 };

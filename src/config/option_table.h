@@ -95,6 +95,7 @@ const Option* find_option(Bytes name);   // by redis.conf name, any case; nullpt
 std::span<const Option> effective_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> backup_rows();
+std::span<const Option> user_rows();
 std::span<const Option> replication_rows();
 std::span<const Option> cluster_rows();
 std::span<const Option> redis_rows();

@@ -18,6 +18,7 @@ enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
 enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class ScriptKeys : int { kAll, kDeclared };
+enum class NewChannels : int { kAll, kNone };
 enum class Access : int { kNo, kLocal, kYes };  // kLocal: connections of this machine
 inline bool allows(Access access, bool local_client) {
   return access == Access::kYes || (access == Access::kLocal && local_client);
@@ -53,6 +54,11 @@ struct Options {
   OutputLimit output_limit_normal;
   OutputLimit output_limit_replica = {256ll << 20, 64ll << 20, 60};  // has no effect
   OutputLimit output_limit_pubsub = {32ll << 20, 8ll << 20, 60};
+
+  // users
+  std::string aclfile;  // empty: none
+  NewChannels acl_pubsub_default = NewChannels::kNone;
+  int64_t acllog_max_len = 128;  // entries
 
   // threads
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow

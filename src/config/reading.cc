@@ -24,9 +24,6 @@ constexpr Directive kDirectives[] = {
      .why = "Redis ignores it, too: write list-max-listpack-size",
      .refused = false},
     {.name = "lua-replicate-commands", .why = "Redis ignores it, too", .refused = false},
-    {.name = "user",
-     .why = "there are no ACL users yet",
-     .instead = "delete the line, and set a password with requirepass"},
     {.name = "loadmodule", .why = "there are no modules"},
     {.name = "sentinel", .why = "there is no Sentinel mode"},
     {.name = "gopher-enabled", .why = "there is no Gopher", .refused = false},
@@ -72,9 +69,7 @@ void check_cluster_mode(ConfigReading& reading) {
 
 }  // namespace
 
-std::string Setting::message(Bytes wrong) const {
-  return place + (place.empty() ? "" : ": ") + text + ": " + std::string(wrong);
-}
+std::string Setting::message(Bytes wrong) const { return where() + ": " + std::string(wrong); }
 
 void ConfigReading::set(const Option& option, Bytes text, Setting written) {
   std::vector<Source>& sources = sources_[&option];
@@ -139,6 +134,10 @@ void ConfigReading::finish() {
   if (options.cluster_enabled) check_cluster_mode(*this);
   if (const Bytes name = backups_without_cluster(options); !name.empty())
     refuse(name, kBackupsNeedCluster);
+  if (!options.aclfile.empty() && !users.empty()) {
+    refuse("aclfile", "the configuration defines users too (" + users[0].written.where() +
+                          "): keep them all in one place");
+  }
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

@@ -22,14 +22,23 @@ struct Setting {
   std::string place;  // "c.conf:3"; empty: a flag
   std::string text;   // "port abc", "network.port = 7", "--port abc"; without secrets
 
+  std::string where() const { return place + (place.empty() ? "" : ": ") + text; }
   std::string message(Bytes wrong) const;  // "c.conf:3: port abc: " and what is wrong
 };
 
 // Gives a command another name; an empty one removes it. The error says why it cannot be renamed.
 using RenameCommand = std::function<Status(Bytes from, Bytes to)>;
 
+// A `user` line, in whichever syntax. Its rules are checked where the commands are known.
+struct UserSetting {
+  std::string name;
+  std::vector<std::string> rules;
+  Setting written;
+};
+
 struct ConfigReading {
   Options options;
+  std::vector<UserSetting> users;
   std::vector<std::string> problems;      // "c.conf:3: port abc: must be ...", in the order found
   std::vector<std::string> notes;         // what may not do what its writer thinks
   std::string folder;                     // relative names of files are relative to it; empty: here

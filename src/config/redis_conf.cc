@@ -8,6 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/user_lines.h"
 
 namespace cobnut {
 namespace {
@@ -131,6 +132,11 @@ void read_words(const std::string& name, const std::vector<std::string>& values,
     if (values.size() != 2) return fail("takes two values: a command and its new name, or \"\"");
     written.text += " " + values[0];
     return reading.rename(values[0], values[1], written);
+  }
+  if (equal_ignore_case(name, kUserDirective)) {
+    if (values.empty()) return fail("takes a name, and then its rules");
+    written.text += " " + values[0].substr(0, values[0].find(' '));  // rules may hold passwords
+    return reading.users.push_back({values[0], {values.begin() + 1, values.end()}, written});
   }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {

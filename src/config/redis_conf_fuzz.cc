@@ -20,6 +20,9 @@ static std::string spelled(const uint8_t* data, size_t size) {
                                      "maxclients ",
                                      "77\n",
                                      "requirepass ",
+                                     "user a ",
+                                     "[user]\n",
+                                     "b = \"on\"\n",
                                      "\"\\x41\"",
                                      "'",
                                      "bind ::1",
@@ -60,5 +63,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   read_config_text(*changed, "fuzz", again);
   for (const Option& option : option_table())
     ASSERT(option_text(again.options, option) == option_text(reading.options, option));
+  // It may be refused, as for two lines of one user, but not end the process.
+  const WantedUsers users{{{"a", {"on ~\"x"}}, {"c.d", {"off"}}},
+                          [](const std::vector<std::string>& words) { return join(words, " "); }};
+  static_cast<void>(rewritten_config(text, {"fuzz", ""}, reading.options, &users));
   return 0;
 }

@@ -21,7 +21,6 @@ constexpr Bytes kOneSync = "there is one way to sync, through a file";
 constexpr Bytes kFollowsMaster = "a replica removes a key only when its master does";
 constexpr Bytes kOneAddress = "clients get the address that other nodes get, or the hostname";
 constexpr Bytes kNoTls = "there is no TLS yet";
-constexpr Bytes kNoUsers = "there are no ACL users yet";
 constexpr Bytes kNoSamples = "eviction draws no samples: it knows the age of every key";
 constexpr Bytes kWholeEntries = "whole entries are moved, and large collections stay";
 constexpr Bytes kFreedInSlices = "large values are always freed in slices";
@@ -51,7 +50,6 @@ constexpr Bytes kNoRdma = "there is no RDMA";
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
 constexpr std::array<Bytes, 3> kDisklessLoad = {"disabled", "on-empty-db", "swapdb"};
 constexpr std::array<Bytes, 3> kTlsAuth = {"no", "yes", "optional"};
-constexpr std::array<Bytes, 2> kPubsubDefault = {"allchannels", "resetchannels"};
 constexpr std::array<Bytes, 2> kLogFormats = {"legacy", "logfmt"};
 constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
 constexpr std::array<Bytes, 2> kVersionCheck = {"strict", "relaxed"};
@@ -162,9 +160,6 @@ const Option kTable[] = {
     number("tls-session-cache-size", "20480", 0, INT_MAX, kNoTls),
     number("tls-session-cache-timeout", "300", 0, INT_MAX, kNoTls),
     yes_no("tls-session-caching", "yes", kNoTls),
-    refused(text("aclfile", "", kNoUsers, {.start_only = true})),
-    name_of(kPubsubDefault, "acl-pubsub-default", "resetchannels", kNoUsers),
-    number("acllog-max-len", "128", 0, INT64_MAX, kNoUsers),
     // -- redis: memory, expiry and eviction
     number("maxmemory-samples", "5", 1, INT_MAX, kNoSamples),
     number("active-defrag-max-scan-fields", "1000", 1, INT64_MAX, kWholeEntries),

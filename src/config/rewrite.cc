@@ -16,6 +16,7 @@
 #include "config/config_file.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
+#include "config/user_lines.h"
 
 namespace cobnut {
 namespace {
@@ -83,12 +84,16 @@ std::string replace_conf_lines(Bytes text, const Options& before, const Options&
   return text_of(kept);
 }
 
+void add_heading(std::string& text) {
+  if (text.find(kHeading) == std::string::npos)
+    text += std::string(text.empty() ? "" : "\n") + kHeading + "\n";
+}
+
 // `before`: what the text says so far.
 void add_conf_lines(std::string& text, const ConfigReading& before, const Options& options) {
   const std::vector<const Option*> missing = different(before.options, options);
   if (missing.empty()) return;
-  if (text.find(kHeading) == std::string::npos)
-    text += std::string(text.empty() ? "" : "\n") + kHeading + "\n";
+  add_heading(text);
   for (const Option* option : missing) {
     // Save points add up, so those of an included file have to go first.
     if (option->name == "save" && before.names(*option) && !options.save.empty())
@@ -112,9 +117,36 @@ bool write_all(int fd, Bytes text) {
   return true;
 }
 
-// Setting beside the file, synced, renamed over it, and the folder synced: after a crash there is
-// the old file or the new one.
-Status replace_file(const std::string& path, Bytes text) {
+std::string without_links(const std::string& path) {
+  char real[PATH_MAX];
+  return realpath(path.c_str(), real) != nullptr ? std::string(real) : path;
+}
+
+std::string with_user_lines(const std::string& text, const ConfigSource& source,
+                            const WantedUsers& users) {
+  std::vector<std::string> lines = lines_of(text);
+  replace_user_lines(lines, users);
+  std::string changed = text_of(lines);
+  for (const std::string& name : users_without_line(users, read_again(changed, source).users)) {
+    add_heading(changed);
+    changed += user_conf_line(name, users.users.find(name)->second.rules) + "\n";
+  }
+  return changed;
+}
+
+// The name of a user that the lines do not show as it is wanted; empty: there is none.
+std::string wrong_user(const WantedUsers& users, std::span<const UserSetting> lines) {
+  for (const UserSetting& line : lines) {
+    if (new_rules(users, line.name, line.rules)) return line.name;
+  }
+  const std::vector<std::string> missing = users_without_line(users, lines);
+  return missing.empty() ? "" : missing[0];
+}
+
+}  // namespace
+
+Status replace_file(const std::string& name, Bytes text) {
+  const std::string path = without_links(name);
   struct stat old {};
   const bool exists = stat(path.c_str(), &old) == 0;
   const std::string beside = path + "." + std::to_string(getpid()) + ".tmp";
@@ -140,10 +172,8 @@ Status replace_file(const std::string& path, Bytes text) {
   return Ok{};
 }
 
-}  // namespace
-
 Result<std::string> rewritten_config(const std::string& text, const ConfigSource& source,
-                                     const Options& options) {
+                                     const Options& options, const WantedUsers* users) {
   const Bytes mark = Bytes(text).starts_with(kByteOrderMark) ? kByteOrderMark : Bytes();
   const Bytes plain = Bytes(text).substr(mark.size());
   const ConfigReading before = read_again(text, source);
@@ -151,9 +181,11 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
     return Error{"the file has errors: " + printable(before.problems[0])};
   std::string changed(mark);
   if (is_toml(source.path, plain)) {
-    changed += rewritten_toml(plain, options);
+    const std::string toml = rewritten_toml(plain, options);
+    changed += users == nullptr ? toml : rewritten_toml_users(toml, *users);
   } else {
-    changed += replace_conf_lines(plain, before.options, options);
+    const std::string conf = replace_conf_lines(plain, before.options, options);
+    changed += users == nullptr ? conf : with_user_lines(conf, source, *users);
     add_conf_lines(changed, read_again(changed, source), options);
   }
   // Some values cannot be written: TOML has only UTF-8.
@@ -163,15 +195,17 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
   const auto wrong = different(after.options, options);
   if (!wrong.empty())
     return Error{"its " + std::string(wrong[0]->name) + " cannot be changed; edit it by hand"};
+  const std::string user = users == nullptr ? "" : wrong_user(*users, after.users);
+  if (!user.empty())
+    return Error{"its user " + printable(user) + " cannot be changed; edit it by hand"};
   return changed;
 }
 
-Status rewrite_config_file(const ConfigSource& source, const Options& options) {
+Status rewrite_config_file(const ConfigSource& source, const Options& options,
+                           const WantedUsers* users) {
   static Mutex mutex;  // one rewrites at a time
   MutexLock guard(mutex);
-  char real[PATH_MAX];  // a link stays a link
-  const std::string path =
-      realpath(source.path.c_str(), real) != nullptr ? std::string(real) : source.path;
+  const std::string& path = source.path;
   std::string text;
   if (access(path.c_str(), F_OK) == 0) {
     Result<std::string> old = read_small_file(path);
@@ -180,7 +214,7 @@ Status rewrite_config_file(const ConfigSource& source, const Options& options) {
   }
   Options kept = options;
   if (kept.cluster_enabled) kept.replicaof.clear();  // nodes.conf has the master
-  Result<std::string> changed = rewritten_config(text, source, kept);
+  Result<std::string> changed = rewritten_config(text, source, kept, users);
   if (!changed.ok()) return Error{changed.error()};
   return replace_file(path, *changed);
 }

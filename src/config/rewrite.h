@@ -3,7 +3,10 @@
 // longer true; options that it does not hold are added. Any thread (one rewrites at a time).
 #pragma once
 
+#include <functional>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "config/options.h"
@@ -15,13 +18,29 @@ struct ConfigSource {
   std::string folder;  // absolute; what the names of included files are relative to
 };
 
-// The text of the file `source.path` so that reading it gives `options`. The error says why that
-// cannot be.
+// The users that a file shall define. This folder cannot read rules, so the caller does.
+struct WantedUsers {
+  struct User {
+    std::string rules;        // as ACL LIST shows them
+    bool is_implied = false;  // it is the same without a line
+  };
+  std::map<std::string, User, std::less<>> users;
+  // What the words of a line amount to, in the form of User::rules; empty: they are wrong.
+  std::function<std::string(const std::vector<std::string>& words)> rules_of;
+};
+
+// The text of the file `source.path` so that reading it gives `options` and `users`. Without
+// `users` their lines stay. The error says why that cannot be.
 Result<std::string> rewritten_config(const std::string& text, const ConfigSource& source,
-                                     const Options& options);
+                                     const Options& options, const WantedUsers* users = nullptr);
 
 // The same for the file itself: written beside it, synced, renamed over it. A missing file is
 // made. On an error the file is as it was.
-Status rewrite_config_file(const ConfigSource& source, const Options& options);
+Status rewrite_config_file(const ConfigSource& source, const Options& options,
+                           const WantedUsers* users = nullptr);
+
+// Writes beside the file, syncs, renames over it, and syncs the folder: after a crash there is the
+// old file or the new one. A link stays a link. REQUIRES: no other thread replaces this file.
+Status replace_file(const std::string& name, Bytes text);
 
 }  // namespace cobnut

@@ -11,6 +11,7 @@
 #include "config/option_table.h"
 #include "config/toml_lines.h"
 #include "config/toml_parser.h"
+#include "config/user_lines.h"
 
 namespace cobnut {
 namespace {
@@ -143,6 +144,16 @@ struct Reader {
           written.message("must be a string: the new name, or \"\" for none"));
   }
 
+  void read_user(const Entry& entry) const {
+    const Setting written{Setting::Syntax::kToml, place(entry.at.line),
+                          entry.table + "." + entry.key};
+    if (const auto* rules = entry.node->as_string())
+      reading.users.push_back({entry.key, split_rules(rules->get()), written});
+    else
+      reading.problems.push_back(
+          written.message("must be a string with the rules; a name with a dot in it needs quotes"));
+  }
+
   void read_root_value(const Entry& entry) const {
     const std::string& name = entry.key;
     if (entry.node->is_array_of_tables() && is_table(name))
@@ -155,7 +166,7 @@ struct Reader {
   }
 
   static bool is_table(std::string_view name) {
-    return name == kRenameCommand ||
+    return name == kRenameCommand || name == kUserDirective ||
            std::ranges::any_of(option_table(), [&](const Option& o) { return o.table == name; });
   }
   static std::string table_names() {
@@ -166,7 +177,7 @@ struct Reader {
         (names += names.empty() ? "[" : " [") += std::string(option.table) + "]";
       last = option.table;
     }
-    return names + " [" + std::string(kRenameCommand) + "]";
+    return names + " [" + std::string(kRenameCommand) + "] [" + std::string(kUserDirective) + "]";
   }
 };
 
@@ -242,6 +253,8 @@ void read_toml(Bytes text, const std::string& path, ConfigReading& reading) {
       reader.read_root_value(entry);
     else if (entry.table == kRenameCommand)
       reader.read_rename(entry);
+    else if (entry.table == kUserDirective)
+      reader.read_user(entry);
     else
       reader.read_value(entry);
   }

@@ -11,6 +11,7 @@
 #include "config/toml.h"
 #include "config/toml_lines.h"
 #include "config/toml_parser.h"
+#include "config/user_lines.h"
 
 namespace cobnut {
 namespace {
@@ -29,6 +30,14 @@ std::string size_text(uint64_t bytes) {
   return std::to_string(bytes);
 }
 
+std::string toml_key(const std::string& name) {
+  const bool is_bare = std::ranges::all_of(name, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+           c == '_';
+  });
+  return is_bare ? name : toml_string(name);
+}
+
 // What stands in the text from `begin` to `end` becomes `text`.
 struct Edit {
   size_t begin, end;
@@ -37,22 +46,25 @@ struct Edit {
 
 class Editor {
  public:
-  Editor(Bytes text, const toml::table& root, const Options& options)
-      : text_(text),
-        root_(root),
-        options_(options),
-        line_end_(text.find("\r\n") != Bytes::npos ? "\r\n" : "\n") {}
+  Editor(Bytes text, const toml::table& root)
+      : text_(text), root_(root), line_end_(text.find("\r\n") != Bytes::npos ? "\r\n" : "\n") {}
 
-  void replace(const Option& option, const toml::node& value) {
-    edits_.push_back({offset_of(value.source().begin), offset_of(value.source().end),
-                      toml_value(options_, option)});
+  void replace(const toml::node& value, std::string text) {
+    edits_.push_back(
+        {offset_of(value.source().begin), offset_of(value.source().end), std::move(text)});
+  }
+
+  // The lines of a value go, from its key on. REQUIRES: its table is not inline.
+  void remove(const toml::node& value) {
+    const size_t end = text_.find('\n', offset_of(value.source().end));
+    edits_.push_back({line_start(text_, value.source().begin.line),
+                      end == Bytes::npos ? text_.size() : end + 1, ""});
   }
 
   // In its table, whichever way that is written, or in a new one at the end.
-  void add(const Option& option) {
-    const std::string line = std::string(option.name) + " = " + toml_value(options_, option);
-    const toml::table* table = root_[option.table].as_table();
-    if (table == nullptr) return add_at_end(option.table, line);
+  void add(Bytes table_name, const std::string& line) {
+    const toml::table* table = root_[table_name].as_table();
+    if (table == nullptr) return add_at_end(table_name, line);
     const size_t begin = offset_of(table->source().begin);
     size_t end = 0;  // after its last value
     for (const auto& [key, value] : *table) end = std::max(end, offset_of(value.source().end));
@@ -64,7 +76,7 @@ class Editor {
     }
     const bool headed = begin < text_.size() && text_[begin] == '[';
     const size_t at = line_end(std::max(begin, end));
-    edits_.push_back({at, at, line_end_ + (headed ? "" : std::string(option.table) + ".") + line});
+    edits_.push_back({at, at, line_end_ + (headed ? "" : std::string(table_name) + ".") + line});
   }
 
   std::string result() {
@@ -109,7 +121,6 @@ class Editor {
 
   const Bytes text_;
   const toml::table& root_;
-  const Options& options_;
   const std::string line_end_;
   std::vector<Edit> edits_;
   std::string new_tables_;
@@ -140,14 +151,42 @@ std::string rewritten_toml(Bytes text, const Options& options) {
   read_toml(text, "", reading);
   const toml::parse_result parsed = toml::parse(text);
   ASSERT(reading.problems.empty() && parsed);
-  Editor editor(text, parsed.table(), options);
+  Editor editor(text, parsed.table());
   for (const Option& option : option_table()) {
     if (option_file_text(reading.options, option) == option_file_text(options, option)) continue;
     const toml::node* value = parsed.table()[option.table][option.name].node();
     if (value != nullptr)
-      editor.replace(option, *value);
+      editor.replace(*value, toml_value(options, option));
     else
-      editor.add(option);
+      editor.add(option.table, std::string(option.name) + " = " + toml_value(options, option));
+  }
+  return editor.result();
+}
+
+std::string rewritten_toml_users(Bytes text, const WantedUsers& wanted) {
+  ConfigReading reading;
+  read_toml(text, "", reading);
+  if (!reading.problems.empty()) return std::string(text);  // the caller finds them too
+  const toml::parse_result parsed = toml::parse(text);
+  Editor editor(text, parsed.table());
+  // New users come first, in a pass of their own: a line that they follow may have to go.
+  const std::vector<std::string> missing = users_without_line(wanted, reading.users);
+  for (const std::string& name : missing) {
+    editor.add(kUserDirective,
+               toml_key(name) + " = " + toml_string(wanted.users.find(name)->second.rules));
+  }
+  if (!missing.empty()) {
+    const std::string longer = editor.result();
+    ConfigReading again;
+    read_toml(longer, "", again);
+    const bool has_all = users_without_line(wanted, again.users).empty();
+    return has_all ? rewritten_toml_users(longer, wanted) : longer;
+  }
+  for (const UserSetting& user : reading.users) {
+    const toml::table& table = *parsed.table()[kUserDirective].as_table();
+    const std::optional<Bytes> rules = new_rules(wanted, user.name, user.rules);
+    if (rules && !rules->empty()) editor.replace(*table.get(user.name), toml_string(*rules));
+    if (rules && rules->empty() && !table.is_inline()) editor.remove(*table.get(user.name));
   }
   return editor.result();
 }

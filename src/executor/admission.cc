@@ -9,6 +9,7 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "clients/transaction.h"
+#include "executor/access_check.h"
 #include "executor/eviction.h"
 #include "executor/redirects.h"
 #include "executor/slot_waits.h"
@@ -86,7 +87,18 @@ Bytes script_declared_keys(const Question& q) {
 [[gnu::always_inline]] inline Bytes is_authenticated(const Question& q) {
   if (q.client.authenticated || (q.flags() & kNoAuth)) [[likely]]
     return {};
-  return q.server.options.current().requirepass.empty() ? Bytes() : err::kNoAuth;
+  return q.server.users.default_is_open() ? Bytes() : err::kNoAuth;
+}
+
+[[gnu::noinline]] Bytes user_error(Way way, const Question& q) {
+  if (const Bytes error = is_authenticated(q); !error.empty()) return error;
+  std::string error = access_error(way, q);
+  return error.empty() ? Bytes() : say(std::move(error));
+}
+
+template <Way way>
+[[gnu::always_inline]] inline Bytes user_may_run(const Question& q) {
+  return q.client.judged ? user_error(way, q) : Bytes();
 }
 
 Bytes may_be_queued(const Question& q) {
@@ -173,7 +185,6 @@ constexpr uint32_t ways(std::initializer_list<Way> some) {
 }
 
 using enum Way;
-constexpr uint32_t kForClients = ways({kRead, kRun, kQueue, kInTransaction, kScript, kServe});
 constexpr uint32_t kNeedingMemory = ways({kRun, kTransaction, kScript, kServe});
 constexpr uint32_t kWriting = ways({kRun, kQueue, kTransaction, kInTransaction, kScript, kServe});
 
@@ -186,7 +197,10 @@ constexpr Check kChecks[] = {
     {ways({kScript}), script_may_call},
     {~ways({kScript, kTransaction}), is_known},
     {~ways({kScript, kTransaction}), has_arity},
-    {kForClients, is_authenticated, true},
+    {ways({kRead}), is_authenticated},  // rights come later: ACL LOG shall see a request once
+    {ways({kRun, kQueue, kServe}), user_may_run<kRun>, true},
+    {ways({kInTransaction}), user_may_run<kInTransaction>},
+    {ways({kScript}), user_may_run<kScript>},
     {ways({kQueue}), may_be_queued},
     {ways({kRun, kQueue, kScript, kServe}), belongs_here, true},
     {ways({kScript}), script_declared_keys},
@@ -221,12 +235,19 @@ template <Way way, bool kPlain = false>
   return first_error<way, kPlain>(question, std::make_index_sequence<std::size(kChecks)>());
 }
 
-// Whether the client is authenticated and not routed. One instruction compares both flags.
+// Whether the client is neither judged nor routed. One instruction compares both flags.
 [[gnu::always_inline]] inline bool is_plain(const Client& client) {
-  constexpr size_t kAt = offsetof(Client, authenticated);
+  constexpr size_t kAt = offsetof(Client, judged);
   static_assert(offsetof(Client, routed) == kAt + 1);
-  constexpr bool kPlain[] = {true, false};
+  constexpr bool kPlain[] = {false, false};
   return std::memcmp(reinterpret_cast<const char*>(&client) + kAt, kPlain, sizeof kPlain) == 0;
+}
+
+// A function of its own, so that plain clients pay nothing for it.
+[[gnu::noinline]] Bytes refusal_of_judged(const Question& question) {
+  if (!is_surely_allowed(question) || (question.client.routed && !is_surely_served(question)))
+    return refusal(kRun, question);
+  return first_error<kRun, true>(question);
 }
 
 }  // namespace
@@ -256,8 +277,8 @@ Bytes refusal(Way way, const Question& question) {
 
 Bytes refusal_to_run(const Question& question) {
   if (!is_plain(question.client)) [[unlikely]] {
-    if (!question.client.authenticated || !is_surely_served(question))
-      return refusal(kRun, question);
+    if (question.client.judged) return refusal_of_judged(question);
+    if (!is_surely_served(question)) return refusal(kRun, question);
   }
   return first_error<kRun, true>(question);
 }

@@ -39,7 +39,7 @@ void limit_client_memory(Server& server) {
   for (const auto& [bytes, client] : by_bytes) {
     log::warning("net", "client %s has %llu bytes in its buffers, above maxmemory-clients: closed",
                  client->address.c_str(), static_cast<unsigned long long>(bytes));
-    client->killed.store(true, std::memory_order_relaxed);
+    client->kill();
     server.clients.remove(client->id);
     server.kick(*client);
     server.samples.clients_evicted.fetch_add(1, std::memory_order_relaxed);

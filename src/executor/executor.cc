@@ -207,7 +207,7 @@ void Executor::end_of_turn() {
 size_t Executor::input_limit(const Session& session) const {
   const Options& options = server_.options.current();
   const auto limit = static_cast<size_t>(options.client_query_buffer_limit);
-  const bool stranger = !session.client.authenticated && !options.requirepass.empty();
+  const bool stranger = !session.client.authenticated && !server_.users.default_is_open();
   return stranger ? std::min(limit, kStrangerInputMax) : limit;
 }
 
@@ -272,13 +272,18 @@ void Executor::run_gathered() {
   }
 }
 
+[[gnu::cold, gnu::noinline]] void Executor::heed_alerts(Session& session) {
+  if (session.info().has_new_rights()) server_.users.review(session);
+  if (session.info().is_killed()) session.closing = true;
+}
+
 void Executor::run_one(const Request& request) {
   Session& session = *request.session;
   ClientInfo& info = session.info();
   if (session.closing) return;
-  if (info.killed.load(std::memory_order_relaxed)) {
-    session.closing = true;
-    return;
+  if (info.alerts.load(std::memory_order_relaxed) != 0) [[unlikely]] {
+    heed_alerts(session);
+    if (session.closing) return;
   }
   info.last_command.store(request.spec, std::memory_order_relaxed);
   info.last_active_ms.store(active_ms_, std::memory_order_relaxed);

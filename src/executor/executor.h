@@ -173,6 +173,7 @@ class Executor {
   bool enter(size_t index);
   void run_gathered();
   void run_one(const Request& request);
+  void heed_alerts(Session& session);
   template <bool kHasModes>
   Outcome run_into(const Request& request, Output& output);
   void run_with_modes(const Request& request, Bytes refused);

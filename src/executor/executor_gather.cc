@@ -206,9 +206,9 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
 // before those of the batch, which has nothing of this session yet.
 bool Executor::answers_at_once(Session& session) const {
   return !session.closing && session.replies() == Session::Replies::kOn &&
-         !session.may_be_refused() && !session.subscribed() && session.client.authenticated &&
+         !session.may_be_refused() && !session.subscribed() && !session.client.judged &&
          !server_.pause.any() && !server_.monitors.any() &&
-         !session.info().killed.load(std::memory_order_relaxed);
+         session.info().alerts.load(std::memory_order_relaxed) == 0;
 }
 
 void Executor::note_answered(const Request& request) {

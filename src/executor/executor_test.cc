@@ -118,13 +118,8 @@ TEST_CASE(
     "nothing runs after the command that ends the session, before AUTH nothing but what may") {
   Harness h;
   auto session = make_session();
-  session->client.authenticated = false;
-  REQUIRE(h.server.options
-              .update([](Options& o) -> Status {
-                o.requirepass = "secret";
-                return Ok{};
-              })
-              .ok());
+  h.server.users.follow_options({}, {.requirepass = "secret"});
+  h.server.users.begin_as_default(*session, false);
   CHECK(h.run(*session, "echo a\r\nend\r\necho b\r\n") ==
         "-NOAUTH Authentication required.\r\n+OK\r\n");
   h.executor.forget(*session);

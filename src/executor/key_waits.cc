@@ -74,7 +74,9 @@ class Served final : public Message {
     if (server.cluster.enabled()) forfeits_ = server.cluster.forfeits.load();
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->words.args()};
-    Call call(server, request, wait_->client, held, output_);
+    Client client = wait_->client;
+    client.judged |= wait_->info->has_new_rights();
+    Call call(server, request, client, held, output_);
     call.serve(wait_->taker, key);
     took_ns_ = call.took_ns();
     error_code_ = call.reply.error_code();
@@ -110,7 +112,7 @@ bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t k
   Reply reply(nothing, wait->client.resp);
   Context cx{wait->spec, wait->client, keys, reply, server, nullptr};
   if (!wait->taker.has_some(cx, wait->words.args(), key)) return false;
-  if (wait->info->killed.load() || !wait->info->blocked.claim_registered(wait->block)) return false;
+  if (wait->info->is_killed() || !wait->info->blocked.claim_registered(wait->block)) return false;
   auto* const served = new Served(wait);
   served->take(server, {now_ms, nullptr, effects}, key);
   LoopPort& home = wait->home->port();

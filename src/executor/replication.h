@@ -116,7 +116,7 @@ class Replication {
   // -- any thread
   virtual ReplicationFacts facts() const = 0;
   // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the words of its
-  // REPLCONFs. Takes the descriptor.
+  // REPLCONFs, and after them the name of its user. Takes the descriptor.
   virtual void adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) = 0;
   // A message for subscribers of the replicas. `effects`: what this thread has changed before,
   // which they get first; nullptr: nothing.

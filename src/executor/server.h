@@ -26,6 +26,7 @@
 #include "executor/lifecycle.h"
 #include "executor/replication.h"
 #include "executor/saver.h"
+#include "executor/users.h"
 #include "memory/budget.h"
 #include "memory/pages.h"
 #include "metrics/command_log.h"
@@ -89,12 +90,15 @@ struct Server {
   // new options ask for: other listeners, more file descriptors. An error becomes the reply;
   // everything is then as before.
   std::function<Status(const Options& before, const Options& after)> apply;
-  // Makes the client's loop look at `killed` soon, even if the client is silent.
+  // Makes the client's loop look at its alerts soon, even if the client is silent.
   std::function<void(ClientInfo&)> kick;
+  Users users{*this, options.current()};
   ClusterState cluster;  // last, since it is large
 
   // Clients that wait in their input for the end of a pause, or for room, try again.
   void resume_clients();
+  // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
+  void kill(ClientInfo& client);
   uint64_t commands_run() const;  // by all loops
   template <typename Field>
   uint64_t sum(Field LoopCounters::*field) const {

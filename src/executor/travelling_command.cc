@@ -35,15 +35,20 @@ std::vector<uint32_t> Completion::missing(const Server& server,
   return missing_shards(server, {nullptr, spec_, words_.args()}, ShardSet(server.shards, shards));
 }
 
-void Completion::run(Server& server, const Client& client, std::span<Shard* const> shards) {
+void Completion::run(Server& server, Client& client, std::span<Shard* const> shards) {
   withdrawn_ = taken_.exchange(true);
   if (withdrawn_) return home_.port().post(this);
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
   std::optional<ShardSet> held;  // only commands of these routes look at it
   if (spec_->route > Route::kAll) held.emplace(server.shards, shards);
-  if (client.info->killed.load()) {  // CLIENT KILL has answered: nothing may happen after that
+  const uint8_t alerts = client.info->alerts.load();
+  if (alerts & ClientInfo::kKilled) {  // CLIENT KILL has answered: nothing may happen after that
     outcome_ = Outcome::kUnknown;
     return home_.port().post(this);
+  }
+  if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
+    client.judged = true;
+    if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
   }
   const int64_t now_ms = advance_clocks(shards);
   if (server.cluster.enabled() || server.pause.any()) {

@@ -34,7 +34,7 @@ class Completion final : public Message {
   // More shards that it needs, for clients who wait (key_waits.h). REQUIRES: `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
-  void run(Server& server, const Client& client, std::span<Shard* const> shards);
+  void run(Server& server, Client& client, std::span<Shard* const> shards);
   void deliver() override;
   // It has not run, since it has to wait for its slots. Queues it anew if that is over, else parks
   // it.

@@ -110,8 +110,12 @@ void WaitingClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
 void WaitingClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
   if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
     const Request request{&session, &keys->spec, keys->words.args()};
-    executor_.clock().account(
-        request, {.ns = keys->took_ns + took_ns, .error_code = error_code, .after_wait = true});
+    const bool has_lost_right = error_code == "NOPERM";
+    executor_.clock().account(request,
+                              {.outcome = has_lost_right ? Outcome::kRejected : Outcome::kRan,
+                               .ns = keys->took_ns + took_ns,
+                               .error_code = error_code,
+                               .after_wait = true});
     executor_.clock().weigh_for_slot(request, reply.bytes());
   }
   executor_.answer(session, reply);

@@ -187,7 +187,7 @@ void Acceptor::on_accept(int fd, bool unix_socket) {
   }
   if (total >= static_cast<size_t>(options.maxclients)) return refuse(fd, kTooManyText);
   Peer peer = peer_of(fd, unix_socket);
-  if (!peer.loopback && options.protected_mode && options.requirepass.empty())
+  if (!peer.loopback && options.protected_mode && !server_.users.default_needs_password())
     return refuse(fd, kProtectedText);
   if (!unix_socket) tune_tcp(fd, options.tcp_keepalive);
 
@@ -200,7 +200,7 @@ void Acceptor::on_accept(int fd, bool unix_socket) {
   info->unix_socket = unix_socket;
   info->connected_ms = monotonic_clock_ms();
   info->last_active_ms.store(info->connected_ms, std::memory_order_relaxed);
-  info->authenticated.store(options.requirepass.empty(), std::memory_order_relaxed);
+  info->needs_no_login = server_.users.default_is_open();
   server_.counters[0].connections_received.add();
   least->adopt(std::move(info));
 }

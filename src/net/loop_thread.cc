@@ -171,8 +171,7 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client) {
   auto* connection = new Connection(*this, std::move(client));
   connection->client.local = connection->info().local;
   connection->client.routed = server_.cluster.enabled();
-  connection->client.authenticated =
-      connection->info().authenticated.load(std::memory_order_relaxed);
+  server_.users.begin_as_default(*connection, connection->info().needs_no_login);
   connection->set_may_be_refused(!server_.lifecycle.has_data());
   connection->previous = last_;
   (last_ == nullptr ? first_ : last_->next) = connection;
@@ -210,7 +209,7 @@ void LoopThread::close_idle() {
 void LoopThread::close_killed() {
   kicked_.store(false);  // before the look: who marks another one from here on kicks again
   for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
-    if (connection->info().killed.load(std::memory_order_relaxed)) connection->close();
+    if (connection->info().is_killed()) connection->close();
   }
 }
 

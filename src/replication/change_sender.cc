@@ -253,9 +253,10 @@ void ChangeSender::list_replicas() {
   for (const auto& link : replicas_.links()) {
     std::unique_ptr<ListedPeer>& entry = listed[link.get()];
     entry = std::move(listed_[link.get()]);
-    if (entry == nullptr)
-      entry = std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kReplica,
-                                           link->name());
+    if (entry != nullptr) continue;
+    entry = std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kReplica,
+                                         link->name());
+    entry->belongs_to(parts_.server.users, link->peer().user);
   }
   listed_ = std::move(listed);
 }

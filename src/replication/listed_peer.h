@@ -6,6 +6,7 @@
 #include <string>
 
 #include "clients/clients.h"
+#include "executor/users.h"
 
 namespace cobnut::replication {
 
@@ -17,7 +18,8 @@ class ListedPeer {
   ListedPeer& operator=(const ListedPeer&) = delete;
 
   std::shared_ptr<const ClientInfo> info() const { return info_; }
-  bool is_killed() const { return info_->killed.load(std::memory_order_relaxed); }
+  bool is_killed() const { return info_->is_killed(); }
+  void belongs_to(Users& users, Bytes user) { users.adopt(*info_, user); }
 
  private:
   Clients& clients_;

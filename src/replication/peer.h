@@ -19,8 +19,9 @@ struct ReplicaPeer {
     kOlder,   // or one that does not say what it knows
   };
 
-  int port = 0;         // listening-port; 0: unknown
-  std::string address;  // ip-address; empty: that of its socket
+  int port = 0;                  // listening-port; 0: unknown
+  std::string address;           // ip-address; empty: that of its socket
+  std::string user = "default";  // that it has logged in as
   Kind kind = Kind::kOlder;
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
   bool knows_continue = false;   // that its master may have got a new id

@@ -167,7 +167,8 @@ void Replicator::publish_facts() {
 void Replicator::adopt_now(int fd, const std::vector<std::string>& said,
                            const std::vector<std::string>& request) {
   ReplicaPeer peer;
-  static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end())));
+  static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end() - 1)));
+  peer.user = said.back();
   const Options now = options();
   if (now.repl_disable_tcp_nodelay) delay_small_packets(fd);
   if (ends_) {
@@ -188,7 +189,7 @@ ReplicationFacts Replicator::facts() const {
   const MutexLock lock(mutex_);
   ReplicationFacts facts = facts_;
   facts.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
-  std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->killed.load(); });
+  std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->is_killed(); });
   if (const int64_t at_ms = stops_at_ms_.load(); at_ms != 0)
     facts.stop_left_ms = std::max<int64_t>(at_ms - monotonic_clock_ms(), 0);
   facts.read_offset = std::max(facts.read_offset, facts.offset);

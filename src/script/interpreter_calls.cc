@@ -87,10 +87,12 @@ int Interpreter::generic_call(lua_State* lua, bool raises) {
 int Interpreter::may_run(lua_State* lua) {
   const int count = lua_gettop(lua);
   if (count == 0) return raise(lua, "ERR Please specify at least one argument for this call");
-  if (!arguments_to_texts(lua, count))
+  if (count > kWordsMax || !arguments_to_texts(lua, count))
     return raise(lua, "ERR Command arguments must be strings or integers");
-  const Bytes name = text_at(lua, 1);
-  const int may = of(lua).host_ == nullptr ? -1 : of(lua).host_->may_run({&name, 1});
+  const auto size = static_cast<size_t>(count);
+  auto* const words = static_cast<Bytes*>(lua_newuserdata(lua, size * sizeof(Bytes)));
+  for (int i = 0; i < count; i++) words[i] = text_at(lua, i + 1);
+  const int may = of(lua).host_ == nullptr ? -1 : of(lua).host_->may_run({words, size});
   if (may < 0) return raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   lua_pushboolean(lua, may);
   return 1;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "command/effects.h"
 #include "command/table.h"
+#include "executor/access_check.h"
 #include "executor/call.h"
 #include "executor/executor.h"
 
@@ -131,7 +132,13 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> words, int re
 }
 
 int CommandHost::may_run(std::span<const Bytes> words) {
-  return command_table().resolve(words) == nullptr ? -1 : 1;  // there is one user, who may
+  const CommandSpec* const spec = command_table().resolve(words);
+  if (spec == nullptr || unknown_subcommand(*spec, words.size())) return -1;
+  if (!session_.client.judged) return 1;
+  const acl::UserPointer user = cx_.server.users.newest_of(session_.info());
+  // Too few words name no keys, so only the command counts.
+  if (!routable(spec, words)) return cx_.server.users.may_run(*user, {spec->name});
+  return !denial_of(*user, *spec, words);
 }
 
 }  // namespace cobnut

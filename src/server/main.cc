@@ -10,6 +10,7 @@
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
+#include "executor/user_sources.h"
 #include "persist/log/log_report.h"
 #include "server/server.h"
 #include "server/try_cluster.h"
@@ -29,12 +30,26 @@ CommandTable& commands() {
 
 Status rename_command(Bytes from, Bytes to) { return commands().rename(from, to); }
 
+int refuse_configuration(const std::string& problems) {
+  fprintf(stderr, "cobnut: cannot start with this configuration:\n%s\n", problems.c_str());
+  return 1;
+}
+
+void note_unused_requirepass(CommandLine& line, const acl::UserList& users) {
+  const std::string& password = line.options.requirepass;
+  const acl::User& user = *users.find(acl::kDefaultUser)->second;
+  if (password.empty() || (user.needs_password() && user.accepts(acl::password_hash(password))))
+    return;
+  line.notes.emplace_back(
+      "requirepass has no effect: the user default has rules of its own, which say how it logs in");
+}
+
 int run(std::span<const char* const> words) {
   Result<CommandLine> line = parse_command_line(words, rename_command);
-  if (!line.ok()) {
-    fprintf(stderr, "cobnut: cannot start with this configuration:\n%s\n", line.error().c_str());
-    return 1;
-  }
+  if (!line.ok()) return refuse_configuration(line.error());
+  Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
+  if (!users.ok()) return refuse_configuration(users.error());
+  note_unused_requirepass(*line, *users);
   switch (line->action) {
     case CommandLine::Action::kHelp:
       return print(help_text());
@@ -64,7 +79,7 @@ int run(std::span<const char* const> words) {
     case CommandLine::Action::kRun:
       break;
   }
-  return run_server(*line, commands());
+  return run_server(*line, commands(), std::move(*users));
 }
 
 }  // namespace

@@ -334,7 +334,7 @@ void start_loops(Loops loops, const Options& options, const Background& backgrou
 
 }  // namespace
 
-int run_server(const CommandLine& line, const CommandTable& commands) {
+int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users) {
   const sigset_t signals = block_signals();
   Options options = line.options;
   if (options.dir.empty()) options.dir = ".";
@@ -352,6 +352,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   set_command_table(&commands);
   set_min_block_bytes(options.memory_min_block_size);
   Server server(options, threads);
+  server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
   server.supervised = background.supervised();
   build_shards(server, options, shard_count(options, threads));

@@ -2,12 +2,13 @@
 // in the mirrored order.
 #pragma once
 
+#include "access/user_list.h"
 #include "command/table.h"
 #include "config/flags.h"
 
 namespace cobnut {
 
 // Returns the process's exit status; errors go to stderr. `commands`: what clients may call.
-int run_server(const CommandLine& line, const CommandTable& commands);
+int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users);
 
 }  // namespace cobnut

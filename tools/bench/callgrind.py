@@ -44,10 +44,14 @@ COMMANDS = {
     "xack": ["XACK", "numbered", "group", "__rand_int__-1"],
     "xdel": ["XDEL", "numbered", "__rand_int__-1"],
 }
+# The same for a user with one pattern of keys. The other rows are those of `default`, who may do everything.
+USER_ROWS = {"get_user": COMMANDS["get"], "set_user": COMMANDS["set"]}
+COMMANDS.update(USER_ROWS)
 ENTRIES = ["-r", "200", "XADD", "entries", "*", "field", "8 bytes!"]
 EXCHANGES = ["multi"]  # their client is exchanges.cc, built by `make build`
 GROUP = ["XGROUP", "CREATE", "numbered", "group", "0"]
 PREPARE = {  # words of redis-cli
+    **dict.fromkeys(USER_ROWS, ["ACL", "SETUSER", "app", "on", ">secret", "~key:*", "+@all"]),
     "lrange_100": ["RPUSH", "range"] + ["8 bytes!"] * 100,
     "evalsha": ["SCRIPT", "LOAD", LIMITER],
     "xrange_10": ENTRIES,
@@ -77,7 +81,8 @@ def load_numbered(server, entries, delivered):
 def load_words(port, row, operations, most):
     if row in EXCHANGES:
         return [os.path.join(servers.ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
-    return ["redis-benchmark", "-p", str(port), "-q", "-c", "50", "-P", "16", "-n", str(operations),
+    login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
+    return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
             "-r", str(most if "numbered" in COMMANDS[row] else KEYS)] + COMMANDS[row]
 
 

@@ -1,7 +1,9 @@
-// ACL, as far as it needs no users but the one that there is: `default`.
+// ACL: users, their rights, and what was refused. executor/users.h keeps them.
 #include <algorithm>
 #include <vector>
 
+#include "base/clock.h"
+#include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "command/arguments.h"
@@ -9,6 +11,8 @@
 #include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/access_check.h"
+#include "executor/user_sources.h"
 
 namespace cobnut {
 namespace {
@@ -56,18 +60,183 @@ void cmd_acl_genpass(Context& cx, Args args) {
   cx.reply.bulk(random_hex(static_cast<size_t>((*bits + kBitsOfDigit - 1) / kBitsOfDigit)));
 }
 
+// -- looking at users
+
+void cmd_acl_whoami(Context& cx, Args) {
+  cx.reply.bulk(cx.server.clients.user_name(cx.session->info()));
+}
+
+template <bool kWithRules>
+void cmd_acl_list(Context& cx, Args) {
+  const acl::UserList users = cx.server.users.all();
+  cx.reply.array(users.size());
+  for (const auto& [name, user] : users) cx.reply.bulk(kWithRules ? acl::user_line(*user) : name);
+}
+
+void reply_text_field(Reply& reply, Bytes name, Bytes text) {
+  reply.bulk(name);
+  reply.bulk(text);
+}
+
+void reply_selector_fields(Reply& reply, const acl::Selector& selector) {
+  reply_text_field(reply, "commands", selector.commands_text());
+  reply_text_field(reply, "keys", selector.keys_text());
+  reply_text_field(reply, "channels", selector.channels_text());
+}
+
+void cmd_acl_getuser(Context& cx, Args args) {
+  const acl::UserPointer user = cx.server.users.find(args[2]);
+  if (user == nullptr) return cx.reply.null();
+  cx.reply.map(6);
+  cx.reply.bulk("flags");
+  const std::vector<Bytes> flags = user->flags();
+  cx.reply.set(flags.size());
+  for (const Bytes flag : flags) cx.reply.bulk(flag);
+  cx.reply.bulk("passwords");
+  cx.reply.array(user->password_hashes().size());
+  for (const std::string& hash : user->password_hashes()) cx.reply.bulk(hash);
+  reply_selector_fields(cx.reply, user->root());
+  cx.reply.bulk("selectors");
+  cx.reply.array(user->selectors().size());
+  for (const acl::Selector& selector : user->selectors()) {
+    cx.reply.map(3);
+    reply_selector_fields(cx.reply, selector);
+  }
+}
+
+void cmd_acl_dryrun(Context& cx, Args args) {
+  const acl::UserPointer user = cx.server.users.find(args[2]);
+  if (user == nullptr)
+    return cx.reply.error_format(err::kUserNotFound, shown_size(args[2]), args[2].data());
+  const std::span<const Bytes> words = args.words().subspan(3);
+  const CommandSpec* const spec = command_table().resolve(words);
+  if (spec == nullptr || unknown_subcommand(*spec, words.size()))
+    return cx.reply.error_format(err::kCommandNotFound, shown_size(words[0]), words[0].data());
+  if (!routable(spec, words)) {
+    return cx.reply.error("ERR wrong number of arguments for '" + std::string(spec->name) +
+                          "' command");
+  }
+  const std::optional<Denial> denial = denial_of(*user, *spec, words);
+  denial ? cx.reply.bulk(denial_text(*denial, *user, *spec, words, true)) : cx.reply.ok();
+}
+
+// -- changing users
+
+// I35. While the keys are loaded no command uses them, and a change need not wait for their shards.
+void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
+  if (server.lifecycle.has_data()) wanted.add_all();
+}
+
+void cmd_acl_setuser(Context& cx, Args args) {
+  const Status changed = cx.server.users.change(*cx.session, args[2], args.words().subspan(3));
+  changed.ok() ? cx.reply.ok() : cx.reply.error("ERR " + changed.error());
+}
+
+void cmd_acl_deluser(Context& cx, Args args) {
+  const std::span<const Bytes> names = args.words().subspan(2);
+  if (std::ranges::find(names, acl::kDefaultUser) != names.end())
+    return cx.reply.error(err::kDefaultUserStays);
+  cx.reply.integer(static_cast<int64_t>(cx.server.users.remove(*cx.session, names)));
+}
+
+void cmd_acl_load(Context& cx, Args) {
+  const Options& options = cx.server.options.current();
+  if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
+  Result<acl::UserList> users =
+      read_aclfile(options.aclfile, cx.server.users.rule_context(options), options.requirepass);
+  if (!users.ok()) {
+    std::string problems;
+    for (const char c : users.error()) problems += c == '\n' ? Bytes(". ") : Bytes(&c, 1);
+    return cx.reply.error("ERR " + problems + ". No user was changed");
+  }
+  cx.server.users.replace(cx.session, std::move(*users));
+  cx.reply.ok();
+}
+
+void cmd_acl_save(Context& cx, Args) {
+  const std::string& path = cx.server.options.current().aclfile;
+  if (path.empty()) return cx.reply.error(err::kNoAclFile);
+  const Status written = write_aclfile(path, cx.server.users);
+  if (written.ok()) return cx.reply.ok();
+  log::warning("config", "ACL SAVE: %s; the file is as it was", written.error().c_str());
+  cx.reply.error("ERR " + written.error());
+}
+
+// -- ACL LOG
+
+void reply_denial(Reply& reply, const acl::DenialLog::Entry& entry, int64_t now_ms) {
+  constexpr Bytes kReasonNames[acl::kReasons] = {"auth", "command", "key", "channel"};
+  const auto number_field = [&](Bytes name, auto number) {
+    reply.bulk(name);
+    reply.integer(static_cast<int64_t>(number));
+  };
+  reply.map(10);
+  number_field("count", entry.count);
+  reply_text_field(reply, "reason", kReasonNames[static_cast<size_t>(entry.reason)]);
+  reply_text_field(reply, "context", entry.context);
+  reply_text_field(reply, "object", entry.object);
+  reply_text_field(reply, "username", entry.user);
+  reply.bulk("age-seconds");
+  reply.real(static_cast<double>(now_ms - entry.updated_ms) / 1000);
+  reply_text_field(reply, "client-info", entry.client);
+  number_field("entry-id", entry.id);
+  number_field("timestamp-created", entry.created_ms);
+  number_field("timestamp-last-updated", entry.updated_ms);
+}
+
+void cmd_acl_log(Context& cx, Args args) {
+  constexpr int64_t kUsualCount = 10;
+  if (args.size() > 3) return reply_subcommand_syntax(cx, args);
+  acl::DenialLog& denials = cx.server.users.denials;
+  if (args.size() == 3 && equal_ignore_case(args[2], "reset")) {
+    denials.clear();
+    return cx.reply.ok();
+  }
+  const std::optional<int64_t> count =
+      args.size() == 3 ? integer_argument(cx, args[2]) : std::optional(kUsualCount);
+  if (!count) return;
+  const auto entries = denials.newest(static_cast<size_t>(std::max<int64_t>(*count, 0)));
+  const int64_t now_ms = wall_clock_ms();
+  cx.reply.array(entries.size());
+  for (const acl::DenialLog::Entry& entry : entries) reply_denial(cx.reply, entry, now_ms);
+}
+
 void cmd_acl_help(Context& cx, Args) {
   constexpr Bytes kLines[] = {
-      "CAT [<category>]", "    The categories of commands, or the commands in one of them.",
-      "GENPASS [<bits>]", "    A random password of 256 bits, or of as many as you say.",
-      "WHOAMI",           "    The user of this connection.",
+      "CAT [<category>]",
+      "    The categories of commands, or the commands in one of them.",
+      "DELUSER <username> [<username> ...]",
+      "    Delete users, and close their connections.",
+      "DRYRUN <username> <command> [<arg> ...]",
+      "    Whether the user may run the request. It is not run.",
+      "GENPASS [<bits>]",
+      "    A random password of 256 bits, or of as many as you say.",
+      "GETUSER <username>",
+      "    The flags, password hashes and rights of a user.",
+      "LIST",
+      "    All users with their rules, as an aclfile has them.",
+      "LOAD",
+      "    Replace all users by those of the aclfile.",
+      "LOG [<count> | RESET]",
+      "    The latest logins and requests that were refused, or forget them.",
+      "SAVE",
+      "    Write all users to the aclfile.",
+      "SETUSER <username> [<rule> ...]",
+      "    Make a user, or change it by these rules.",
+      "USERS",
+      "    The names of all users.",
+      "WHOAMI",
+      "    The user of this connection.",
   };
   reply_help(cx, kLines);
 }
 
-void cmd_acl_whoami(Context& cx, Args) { cx.reply.bulk("default"); }
+// Rules hold passwords, and a name may be one that was typed in the wrong place.
+bool acl_word_secret(Args, size_t word) { return word >= 2; }
 
 constexpr uint32_t kAnytime = kNoscript | kLoading | kStale;
+constexpr uint32_t kManaging = kAnytime | kAdmin | kSolo;
+constexpr Bytes kOnAllNodes = "request_policy:all_nodes response_policy:all_succeeded";
 
 constexpr CommandSpec kAclTable[] = {
     {.name = "acl|cat",
@@ -79,6 +248,28 @@ constexpr CommandSpec kAclTable[] = {
      .complexity = "O(N) where N is the number of commands",
      .summary = "Lists the categories of commands, or the commands in one of them.",
      .syntax = "[category]"},
+    {.name = "acl|deluser",
+     .run = cmd_acl_deluser,
+     .arity = -3,
+     .flags = kManaging | kAtHome,
+     .route = Route::kCustom,
+     .shards = shards_for_rights,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of clients",
+     .summary = "Deletes users, and closes their connections.",
+     .syntax = "username...",
+     .tips = kOnAllNodes,
+     .secret = acl_word_secret},
+    {.name = "acl|dryrun",
+     .run = cmd_acl_dryrun,
+     .arity = -4,
+     .flags = kManaging,
+     .group = "server",
+     .since = "7.0.0",
+     .complexity = "O(N) where N is the number of arguments",
+     .summary = "Tells whether a user may run a request, and does not run it.",
+     .syntax = "username command [arg...]"},
     {.name = "acl|genpass",
      .run = cmd_acl_genpass,
      .arity = -2,
@@ -88,6 +279,17 @@ constexpr CommandSpec kAclTable[] = {
      .complexity = "O(1)",
      .summary = "Makes a random password.",
      .syntax = "[bits:integer]"},
+    {.name = "acl|getuser",
+     .run = cmd_acl_getuser,
+     .arity = 3,
+     .flags = kManaging,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of its rules",
+     .summary = "Returns the rules of a user.",
+     .syntax = "username",
+     .history = "6.2.0 Channels.\n7.0.0 Selectors. Keys and channels as rules.\n",
+     .secret = acl_word_secret},
     {.name = "acl|help",
      .run = cmd_acl_help,
      .arity = 2,
@@ -96,6 +298,65 @@ constexpr CommandSpec kAclTable[] = {
      .since = "6.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of ACL."},
+    {.name = "acl|list",
+     .run = cmd_acl_list<true>,
+     .arity = 2,
+     .flags = kManaging,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of users",
+     .summary = "Lists all users with their rules."},
+    {.name = "acl|load",
+     .run = cmd_acl_load,
+     .arity = 2,
+     .flags = kManaging | kAtHome,
+     .route = Route::kCustom,
+     .shards = shards_for_rights,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of users",
+     .summary = "Replaces all users by those of the aclfile."},
+    {.name = "acl|log",
+     .run = cmd_acl_log,
+     .arity = -2,
+     .flags = kManaging,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of entries shown",
+     .summary = "Lists the latest logins and requests that were refused.",
+     .syntax = "[operation{count:integer | RESET}]",
+     .history = "7.2.0 The id and the times of an entry.\n"},
+    {.name = "acl|save",
+     .run = cmd_acl_save,
+     .arity = 2,
+     .flags = kManaging,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of users",
+     .summary = "Writes all users to the aclfile.",
+     .tips = kOnAllNodes},
+    {.name = "acl|setuser",
+     .run = cmd_acl_setuser,
+     .arity = -3,
+     .flags = kManaging | kAtHome,
+     .route = Route::kCustom,
+     .shards = shards_for_rights,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N+M) where N is the number of rules and M the number of clients",
+     .summary = "Makes a user, or changes its rules.",
+     .syntax = "username [rule...]",
+     .tips = kOnAllNodes,
+     .history = "6.2.0 Channels.\n7.0.0 Selectors, and keys that are only read or written.\n",
+     .secret = acl_word_secret},
+    {.name = "acl|users",
+     .run = cmd_acl_list<false>,
+     .arity = 2,
+     .flags = kManaging,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(N) where N is the number of users",
+     .summary = "Lists the names of all users."},
     {.name = "acl|whoami",
      .run = cmd_acl_whoami,
      .arity = 2,
@@ -112,7 +373,7 @@ constexpr CommandSpec kAclRows[] = {
      .group = "server",
      .since = "6.0.0",
      .complexity = "Depends on subcommand.",
-     .summary = "A container for commands that look at users and their rights.",
+     .summary = "A container for commands about users and their rights.",
      .subcommands = kAclTable},
 };
 static_assert(well_formed(kAclRows));

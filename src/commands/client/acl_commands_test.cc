@@ -1,4 +1,4 @@
-// ACL and REPLICAOF without users and replicas. The steps are what valkey-server 8.0.1 answered
+// ACL without sockets; tests/users has the rest. The steps are what valkey-server 8.0.1 answered
 // (tools/differ/record.py), except where a comment says so.
 #include <doctest/doctest.h>
 
@@ -32,6 +32,21 @@ constexpr Step kAclSteps[] = {
 TEST_CASE("ACL CAT and GENPASS answer as Redis") {
   TestServer server;
   replay(server, kAclSteps);
+}
+
+TEST_CASE("a caller that is no client can ask for a password and for commands") {
+  TestServer server;
+  Users& users = server.server.users;
+  CHECK(users.default_is_open());
+  REQUIRE(server.run("acl setuser watcher on >pw +info (+client|list)") == "+OK");
+  CHECK(users.verify("watcher", "wrong", "a console") == nullptr);
+  CHECK(users.denials.newest(1).at(0).client == "a console");
+  const acl::UserPointer watcher = users.verify("watcher", "pw", "a console");
+  REQUIRE(watcher != nullptr);
+  CHECK(users.may_run(*watcher, {"info", "client|list"}));
+  CHECK(!users.may_run(*watcher, {"info", "scan"}));
+  REQUIRE(server.run("acl setuser default off") == "+OK");
+  CHECK(!users.default_is_open());
 }
 
 TEST_CASE("ACL CAT lists the commands and subcommands of a category") {

@@ -61,9 +61,7 @@ void cmd_client_list(Context& cx, Args args) {
 
 void kill(Context& cx, ClientInfo& info) {
   if (info.id == cx.session->client.id) return cx.session->close_after_reply();
-  info.killed.store(true, std::memory_order_relaxed);  // it runs nothing more
-  cx.server.clients.remove(info.id);                   // for everybody who asks it is gone
-  cx.server.kick(info);
+  cx.server.kill(info);
 }
 
 // The old form, CLIENT KILL addr:port, replies OK and may kill the client that asks; the new one

@@ -7,13 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "clients/session.h"
+#include "clients/client_line.h"
 #include "executor/server.h"
 
 namespace cobnut {
 
-// The fields of Redis 7.2, with a line break.
-std::string client_line(Context& cx, const ClientInfo& info, int64_t now_ms);
+// With a line break.
+inline std::string client_line(Context& cx, const ClientInfo& info, int64_t now_ms) {
+  return client_line(cx.server.clients, info, cx.session, now_ms) + "\n";
+}
 
 // All that is asked for must hold: the options of CLIENT LIST and CLIENT KILL, those of Redis 7.4
 // and Valkey 9.0.

@@ -58,41 +58,21 @@ void cmd_quit(Context& cx, Args) {
   cx.reply.ok();
 }
 
-// -- authentication: one user, `default`, with the password `requirepass` or none
-
-// Takes as long for a wrong password as for a right one of the same length: no byte can be guessed
-// from the time.
-bool same_password(Bytes given, Bytes wanted) {
-  size_t difference = given.size() ^ wanted.size();
-  for (size_t i = 0; i < given.size(); i++) {
-    const char other = wanted.empty() ? '\0' : wanted[i % wanted.size()];
-    difference |= static_cast<unsigned char>(given[i] ^ other);
-  }
-  return difference == 0;
-}
-
-void set_authenticated(Session& session, bool authenticated) {
-  session.client.authenticated = authenticated;
-  session.info().authenticated.store(authenticated, std::memory_order_relaxed);
-}
+// -- authentication
 
 // False: the error is replied, and the client stays what it was.
-bool authenticate(Context& cx, Bytes user, Bytes password) {
-  const std::string& wanted = cx.server.options.current().requirepass;
-  if (user != "default" || (!wanted.empty() && !same_password(password, wanted))) {
-    cx.reply.error(err::kWrongPass);
-    return false;
-  }
-  set_authenticated(*cx.session, true);
-  return true;
+bool authenticate(Context& cx, Bytes command, Bytes user, Bytes password) {
+  if (cx.server.users.log_in(*cx.session, user, password, command)) return true;
+  cx.reply.error(err::kWrongPass);
+  return false;
 }
 
 void cmd_auth(Context& cx, Args args) {
   if (args.size() > 3) return cx.reply.error(err::kSyntax);
   const bool names_user = args.size() == 3;
-  if (!names_user && cx.server.options.current().requirepass.empty())
+  if (!names_user && !cx.server.users.default_needs_password())
     return cx.reply.error(err::kNoPassword);
-  if (authenticate(cx, names_user ? args[1] : Bytes("default"), args[args.size() - 1]))
+  if (authenticate(cx, args[0], names_user ? args[1] : acl::kDefaultUser, args[args.size() - 1]))
     cx.reply.ok();
 }
 
@@ -137,7 +117,7 @@ void cmd_hello(Context& cx, Args args) {
   }
   const std::optional<HelloOptions> options = parse_hello_options(cx, args);
   if (!options) return;
-  if (options->user && !authenticate(cx, *options->user, *options->password)) return;
+  if (options->user && !authenticate(cx, args[0], *options->user, *options->password)) return;
   if (!cx.session->client.authenticated) return cx.reply.error(err::kHelloNoAuth);
   if (options->name) cx.server.clients.set_name(cx.session->info(), std::string(*options->name));
   if (resp) set_protocol(cx, static_cast<int>(*resp));
@@ -173,7 +153,7 @@ void cmd_reset(Context& cx, Args) {
   cx.server.tracking.stop(session);
   session.select(0);
   set_protocol(cx, 2);
-  set_authenticated(session, cx.server.options.current().requirepass.empty());
+  cx.server.users.begin_as_default(session, cx.server.users.default_is_open());
   session.set_no_touch(false);
   session.set_reads_replica(false);
   if (session.replies() != Session::Replies::kSkip) session.set_replies(Session::Replies::kOn);

@@ -139,12 +139,7 @@ TEST_CASE("taking the password away lets everybody in") {
   set_password(server, "secret");
   server.run("reset");
   CHECK_EQ(server.run("ping"), kNoAuth);
-  CHECK(server.server.options
-            .update([](Options& options) -> Status {
-              options.requirepass.clear();
-              return Ok{};
-            })
-            .ok());
+  server.server.users.follow_options({.requirepass = "secret"}, {});
   CHECK_EQ(server.run("ping"), "+PONG");
 }
 

@@ -51,6 +51,8 @@ void cmd_subscribe(Context& cx, Args args) {
     };
     replies ? write(cx.reply) : session.push(reply_text(cx.client.resp, write));
   }
+  // ACL may have taken a channel away just now, before it could see these subscriptions.
+  if (session.info().has_new_rights()) cx.server.users.review(session);
 }
 
 std::string leave_all(Context& cx, ChannelKind kind, std::span<const Bytes> names) {

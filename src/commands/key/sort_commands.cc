@@ -16,6 +16,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/access_check.h"
 #include "executor/cluster_errors.h"
 #include "executor/server.h"
 #include "types/hash/hash.h"
@@ -294,6 +295,9 @@ void sort_key(Context& cx, Args args, bool may_store) {
   Bytes error = read_options(args.words(), may_store, &options);
   if (error.empty() && cx.server.cluster.enabled() && !cx.client.replays)
     error = cluster_error(options, key_slot(args[1]));
+  if (error.empty() && (options.sorted_by_key() || !options.gets.empty()) &&
+      !may_read_any_key(cx, args))
+    error = options.sorted_by_key() ? err::kSortByDenied : err::kSortGetDenied;
   if (!error.empty()) return cx.reply.error(error);
   const Key key(args[1]);
   const Found found = cx.keys.find(key);

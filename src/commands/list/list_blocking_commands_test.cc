@@ -197,7 +197,7 @@ TEST_CASE("a client that was killed is passed over") {
     Party party(away);
     CHECK_EQ(party.send(1, "BLPOP a 0"), "");
     CHECK_EQ(party.send(2, "BLPOP a 0"), "");
-    party.client(1).info().killed = true;
+    party.client(1).info().kill();
     CHECK_EQ(party.send(3, "RPUSH a x"), "2: *2 a x, 3: :1");
     party.leave(1);
     CHECK(!party.anybody_registered());

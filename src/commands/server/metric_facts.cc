@@ -262,6 +262,10 @@ void gather_loops(const Server& server, MetricFacts& facts) {
   facts.connections_received = server.sum(&LoopCounters::connections_received);
   facts.connections_rejected = server.sum(&LoopCounters::connections_rejected);
   facts.accepts_failed = server.sum(&LoopCounters::accepts_failed);
+  facts.denied_logins = server.users.denials.count(acl::Reason::kAuth);
+  facts.denied_commands = server.users.denials.count(acl::Reason::kCommand);
+  facts.denied_keys = server.users.denials.count(acl::Reason::kKey);
+  facts.denied_channels = server.users.denials.count(acl::Reason::kChannel);
   facts.commands = server.commands_run();
   facts.errors = server.sum(&LoopCounters::errors);
   facts.commands_queued = server.sum(&LoopCounters::commands_queued);
@@ -389,6 +393,7 @@ void reset_metrics(Server& server) {
   script_store().reset_evicted();
   server.replication.counts.clear();
   server.backups.replies_without_backup.store(0);
+  server.users.denials.reset_counts();
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,

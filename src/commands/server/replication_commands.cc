@@ -183,6 +183,7 @@ void cmd_psync(Context& cx, Args args) {
   if (fd < 0) return cx.reply.error("ERR out of file descriptors");
   std::vector<std::string> said;
   if (client.replconf != nullptr) said = std::move(*client.replconf);
+  said.push_back(cx.server.clients.user_name(client));
   std::vector<std::string> request(args.words().begin(), args.words().end());
   client.loop->post_call([=] { replication->adopt(fd, said, request); });
   cx.session->close_after_reply();

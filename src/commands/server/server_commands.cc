@@ -19,6 +19,7 @@
 #include "executor/executor.h"
 #include "executor/server.h"
 #include "executor/slot_usage.h"
+#include "executor/user_sources.h"
 
 namespace cobnut {
 namespace {
@@ -76,7 +77,7 @@ Status refuse_while_loading(const Options& before, const Options& after) {
 }
 
 // On a copy of the options, which is dropped when this fails.
-Status change_options(const Server& server, Options& options, std::span<const ConfigPair> pairs,
+Status change_options(Server& server, Options& options, std::span<const ConfigPair> pairs,
                       const ClientInfo& client) {
   const Options before = options;
   Status set = config_set(options, pairs, allows(options.enable_protected_configs, client.local));
@@ -94,6 +95,7 @@ Status change_options(const Server& server, Options& options, std::span<const Co
       return applied;
     }
   }
+  server.users.follow_options(before, options);
   const std::string ignored = newly_without_effect(before, options);
   if (!ignored.empty())
     log::warning("config", "CONFIG SET without effect here: %s", ignored.c_str());
@@ -159,7 +161,10 @@ void cmd_config_resetstat(Context& cx, Args) {
 void cmd_config_rewrite(Context& cx, Args) {
   const ConfigSource& source = cx.server.config_source;
   if (source.path.empty()) return cx.reply.error(err::kNoConfigFile);
-  const Status written = rewrite_config_file(source, cx.server.options.current());
+  const Options& options = cx.server.options.current();
+  const WantedUsers users = users_to_write(cx.server.users, options);
+  const Status written =
+      rewrite_config_file(source, options, options.aclfile.empty() ? &users : nullptr);
   if (written.ok()) {
     log::info("config", "CONFIG REWRITE: %s is written", source.path.c_str());
     return cx.reply.ok();

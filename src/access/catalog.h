@@ -1,0 +1,30 @@
+// The names that rules may use. This folder knows no command: its caller fills a Catalog in.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <map>
+#include <string>
+
+namespace cobnut::acl {
+
+constexpr size_t kCommandBits = 1024;  // one for each command and subcommand: 128 bytes
+using CommandSet = std::bitset<kCommandBits>;
+
+struct Catalog {
+  struct Command {
+    size_t number = 0;  // its bit
+    CommandSet family;  // itself and its subcommands
+  };
+  // Names are in lower case: "get", "client|list"; "read", without the '@'.
+  std::map<std::string, Command, std::less<>> commands;
+  std::map<std::string, CommandSet, std::less<>> categories;
+};
+
+// What rules depend on besides their words.
+struct RuleContext {
+  const Catalog& catalog;
+  bool all_channels = false;  // acl-pubsub-default: what a new user or selector may use
+};
+
+}  // namespace cobnut::acl

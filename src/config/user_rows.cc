@@ -1,0 +1,35 @@
+// The rows of the options about users. TOML files have them in the table of redis_rows.cc.
+#include <array>
+
+#include "config/enum_field.h"
+#include "config/option_table.h"
+
+namespace cobnut {
+namespace {
+
+constexpr std::array<Bytes, 2> kNewChannels = {"allchannels", "resetchannels"};
+
+constexpr Option kUserRows[] = {
+    {.table = "redis",
+     .name = "aclfile",
+     .field = &Options::aclfile,
+     .doc = "File with the users, which the start and ACL LOAD read and ACL SAVE writes; empty: "
+            "none."},
+    {.table = "redis",
+     .name = "acl-pubsub-default",
+     .field = enum_field<&Options::acl_pubsub_default>(),
+     .names = kNewChannels,
+     .runtime = true,
+     .doc = "Whether a new user may use all channels, or none."},
+    {.table = "redis",
+     .name = "acllog-max-len",
+     .field = &Options::acllog_max_len,
+     .runtime = true,
+     .doc = "Entries that ACL LOG keeps."},
+};
+
+}  // namespace
+
+std::span<const Option> user_rows() { return kUserRows; }
+
+}  // namespace cobnut

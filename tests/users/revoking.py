@@ -1,0 +1,87 @@
+"""A right that is taken away is gone for every client when the reply comes, under load from all loops."""
+import contextlib
+import pathlib
+import tempfile
+import threading
+
+from talk import NO_CHANNEL, Client, Node, as_text, eventually
+
+WRITERS = 8  # two on each loop
+ROUNDS = 12  # each grant with each way to take it away, alone and in a transaction
+KEYS = [f"k{i}" for i in range(16)]
+GRANTS = ["~* &* +@all", "~k* +@all"]  # a user whose commands nobody looks at, and one with a pattern
+
+
+def requests_of(writer: int) -> list[list[str]]:
+    """All writers use all keys, so that commands wait in the queues of shards."""
+    counts = [["INCR", key] for key in KEYS]
+    kinds = [counts * 4,
+             [["MULTI"], *counts[:4], ["EXEC"]] * 8,
+             [["EVAL", "return redis.call('incr', ARGV[1])", "0", key] for key in KEYS],
+             [["BITOP", "NOT", "k-bits", "k-bits"], *counts[:2], ["COPY", "k0", "k-copy", "REPLACE"]] * 8]
+    return kinds[writer % len(kinds)]
+
+
+class Writer(threading.Thread):
+    def __init__(self, client: Client, requests: list[list[str]]) -> None:
+        super().__init__(daemon=True)
+        self.client, self.requests = client, requests
+        self.passed = self.refused = 0  # pipelines
+        self.goes_on = True
+        self.start()
+
+    def run(self) -> None:
+        while self.goes_on:
+            replies = as_text(self.client.call_all(self.requests))
+            if "NOPERM" in replies or "ACL failure" in replies:
+                self.refused += 1
+            else:
+                self.passed += 1
+
+
+def await_two_more(writers: list[Writer], count: str) -> None:
+    """The second of these pipelines was sent after now."""
+    before = [getattr(writer, count) for writer in writers]
+    eventually(lambda: all(getattr(writer, count) >= old + 2 for writer, old in zip(writers, before)), count)
+
+
+def test_under_load(binary: str) -> None:
+    look = ["MGET", *KEYS, "k-bits", "k-copy"]
+    with tempfile.TemporaryDirectory() as folder:
+        file = pathlib.Path(folder, "users.acl")
+        file.write_text("user w on >pw +@all\n")
+        with Node(binary, ["--aclfile", str(file), "--shards", "4"]) as node:
+            admin = node.client()
+            admin.ok("SET k-bits x")
+            writers = [Writer(node.client("w"), requests_of(i)) for i in range(WRITERS)]
+            for turn in range(ROUNDS):
+                admin.ok("ACL SETUSER w reset on >pw " + GRANTS[turn % 2])
+                await_two_more(writers, "passed")
+                revoke = ["ACL SETUSER w resetkeys", "ACL SETUSER w -@write", "ACL LOAD"][turn % 3].split()
+                if turn < ROUNDS // 2:
+                    answer, at_reply = admin.call_all([revoke, look])
+                else:  # nothing can run between the two
+                    answer, at_reply = admin.call_all([["MULTI"], revoke, look, ["EXEC"]])[-1]
+                assert answer == b"OK", answer
+                await_two_more(writers, "refused")
+                later = admin.call(*look)
+                assert later == at_reply, f"written after {revoke}: {at_reply}, then {later}"
+            for writer in writers:
+                writer.goes_on = False
+                writer.join()
+
+
+def test_while_subscribing(binary: str) -> None:
+    """SUBSCRIBE and the loss of its channel begin at once. Whichever is first, the client is refused or closed."""
+    with Node(binary) as node:
+        admin = node.client()
+        for _ in range(ROUNDS):
+            admin.ok("ACL SETUSER app on >pw +@all &news")
+            clients = [node.client("app") for _ in range(WRITERS)]
+            for client in clients:
+                client.send_requests([["SUBSCRIBE", "news"]])
+            admin.ok("ACL SETUSER app resetchannels")
+            for client in clients:
+                with contextlib.suppress(ConnectionError):  # it may be closed before its reply
+                    assert as_text(client.read()) == NO_CHANNEL or client.is_closed()
+                client.close()

@@ -1,0 +1,75 @@
+"""Users in redis.conf, in TOML, in flags and in the aclfile."""
+import hashlib
+import pathlib
+import subprocess
+import tempfile
+
+from talk import NO_KEY, Node
+
+HASH = hashlib.sha256(b"pw").hexdigest()
+CONF = "# ours\nuser kept on >pw +get ~k\nuser gone on\nuser app on >pw +@all ~app:*\nsave \"\"\n"
+TOML = '# ours\n[user]\nkept = "on >pw +get ~k"\napp = "on >pw +@all ~app:*"\ngone = """on\n  nopass"""\n'
+
+
+def problems(binary: str, *words: str) -> str:
+    run = subprocess.run([binary, "--check-config", *words], capture_output=True, text=True, check=False)
+    assert run.returncode == 1, run
+    return run.stderr
+
+
+def test_config_rewrite(binary: str) -> None:
+    for name, text in (("c.conf", CONF), ("c.toml", TOML)):
+        with tempfile.TemporaryDirectory() as folder:
+            file = pathlib.Path(folder, name)
+            file.write_text(text)
+            with Node(binary, ["--dir", folder], str(file)) as node:
+                admin = node.client()
+                node.client("app").expect("GET k", NO_KEY)
+                admin.expect("ACL DELUSER gone", "1")
+                admin.ok("ACL SETUSER app (+get ~k)", "ACL SETUSER a.\"b' on ~\"x\\y ~é &'", "CONFIG REWRITE")
+                before, written = admin.ask("ACL LIST"), file.read_text()
+                admin.ok("CONFIG REWRITE")
+                assert file.read_text() == written
+            assert "# ours\n" in written and "on >pw +get ~k" in written and HASH in written, written
+            assert "gone" not in written and "default" not in written, written
+            with Node(binary, ["--dir", folder], str(file)) as node:
+                assert node.client().ask("ACL LIST") == before
+
+
+def test_flags(binary: str) -> None:
+    flags = "--user default off --user app on >pw -@all +get ~* --rename-command get fetch".split()
+    with Node(binary, flags) as node:
+        node.client().expect("PING", "NOAUTH*")
+        node.client("app").expect("FETCH k", "None")
+    told = problems(binary, *"--user a +nosuch --user b <secret --user c --user c".split())
+    assert "--user a: " in told and "--user b: " in told and "Duplicate user 'c'" in told and "secret" not in told, told
+    assert "keep them all in one place" in problems(binary, "--user", "a", "--aclfile", "users.acl")
+
+
+def test_aclfile(binary: str) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        file = pathlib.Path(folder, "users.acl")
+        flags = ["--dir", folder, "--aclfile", "users.acl", "--requirepass", "pw"]
+        assert "cannot read the aclfile" in problems(binary, *flags)
+        file.write_text("# ours\r\nuser app on >pw +get ~a\r\n\r\nuser gone on >pw\r\n")
+        file.chmod(0o600)
+        with Node(binary, flags) as node:
+            node.client().expect("PING", "NOAUTH*")
+            admin, app, gone = node.client("default"), node.client("app"), node.client("gone")
+            file.write_text("user app on ~b\nusr x\nuser b +nosuch\n")
+            admin.expect("ACL LOAD", "ERR users.acl:2: *. users.acl:3: *'+nosuch'*. No user was changed")
+            app.expect("GET a", "None")
+            file.write_text("user app on >pw +get ~b\n")
+            admin.ok("ACL LOAD")
+            app.expect("GET a", NO_KEY)
+            assert gone.is_closed()
+            admin.ok("ACL SETUSER new on (+get %R~r*)", "ACL SAVE")
+            before, written = admin.ask("ACL LIST"), file.read_text()
+            assert file.stat().st_mode & 0o777 == 0o600
+            admin.ok("ACL LOAD")
+            assert admin.ask("ACL LIST") == before
+            # A folder has the name of the file that is written first.
+            pathlib.Path(f"{file}.{node.process.pid}.tmp").mkdir()
+            admin.ok("ACL SETUSER later")
+            admin.expect("ACL SAVE", "ERR cannot write the aclfile*")
+            assert file.read_text() == written
