@@ -14,13 +14,11 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kFileMax = 1 << 20;  // bytes; a file beyond is not a configuration
-
 Result<std::string> read_all(FILE* file, const std::string& what) {
-  std::string text(kFileMax + 1, '\0');
+  std::string text(kConfigFileMax + 1, '\0');
   text.resize(fread(text.data(), 1, text.size(), file));
   if (ferror(file)) return Error{what + strerror(errno)};
-  if (text.size() > kFileMax) return Error{what + "larger than 1 MiB"};
+  if (text.size() > kConfigFileMax) return Error{what + "larger than 1 MiB"};
   return text;
 }
 

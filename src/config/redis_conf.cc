@@ -90,6 +90,18 @@ void set_from_words(const Option& option, const std::vector<std::string>& values
     reading.problems.push_back(written.message(wrong));
 }
 
+// A flag overrides a file, as for options. CONFIG REWRITE may have written its user there.
+void add_user(const std::vector<std::string>& values, Setting written, ConfigReading& reading) {
+  constexpr auto kFlag = Setting::Syntax::kFlag;
+  if (written.syntax == kFlag) {
+    std::erase_if(reading.users, [&](const UserSetting& user) {
+      return user.name == values[0] && user.written.syntax != kFlag;
+    });
+  }
+  written.text += " " + values[0].substr(0, values[0].find(' '));  // rules may hold passwords
+  reading.users.push_back({values[0], {values.begin() + 1, values.end()}, std::move(written)});
+}
+
 void read_line(Bytes line, const std::string& place, ConfigReading& reading) {
   constexpr auto kSyntax = Setting::Syntax::kRedisConf;
   const auto split = split_quoted(line);
@@ -135,8 +147,7 @@ void read_words(const std::string& name, const std::vector<std::string>& values,
   }
   if (equal_ignore_case(name, kUserDirective)) {
     if (values.empty()) return fail("takes a name, and then its rules");
-    written.text += " " + values[0].substr(0, values[0].find(' '));  // rules may hold passwords
-    return reading.users.push_back({values[0], {values.begin() + 1, values.end()}, written});
+    return add_user(values, std::move(written), reading);
   }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {

@@ -188,6 +188,8 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
     changed += users == nullptr ? conf : with_user_lines(conf, source, *users);
     add_conf_lines(changed, read_again(changed, source), options);
   }
+  if (changed.size() > kConfigFileMax)
+    return Error{"it would be larger than 1 MiB; so many users need an aclfile"};
   // Some values cannot be written: TOML has only UTF-8.
   const ConfigReading after = read_again(changed, source);
   if (!after.problems.empty())

@@ -34,6 +34,8 @@ def test_config_rewrite(binary: str) -> None:
             assert "gone" not in written and "default" not in written, written
             with Node(binary, ["--dir", folder], str(file)) as node:
                 assert node.client().ask("ACL LIST") == before
+            with Node(binary, "--user kept on >pw +get".split(), file=str(file)) as node:
+                node.client("kept").expect("GET k", NO_KEY)
 
 
 def test_flags(binary: str) -> None:
