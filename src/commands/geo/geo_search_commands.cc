@@ -300,12 +300,15 @@ void radius_shards(const Server&, Args args, ShardSet& wanted) {
   }
 }
 
-// The key after a word that is looked for from word `from` on.
+// The key after the last such option from word `from` on. The command writes to that one, so the
+// user's rights must be checked for it.
 KeyRange key_behind(std::span<const Bytes> words, size_t from, Bytes keyword) {
+  KeyRange found;
   for (size_t i = from; i + 1 < words.size(); i++) {
-    if (equal_ignore_case(words[i], keyword)) return {.first = i + 1, .count = 1};
+    if (equal_ignore_case(words[i], keyword)) found = {.first = i + 1, .count = 1};
+    if (equal_ignore_case(words[i], "store") || equal_ignore_case(words[i], "storedist")) i++;
   }
-  return {};
+  return found;
 }
 template <size_t kFrom>
 KeyRange store_key(std::span<const Bytes> words) {
