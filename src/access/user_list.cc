@@ -8,6 +8,15 @@ namespace {
 constexpr size_t kProblemsToldMax = 100;  // a file of another kind has one in each line
 constexpr size_t kNameShownMax = 64;      // bytes
 constexpr Bytes kUtf8Mark = "\xef\xbb\xbf";
+constexpr Bytes kNoBreakSpace = "\u00a0";
+
+// A lone CR ends a line too. Otherwise a comment could hide the users after it.
+Bytes take_line(Bytes& text) {
+  const Bytes line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<size_t>(text.size(), 1));
+  return line;
+}
 
 }  // namespace
 
@@ -43,13 +52,14 @@ void UserReader::add(Bytes name, std::span<const Bytes> rules, const std::string
 void UserReader::add_file(Bytes text, const std::string& path) {
   if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
   for (size_t number = 1; !text.empty(); number++) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const std::vector<Bytes> words = rule_words(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const Bytes line = take_line(text);
+    const std::vector<Bytes> words = rule_words(line);
     if (words.empty() || words[0].starts_with('#')) continue;
     const std::string place = path + ":" + std::to_string(number);
     if (words.size() < 2 || !equal_ignore_case(words[0], "user")) {
-      fail(place, "a line has the form: user NAME RULES...");
+      fail(place, line.find(kNoBreakSpace) != Bytes::npos
+                      ? "it has a no-break space (U+00A0): type a plain blank"
+                      : "a line has the form: user NAME RULES...");
     } else {
       add(words[1], std::span(words).subspan(2), place);
     }

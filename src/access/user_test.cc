@@ -83,7 +83,7 @@ TEST_CASE("the limits of users and of rules are named") {
 
 TEST_CASE("a file's problems are all told, and without passwords") {
   UserReader reader({catalog()}, "");
-  reader.add_file("user a on\n# b\nuser a\nb\nuser c (>secret)\nuser default\nuser default", "f");
+  reader.add_file("user a on\r\n# b\ruser a\nb\nuser c (>secret)\nuser default\nuser default", "f");
   CHECK(reader.finish().error() ==
         "f:3: Duplicate user 'a' found: give each user one line\n"
         "f:4: a line has the form: user NAME RULES...\n"

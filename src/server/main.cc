@@ -35,9 +35,11 @@ int refuse_configuration(const std::string& problems) {
   return 1;
 }
 
-void note_unused_requirepass(CommandLine& line, const acl::UserList& users) {
+void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
   const std::string& password = line.options.requirepass;
   const acl::User& user = *users.find(acl::kDefaultUser)->second;
+  if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
+    line.notes.emplace_back("the aclfile defines no user with a password: everybody is let in");
   if (password.empty() || (user.needs_password() && user.accepts(acl::password_hash(password))))
     return;
   line.notes.emplace_back(
@@ -49,7 +51,7 @@ int run(std::span<const char* const> words) {
   if (!line.ok()) return refuse_configuration(line.error());
   Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
   if (!users.ok()) return refuse_configuration(users.error());
-  note_unused_requirepass(*line, *users);
+  note_doubts_of_users(*line, *users);
   switch (line->action) {
     case CommandLine::Action::kHelp:
       return print(help_text());
