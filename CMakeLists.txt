@@ -27,6 +27,7 @@ endif()
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 
@@ -184,7 +185,7 @@ if(SANITIZE)  # a sanitizer brings its own malloc: jemalloc's calls fall back to
 else()
   target_link_libraries(memory PUBLIC PkgConfig::JEMALLOC)
 endif()
-cobnut_folder(loop loop DEPS base PkgConfig::UV)
+cobnut_folder(loop loop DEPS base PkgConfig::UV PkgConfig::OPENSSL)
 cobnut_folder(resp resp DEPS memory)
 cobnut_folder(config config DEPS base)
 cobnut_folder(metrics metrics DEPS base)
@@ -336,6 +337,10 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
+
+# Clients, replicas and a cluster over TLS, beside redis-server; with other servers: `make tls`.
+add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/run --binary $<TARGET_FILE:cobnut> --peers redis)
+set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
 add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000

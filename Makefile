@@ -11,6 +11,7 @@ TARGETS ?= all
 TESTS ?=
 BENCH ?=
 CLUSTER ?=
+TLS ?=
 COMPAT ?=
 CRASH ?=
 MIXED ?=
@@ -38,7 +39,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  cluster simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -139,6 +140,11 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
+
+tls:            ## TLS with clients, replicas and clusters, also beside Redis and Valkey; TLS=--help
+	@tools/setup run test
+	@$(MAKE) --no-print-directory program
+	@tests/tls/run $(TLS)
 
 simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with random faults, and one of 1,000 nodes
 	@tools/setup run

@@ -150,11 +150,33 @@ _cobnut_flags="
   --cluster-link-sendbuf-limit
   --cluster-announce-ip
   --cluster-announce-port
+  --cluster-announce-tls-port
   --cluster-announce-bus-port
   --cluster-announce-hostname
   --cluster-announce-human-nodename
   --cluster-preferred-endpoint-type
   --cluster-slot-stats-enabled
+  --tls-port
+  --tls-cert-file
+  --tls-key-file
+  --tls-key-file-pass
+  --tls-ca-cert-file
+  --tls-ca-cert-dir
+  --tls-auth-clients
+  --tls-replication
+  --tls-cluster
+  --tls-client-cert-file
+  --tls-client-key-file
+  --tls-client-key-file-pass
+  --tls-protocols
+  --tls-ciphers
+  --tls-ciphersuites
+  --tls-prefer-server-ciphers
+  --tls-session-caching
+  --tls-session-cache-size
+  --tls-session-cache-timeout
+  --tls-reload-seconds
+  --max-new-tls-connections-per-cycle
   --aof-disable-auto-gc
   --aof-load-corrupt-tail-max-size
   --aof-rewrite-incremental-fsync
@@ -182,27 +204,7 @@ _cobnut_flags="
   --slave-lazy-flush
   --cluster-announce-client-ipv4
   --cluster-announce-client-ipv6
-  --cluster-announce-tls-port
-  --tls-auth-clients
-  --tls-ca-cert-dir
-  --tls-ca-cert-file
-  --tls-cert-file
-  --tls-ciphers
-  --tls-ciphersuites
-  --tls-client-cert-file
-  --tls-client-key-file
-  --tls-client-key-file-pass
-  --tls-cluster
   --tls-dh-params-file
-  --tls-key-file
-  --tls-key-file-pass
-  --tls-port
-  --tls-prefer-server-ciphers
-  --tls-protocols
-  --tls-replication
-  --tls-session-cache-size
-  --tls-session-cache-timeout
-  --tls-session-caching
   --aclfile
   --acl-pubsub-default
   --acllog-max-len
@@ -234,7 +236,6 @@ _cobnut_flags="
   --io-threads-do-reads
   --locale-collate
   --max-new-connections-per-cycle
-  --max-new-tls-connections-per-cycle
   --oom-score-adj
   --oom-score-adj-values
   --prefetch-batch-max-size
@@ -374,9 +375,20 @@ _cobnut() {
     --cluster-allow-pubsubshard-when-down) words="yes no" ;;
     --cluster-link-sendbuf-limit) words="0" ;;
     --cluster-announce-port) words="0" ;;
+    --cluster-announce-tls-port) words="0" ;;
     --cluster-announce-bus-port) words="0" ;;
     --cluster-preferred-endpoint-type) words="ip hostname unknown-endpoint" ;;
     --cluster-slot-stats-enabled) words="yes no" ;;
+    --tls-port) words="0" ;;
+    --tls-auth-clients) words="no yes optional" ;;
+    --tls-replication) words="yes no" ;;
+    --tls-cluster) words="yes no" ;;
+    --tls-prefer-server-ciphers) words="yes no" ;;
+    --tls-session-caching) words="yes no" ;;
+    --tls-session-cache-size) words="20480" ;;
+    --tls-session-cache-timeout) words="300" ;;
+    --tls-reload-seconds) words="10" ;;
+    --max-new-tls-connections-per-cycle) words="1" ;;
     --aof-disable-auto-gc) words="yes no" ;;
     --aof-load-corrupt-tail-max-size) words="0" ;;
     --aof-rewrite-incremental-fsync) words="yes no" ;;
@@ -398,15 +410,6 @@ _cobnut() {
     --slave-ignore-maxmemory) words="yes no" ;;
     --replica-lazy-flush) words="yes no" ;;
     --slave-lazy-flush) words="yes no" ;;
-    --cluster-announce-tls-port) words="0" ;;
-    --tls-auth-clients) words="no yes optional" ;;
-    --tls-cluster) words="yes no" ;;
-    --tls-port) words="0" ;;
-    --tls-prefer-server-ciphers) words="yes no" ;;
-    --tls-replication) words="yes no" ;;
-    --tls-session-cache-size) words="20480" ;;
-    --tls-session-cache-timeout) words="300" ;;
-    --tls-session-caching) words="yes no" ;;
     --acl-pubsub-default) words="allchannels resetchannels" ;;
     --acllog-max-len) words="128" ;;
     --maxmemory-samples) words="5" ;;
@@ -432,7 +435,6 @@ _cobnut() {
     --io-threads) words="1" ;;
     --io-threads-do-reads) words="yes no" ;;
     --max-new-connections-per-cycle) words="10" ;;
-    --max-new-tls-connections-per-cycle) words="1" ;;
     --oom-score-adj) words="no yes relative absolute" ;;
     --prefetch-batch-max-size) words="16" ;;
     --rdma-completion-vector) words="-1" ;;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 
 #include "base/mutex.h"
 #include "clients/blocking.h"
+#include "loop/connected_socket.h"
 #include "shard/port.h"
 
 namespace cobnut {
@@ -32,6 +34,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::string local_address;
   int64_t connected_ms = 0;  // monotonic
   bool unix_socket = false;
+  bool tls = false;
   bool local = true;  // of this machine
   // A connection to another server belongs to the replication thread, and has no loop.
   enum class Peer : uint8_t { kNone, kReplica, kMaster };
@@ -72,12 +75,17 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::shared_ptr<KeyWait> key_wait;
   // The client's loop: what it has said of itself by REPLCONF; nullptr: nothing.
   std::unique_ptr<std::vector<std::string>> replconf;
+  // The client's loop: who gets the socket when the last reply has left; nullptr: it is closed.
+  std::unique_ptr<std::function<void(ConnectedSocket)>> heir;
   // The client's loop: see Session::keep_pushes(). At most 64 KiB, the rest does not wait.
   std::unique_ptr<std::string> kept_pushes;
 
   // anybody writes, the client's loop reads before every command
   std::atomic<bool> killed{false};
 };
+
+// Which ports of other nodes a client is told. `client` may be nullptr.
+inline bool has_tls(const ClientInfo* client) { return client != nullptr && client->tls; }
 
 class Clients {
  public:

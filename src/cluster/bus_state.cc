@@ -75,6 +75,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
     bus.has_learned_ip = false;
   }
   myself.address.port = settings.port;
+  myself.address.tls_port = settings.tls_port;
   myself.address.bus_port = settings.bus_port;
   myself.hostname = is_host_text(settings.hostname) ? settings.hostname : "";
   myself.name = is_name_text(settings.name) ? settings.name : "";

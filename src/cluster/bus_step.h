@@ -25,7 +25,8 @@ struct BusSettings {
 
   std::string announced_ip;  // empty: the node learns its IP from its links
   std::string hostname, name;
-  uint16_t port = 0, bus_port = 0;  // as they are announced
+  uint16_t port = 0, bus_port = 0, tls_port = 0;  // as they are announced
+  bool has_tls = false, replicates_with_tls = false;
   int64_t node_timeout_ms = 15'000;
   int64_t ping_interval_ms = 0;  // 0: half of the node timeout
   int64_t manual_failover_timeout_ms = 5'000;

@@ -43,9 +43,10 @@ std::string flags_text(uint16_t flags) {
 }
 
 // `extras` follows the address.
-std::string line_of(const ClusterView& view, const NodeView& node, const std::string& extras) {
+std::string line_of(const ClusterView& view, const NodeView& node, uint16_t port,
+                    const std::string& extras) {
   std::string line =
-      node.id + " " + node.ip + ":" + to_text(node.port) + "@" + to_text(node.bus_port) + extras;
+      node.id + " " + node.ip + ":" + to_text(port) + "@" + to_text(node.bus_port) + extras;
   line += " " + flags_text(node.flags) + " " + (node.master_id.empty() ? "-" : node.master_id);
   line += " " + to_text(node.ping_sent_ms) + " " + to_text(node.pong_received_ms);
   line += " " + std::to_string(node.config_epoch) +
@@ -100,6 +101,7 @@ bool read_address(Bytes text, NodeView* node) {
   while (!text.empty()) {
     Bytes value = cut(text, ",");
     const Bytes name = cut(value, "=");
+    if (name == "tls-port" && !read_number(value, UINT16_MAX, &node->tls_port)) return false;
     if (name == "shard-id") node->group_id = value;
     if (name == "nodename" && is_name_text(value)) node->name = value;
   }
@@ -217,13 +219,13 @@ bool is_host_text(Bytes text) {
   return is_name_text(text) && text.find_first_of("@[]") == Bytes::npos;
 }
 
-std::string node_line(const ClusterView& view, const NodeView& node) {
-  return line_of(view, node, node.hostname.empty() ? "" : "," + node.hostname);
+std::string node_line(const ClusterView& view, const NodeView& node, bool tls) {
+  return line_of(view, node, node.port_for(tls), node.hostname.empty() ? "" : "," + node.hostname);
 }
 
-std::string nodes_reply(const ClusterView& view) {
+std::string nodes_reply(const ClusterView& view, bool tls) {
   std::string text;
-  for (const NodeView& node : view.nodes) text += node_line(view, node) + "\n";
+  for (const NodeView& node : view.nodes) text += node_line(view, node, tls) + "\n";
   return text;
 }
 
@@ -231,10 +233,10 @@ std::string write_nodes_conf(const ClusterView& view) {
   std::string text;
   for (const NodeView& node : view.nodes) {
     if (node.has(node_flag::kHandshake)) continue;
-    std::string extras = "," + node.hostname + ",tls-port=0";
+    std::string extras = "," + node.hostname + ",tls-port=" + to_text(node.tls_port);
     if (!node.name.empty()) extras += ",nodename=" + node.name;
     if (!node.group_id.empty()) extras += ",shard-id=" + node.group_id;
-    text += line_of(view, node, extras) + "\n";
+    text += line_of(view, node, node.port, extras) + "\n";
   }
   return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +
          std::to_string(view.last_vote_epoch) + "\n";

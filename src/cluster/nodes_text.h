@@ -14,9 +14,10 @@ namespace cobnut::cluster {
 bool is_host_text(Bytes text);
 bool is_name_text(Bytes text);
 
-// A line of CLUSTER NODES or CLUSTER REPLICAS, without its end.
-std::string node_line(const ClusterView& view, const NodeView& node);
-std::string nodes_reply(const ClusterView& view);
+// A line of CLUSTER NODES or CLUSTER REPLICAS, without its end. `tls`: the client has TLS, and gets
+// such ports.
+std::string node_line(const ClusterView& view, const NodeView& node, bool tls = false);
+std::string nodes_reply(const ClusterView& view, bool tls = false);
 
 std::string write_nodes_conf(const ClusterView& view);
 // Also reads the files of Redis and Valkey. An error names the line. A text without a line for this

@@ -24,8 +24,9 @@ const Option kTable[] = {
      .name = "cluster-port",
      .field = &Options::cluster_port,
      .max = 65535,
-     .doc = "Port on which other nodes connect, at the addresses of `bind`; 0: `port` + 10000. It "
-            "has no password."},
+     .doc =
+         "Port on which other nodes connect, at the addresses of `bind`; 0: `port` + 10000, with "
+         "tls-cluster `tls-port` + 10000. It has no password."},
     {.table = "redis",
      .name = "cluster-node-timeout",
      .field = &Options::cluster_node_timeout,
@@ -114,6 +115,12 @@ const Option kTable[] = {
      .max = 65535,
      .runtime = true,
      .doc = "Port that clients get for this node; 0: `port`."},
+    {.table = "redis",
+     .name = "cluster-announce-tls-port",
+     .field = &Options::cluster_announce_tls_port,
+     .max = 65535,
+     .runtime = true,
+     .doc = "Port that clients with TLS get for this node; 0: `tls-port`."},
     {.table = "redis",
      .name = "cluster-announce-bus-port",
      .field = &Options::cluster_announce_bus_port,

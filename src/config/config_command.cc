@@ -80,6 +80,7 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
   for (const Change& change : changes) {
     const Bytes refused = option_refused(changed, *change.option);
     if (!refused.empty()) return config_set_failed(change.name, refused);
+    if (std::ranges::count(tls_rows(), change.name, &Option::name) > 0) changed.tls_version++;
   }
   options = std::move(changed);
   return Ok{};

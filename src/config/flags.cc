@@ -163,7 +163,7 @@ void check_log_name(ConfigReading& reading) {
 void check_whole(ConfigReading& reading) {
   reading.finish();
   const Options& options = reading.options;
-  if (options.port == 0 && options.unixsocket.empty()) {
+  if (options.port == 0 && options.tls_port == 0 && options.unixsocket.empty()) {
     reading.refuse("port", "there is no unixsocket either: nobody could connect");
   }
   check_log_name(reading);
@@ -189,6 +189,7 @@ constexpr Bytes kNotInTrials[] = {"bind",
                                   "replicaof",
                                   "requirepass",
                                   "slaveof",
+                                  "tls-*",
                                   "unixsocket"};
 
 int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigReading& reading) {

@@ -29,8 +29,9 @@ size_t distance(Bytes a, Bytes b) {
 std::span<const Option> option_table() {
   static const std::vector<Option> table = [] {
     std::vector<Option> all;
-    for (const std::span<const Option> rows : {effective_rows(), persistence_rows(), backup_rows(),
-                                               replication_rows(), cluster_rows(), redis_rows()})
+    for (const std::span<const Option> rows :
+         {effective_rows(), persistence_rows(), backup_rows(), replication_rows(), cluster_rows(),
+          tls_rows(), redis_rows()})
       all.insert(all.end(), rows.begin(), rows.end());
     return all;
   }();

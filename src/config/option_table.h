@@ -63,7 +63,7 @@ struct Option {
   bool hidden = false;   // CONFIG GET shows it only when it is named
   bool words = false;    // redis.conf writes it as several words
   Bytes alias;           // a second name for the same, or empty
-  Bytes missing;         // of an option without effect: "there is no TLS yet"
+  Bytes missing;         // of an option without effect: "there is no crash report"
   Bytes refused;         // why it cannot have another value than its default, or empty
   // Of texts, lists and stored options: what is wrong with it in Redis's words, or empty; it may
   // normalise the text.
@@ -97,6 +97,7 @@ std::span<const Option> persistence_rows();
 std::span<const Option> backup_rows();
 std::span<const Option> replication_rows();
 std::span<const Option> cluster_rows();
+std::span<const Option> tls_rows();
 std::span<const Option> redis_rows();
 
 // The value as CONFIG GET and redis.conf write it.

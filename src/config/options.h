@@ -18,6 +18,7 @@ enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
 enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class ScriptKeys : int { kAll, kDeclared };
+enum class TlsAuth : int { kNo, kYes, kOptional };
 enum class Access : int { kNo, kLocal, kYes };  // kLocal: connections of this machine
 inline bool allows(Access access, bool local_client) {
   return access == Access::kYes || (access == Access::kLocal && local_client);
@@ -53,6 +54,24 @@ struct Options {
   OutputLimit output_limit_normal;
   OutputLimit output_limit_replica = {256ll << 20, 64ll << 20, 60};  // has no effect
   OutputLimit output_limit_pubsub = {32ll << 20, 8ll << 20, 60};
+
+  // TLS
+  int64_t tls_port = 0;  // 0: none
+  std::string tls_cert_file, tls_key_file, tls_key_file_pass;
+  std::string tls_client_cert_file, tls_client_key_file, tls_client_key_file_pass;
+  std::string tls_ca_cert_file, tls_ca_cert_dir;
+  TlsAuth tls_auth_clients = TlsAuth::kYes;
+  bool tls_replication = false;
+  bool tls_cluster = false;
+  std::string tls_protocols, tls_ciphers, tls_ciphersuites;
+  bool tls_prefer_server_ciphers = false;
+  bool tls_session_caching = true;
+  int64_t tls_session_cache_size = 20480;
+  int64_t tls_session_cache_timeout = 300;  // seconds
+  int64_t tls_reload_seconds = 10;          // 0: never
+  int64_t max_new_tls_connections_per_cycle = 1;
+  // No option: it rises when CONFIG SET names one of these. Even the same value asks for a reload.
+  uint64_t tls_version = 0;
 
   // threads
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow
@@ -152,6 +171,7 @@ struct Options {
   uint64_t cluster_link_sendbuf_limit = 0;  // bytes; 0: the built-in limit
   std::string cluster_announce_ip;          // empty: the one that other nodes see
   int64_t cluster_announce_port = 0;        // 0: `port`
+  int64_t cluster_announce_tls_port = 0;    // 0: `tls-port`
   int64_t cluster_announce_bus_port = 0;    // 0: the port of the bus
   std::string cluster_announce_hostname, cluster_announce_human_nodename;
   EndpointType cluster_preferred_endpoint_type = EndpointType::kIp;
@@ -197,6 +217,9 @@ struct Options {
   // Options that are known and have no effect (redis_rows.cc): those that differ from their
   // default, by name.
   std::map<std::string, std::string, std::less<>> stored;
+
+  // The port for clients at which other nodes of a cluster reach this one.
+  int64_t port_for_nodes() const { return tls_cluster ? tls_port : port; }
 };
 
 }  // namespace cobnut

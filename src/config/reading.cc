@@ -6,6 +6,7 @@
 #include "config/maxmemory_doubts.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
+#include "config/tls_options.h"
 #include "config/toml.h"
 
 namespace cobnut {
@@ -62,10 +63,14 @@ void check_cluster_mode(ConfigReading& reading) {
   const Options& options = reading.options;
   if (!options.replicaof.empty())
     reading.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
-  if (options.port == 0) reading.refuse("port", "a node of a cluster needs a TCP port");
-  if (options.cluster_port == 0 && options.port + kBusPortOffset > UINT16_MAX)
-    reading.refuse("port",
-                   "the cluster bus needs this port + 10000: lower it, or set cluster-port");
+  const Bytes port = options.tls_cluster ? "tls-port" : "port";
+  if (options.port_for_nodes() == 0) {
+    reading.refuse(port, options.tls_port == 0
+                             ? "a node of a cluster needs a TCP port"
+                             : "a node of a cluster needs a plain port, or tls-cluster yes");
+  }
+  if (options.cluster_port == 0 && options.port_for_nodes() + kBusPortOffset > UINT16_MAX)
+    reading.refuse(port, "the cluster bus needs this port + 10000: lower it, or set cluster-port");
   if (options.cluster_config_file.empty())
     reading.refuse("cluster-config-file", "a node of a cluster needs this file");
 }
@@ -139,6 +144,8 @@ void ConfigReading::finish() {
   if (options.cluster_enabled) check_cluster_mode(*this);
   if (const Bytes name = backups_without_cluster(options); !name.empty())
     refuse(name, kBackupsNeedCluster);
+  if (const Bytes problem = tls_problem(options); !problem.empty())
+    refuse(option_that_needs_tls(options), problem);
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

@@ -109,13 +109,12 @@ TEST_CASE("what would promise safety is refused in each line, with what to write
           "tls-cluster yes\ntls-port 6380\naclfile /a\nuser a on\nloadmodule x\n"
           "maxmemory-policy allkeys-lru\nprt 1\nmaxmemory-policy volatile-ttl\nmaxmemory 50%\n") ==
       "r.conf:4: replicaof 10.0.0.1 65536: is refused: Invalid master port\n"
-      "r.conf:5: tls-cluster yes: there is no TLS yet; write tls-cluster no\n"
-      "r.conf:6: tls-port 6380: there is no TLS yet; write tls-port 0\n"
       "r.conf:7: aclfile /a: there are no ACL users yet; delete the line\n"
       "r.conf:8: user: there are no ACL users yet; delete the line, and set a password with "
       "requirepass\n"
       "r.conf:9: loadmodule: there are no modules; delete the line\n"
-      "r.conf:11: unknown option prt: did you mean port?");
+      "r.conf:11: unknown option prt: did you mean port?\n"
+      "r.conf:6: tls-port 6380: TLS needs tls-cert-file and tls-key-file");
   CHECK(problems("appendonly yes\nsave 900 1\nsave 300 10\nappendonly no\nsave \"\"\n") == "");
 }
 

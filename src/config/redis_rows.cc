@@ -20,7 +20,7 @@ constexpr Bytes kRestsForDisk = "a replica takes no more changes than its disk d
 constexpr Bytes kOneSync = "there is one way to sync, through a file";
 constexpr Bytes kFollowsMaster = "a replica removes a key only when its master does";
 constexpr Bytes kOneAddress = "clients get the address that other nodes get, or the hostname";
-constexpr Bytes kNoTls = "there is no TLS yet";
+constexpr Bytes kOwnDhGroups = "OpenSSL chooses the parameters of Diffie-Hellman by itself";
 constexpr Bytes kNoUsers = "there are no ACL users yet";
 constexpr Bytes kNoSamples = "eviction draws no samples: it knows the age of every key";
 constexpr Bytes kWholeEntries = "whole entries are moved, and large collections stay";
@@ -50,7 +50,6 @@ constexpr Bytes kNoRdma = "there is no RDMA";
 
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
 constexpr std::array<Bytes, 3> kDisklessLoad = {"disabled", "on-empty-db", "swapdb"};
-constexpr std::array<Bytes, 3> kTlsAuth = {"no", "yes", "optional"};
 constexpr std::array<Bytes, 2> kPubsubDefault = {"allchannels", "resetchannels"};
 constexpr std::array<Bytes, 2> kLogFormats = {"legacy", "logfmt"};
 constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
@@ -140,28 +139,8 @@ const Option kTable[] = {
     // -- redis: cluster
     text("cluster-announce-client-ipv4", "", kOneAddress, {.check = check_ip4}),
     text("cluster-announce-client-ipv6", "", kOneAddress, {.check = check_ip6}),
-    number("cluster-announce-tls-port", "0", 0, 65535, kNoTls),
     // -- redis: TLS and users
-    refused(name_of(kTlsAuth, "tls-auth-clients", "yes", kNoTls)),
-    refused(text("tls-ca-cert-dir", "", kNoTls)),
-    refused(text("tls-ca-cert-file", "", kNoTls)),
-    refused(text("tls-cert-file", "", kNoTls)),
-    refused(text("tls-ciphers", "", kNoTls)),
-    refused(text("tls-ciphersuites", "", kNoTls)),
-    refused(text("tls-client-cert-file", "", kNoTls)),
-    refused(text("tls-client-key-file", "", kNoTls)),
-    refused(text("tls-client-key-file-pass", "", kNoTls, {.secret = true})),
-    refused(yes_no("tls-cluster", "no", kNoTls)),
-    refused(text("tls-dh-params-file", "", kNoTls)),
-    refused(text("tls-key-file", "", kNoTls)),
-    refused(text("tls-key-file-pass", "", kNoTls, {.secret = true})),
-    refused(number("tls-port", "0", 0, 65535, kNoTls)),
-    refused(yes_no("tls-prefer-server-ciphers", "no", kNoTls)),
-    refused(text("tls-protocols", "", kNoTls)),
-    refused(yes_no("tls-replication", "no", kNoTls)),
-    number("tls-session-cache-size", "20480", 0, INT_MAX, kNoTls),
-    number("tls-session-cache-timeout", "300", 0, INT_MAX, kNoTls),
-    yes_no("tls-session-caching", "yes", kNoTls),
+    text("tls-dh-params-file", "", kOwnDhGroups),
     refused(text("aclfile", "", kNoUsers, {.start_only = true})),
     name_of(kPubsubDefault, "acl-pubsub-default", "resetchannels", kNoUsers),
     number("acllog-max-len", "128", 0, INT64_MAX, kNoUsers),
@@ -200,7 +179,6 @@ const Option kTable[] = {
     yes_no("io-threads-do-reads", "no", kOwnThreads, {.start_only = true}),
     text("locale-collate", "", kByteOrder),
     number("max-new-connections-per-cycle", "10", 1, 1000, kAcceptsAll),
-    number("max-new-tls-connections-per-cycle", "1", 1, 1000, kNoTls),
     name_of(kOomScore, "oom-score-adj", "no", kNoOomScore),
     text("oom-score-adj-values", "0 200 800", kNoOomScore,
          {.words = true, .check = check_oom_values}),

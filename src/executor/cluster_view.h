@@ -33,13 +33,18 @@ struct SlotRange {
   bool operator==(const SlotRange&) const = default;
 };
 
+// The port of a node for a connection with or without TLS. If it has only one, that one.
+inline uint16_t client_port(uint16_t plain_port, uint16_t tls_port, bool tls) {
+  return (tls && tls_port != 0) || plain_port == 0 ? tls_port : plain_port;
+}
+
 struct NodeView {
   std::string id;
   std::string master_id;  // empty: it is a master, or its master is not known
   std::string group_id;   // Redis calls it the shard id
   std::string ip;         // empty: not known
   std::string hostname, name;
-  uint16_t port = 0, bus_port = 0;
+  uint16_t port = 0, bus_port = 0, tls_port = 0;  // 0: it has none of this kind
   uint16_t flags = 0;
   bool is_connected = false;
   int64_t ping_sent_ms = 0, pong_received_ms = 0;  // Unix time; 0: none
@@ -49,6 +54,7 @@ struct NodeView {
   std::vector<SlotRange> slots;  // ascending
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
+  uint16_t port_for(bool tls) const { return client_port(port, tls_port, tls); }
 };
 
 // A slot that moves between this node and another one.

@@ -8,6 +8,7 @@
 #include <cerrno>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "loop/sockets.h"
 
 namespace cobnut {
@@ -20,6 +21,7 @@ constexpr size_t kLineMax = 4096;     // bytes
 }  // namespace
 
 void MigrateLink::close() {
+  if (tls_ != nullptr) std::exchange(tls_, nullptr)->say_goodbye();
   if (is_open()) ::close(std::exchange(fd_, -1));
   in_.clear();
   db = 0;
@@ -29,7 +31,8 @@ bool MigrateLink::open(ConnectTo to) {
   timeout_ms_ = to.timeout_ms;
   // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
   pollfd idle{.fd = fd_, .events = POLLIN};
-  if (is_open() && in_.empty() && poll(&idle, 1, 0) == 0) return true;
+  const bool is_same_kind = (tls_ == nullptr) == (to.tls == nullptr);
+  if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return true;
   close();
   for (int64_t left_ms = timeout_ms_; left_ms > 0 && !gives_up_(); left_ms -= kAttemptMs) {
     to.timeout_ms = std::min(left_ms, kAttemptMs);
@@ -37,11 +40,46 @@ bool MigrateLink::open(ConnectTo to) {
     if (Result<int> connected = connect_tcp(to); connected.ok()) {
       fd_ = *connected;
       tune_tcp(fd_, 0);
-      return true;
+      tls_ = with_tls(fd_, to.tls, TlsRole::kConnects).tls;
+      return shake_hands();
     }
     if (monotonic_clock_ms() - began_ms < to.timeout_ms) break;  // it was refused
   }
   return false;
+}
+
+bool MigrateLink::shake_hands() {
+  while (tls_ != nullptr && !tls_->is_established()) {
+    if (!may_go_on(tls_->shake_hands())) return close(), false;
+  }
+  return true;
+}
+
+TlsSession::Step MigrateLink::send_some(Bytes bytes) {
+  using enum TlsSession::Outcome;
+  const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};
+  if (tls_ != nullptr) return tls_->write({&piece, 1});
+  const ssize_t sent = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent >= 0) return {kDone, static_cast<size_t>(sent)};
+  return {errno == EAGAIN ? kWantsWrite : kFailed};
+}
+
+TlsSession::Step MigrateLink::receive_some(std::span<char> room) {
+  using enum TlsSession::Outcome;
+  if (tls_ != nullptr) return tls_->read(room.data(), room.size());
+  const ssize_t got = recv(fd_, room.data(), room.size(), 0);
+  if (got > 0) return {kDone, static_cast<size_t>(got)};
+  return {got < 0 && errno == EAGAIN ? kWantsRead : kFailed};
+}
+
+// Waits for what the last step wants.
+bool MigrateLink::may_go_on(TlsSession::Outcome outcome) {
+  using enum TlsSession::Outcome;
+  if (outcome == kWantsRead) return await(POLLIN);
+  if (outcome == kWantsWrite) return await(POLLOUT);
+  if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty())
+    log::verbose("cluster", "the link for keys that move has failed: %s", tls_->why().c_str());
+  return outcome == kDone;
 }
 
 bool MigrateLink::await(int16_t events) {
@@ -63,12 +101,9 @@ void MigrateLink::add(std::span<const Bytes> words) {
 bool MigrateLink::flush() {
   const std::string bytes = std::exchange(out_, {});
   for (Bytes left = bytes; !left.empty();) {
-    const ssize_t sent = send(fd_, left.data(), left.size(), MSG_NOSIGNAL);
-    if (sent >= 0) {
-      left.remove_prefix(static_cast<size_t>(sent));
-    } else if (errno != EAGAIN || !await(POLLOUT)) {
-      return close(), false;
-    }
+    const TlsSession::Step step = send_some(left);
+    if (!may_go_on(step.outcome)) return close(), false;
+    left.remove_prefix(step.bytes);
   }
   return true;
 }
@@ -76,11 +111,11 @@ bool MigrateLink::flush() {
 std::optional<std::string> MigrateLink::read_line() {
   size_t end = 0;
   while ((end = in_.find("\r\n")) == std::string::npos) {
-    if (in_.size() > kLineMax || !await(POLLIN)) return close(), std::nullopt;
+    if (in_.size() > kLineMax) return close(), std::nullopt;
     char piece[kLineMax];
-    const ssize_t got = recv(fd_, piece, sizeof piece, 0);
-    if (got <= 0) return close(), std::nullopt;
-    in_.append(piece, static_cast<size_t>(got));
+    const TlsSession::Step step = receive_some(piece);
+    if (!may_go_on(step.outcome)) return close(), std::nullopt;
+    in_.append(piece, step.bytes);
   }
   std::string line = in_.substr(0, end);
   in_.erase(0, end + 2);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "loop/connect.h"
+#include "loop/tls.h"
 
 namespace cobnut {
 
@@ -23,7 +25,7 @@ class MigrateLink {
   MigrateLink& operator=(const MigrateLink&) = delete;
 
   // All three close the link if they fail.
-  bool open(ConnectTo to);                 // keeps a connection that is still good
+  bool open(ConnectTo to);                 // with to.tls; keeps a connection that is still good
   bool flush();                            // sends what was added
   std::optional<std::string> read_line();  // "+OK", or an error with its "-"
 
@@ -34,11 +36,16 @@ class MigrateLink {
   int64_t used_ms = 0;  // monotonic
 
  private:
+  bool shake_hands();
+  TlsSession::Step send_some(Bytes bytes);
+  TlsSession::Step receive_some(std::span<char> room);
+  bool may_go_on(TlsSession::Outcome outcome);
   bool await(int16_t events);
   void close();
 
   const std::function<bool()> gives_up_;
   int fd_ = -1;
+  std::shared_ptr<TlsSession> tls_;  // nullptr: the link is plain
   int64_t timeout_ms_ = 0;
   std::string in_, out_;
 };

@@ -152,7 +152,8 @@ Status Migrator::send_strays_now(uint16_t slot, Migration migration) {
     const NodeView* const owner = view->owner_of(slot);
     if (owner == nullptr || owner->ip.empty()) return Error{"its address is not known"};
     migration.to.host = owner->ip;
-    migration.to.port = owner->port;
+    migration.to.tls = server_.tls.get().cluster;
+    migration.to.port = owner->port_for(migration.to.tls != nullptr);
     if (const MigrationEnd end = run(migration); !end.error.empty()) return Error{end.error};
   }
   log::warning("cluster", "keys that were left in slot %d are lost: this node is a replica now",

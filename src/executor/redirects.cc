@@ -87,18 +87,19 @@ Fate fate_of(const Question& q, const Needs& needs) {
 }
 
 // " 3999 10.0.0.1:6379"
-std::string place_of(uint32_t slot, const NodeView& node, EndpointType type) {
+std::string place_of(uint32_t slot, const NodeView& node, EndpointType type, bool tls) {
   const std::string host(endpoint_of(node, type));
-  return " " + std::to_string(slot) + " " + host + ":" + std::to_string(node.port);
+  return " " + std::to_string(slot) + " " + host + ":" + std::to_string(node.port_for(tls));
 }
 
 // REQUIRES: the slot has an owner.
-std::string client_error(Fate fate, uint32_t slot, const ClusterView& view, EndpointType type) {
-  if (fate == Fate::kMoved) return "MOVED" + place_of(slot, *view.owner_of(slot), type);
+std::string client_error(Fate fate, uint32_t slot, const ClusterView& view, EndpointType type,
+                         bool tls) {
+  if (fate == Fate::kMoved) return "MOVED" + place_of(slot, *view.owner_of(slot), type, tls);
   if (fate == Fate::kAsk) {
     const auto open = std::ranges::lower_bound(view.open_slots, slot, {}, &OpenSlot::slot);
     if (open != view.open_slots.end() && open->slot == slot)
-      return "ASK" + place_of(slot, view.nodes[open->node], type);
+      return "ASK" + place_of(slot, view.nodes[open->node], type, tls);
   }
   if (fate == Fate::kCrossSlot) return std::string(err::kCrossSlot);
   if (fate == Fate::kDown) return std::string(err::kClusterDown);
@@ -137,7 +138,8 @@ std::string redirect_by_slot(const Question& q) {
     return std::string(in_script ? err::kScriptSlotNotServed : err::kSlotNotServed);
   if (in_script) return script_error(fate, *q.request.spec);
   return client_error(fate, needs.slot, *view,
-                      q.server.options.current().cluster_preferred_endpoint_type);
+                      q.server.options.current().cluster_preferred_endpoint_type,
+                      has_tls(q.client.info));
 }
 
 std::string redirect_to_master(const Question& q) {

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/errors.h"
 #include "clients/channels.h"
+#include "loop/connected_socket.h"
 
 namespace cobnut {
 
@@ -116,8 +117,9 @@ class Replication {
   // -- any thread
   virtual ReplicationFacts facts() const = 0;
   // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the words of its
-  // REPLCONFs. Takes the descriptor.
-  virtual void adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) = 0;
+  // REPLCONFs. Takes the socket.
+  virtual void adopt(ConnectedSocket socket, std::vector<std::string> said,
+                     std::vector<std::string> request) = 0;
   // A message for subscribers of the replicas. `effects`: what this thread has changed before,
   // which they get first; nullptr: nothing.
   virtual void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) = 0;

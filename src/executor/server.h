@@ -26,6 +26,7 @@
 #include "executor/lifecycle.h"
 #include "executor/replication.h"
 #include "executor/saver.h"
+#include "loop/tls_in_force.h"
 #include "memory/budget.h"
 #include "memory/pages.h"
 #include "metrics/command_log.h"
@@ -81,6 +82,7 @@ struct Server {
   BackupState backups{data_log};
   GroupRecords group_records;
   Lifecycle lifecycle;
+  TlsInForce tls;
   // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the
   // server goes on.
   std::function<void(const StopWish&, std::function<void(bool ends)> done)> shutdown;

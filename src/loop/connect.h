@@ -2,17 +2,21 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/result.h"
 
 namespace cobnut {
 
+class TlsContext;
+
 struct ConnectTo {
   std::string host;  // a name or an address
   int64_t port = 0;
   std::string from;  // the local address to use; empty: the system's choice
   int64_t timeout_ms = 0;
+  std::shared_ptr<const TlsContext> tls;  // for who takes the socket; nullptr: it stays plain
 };
 
 // Looks the name up, which may take long whatever the timeout says, and tries its addresses one

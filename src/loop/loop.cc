@@ -3,8 +3,10 @@
 #include <uv.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "base/assert.h"
+#include "loop/tls_stream.h"
 
 namespace cobnut {
 
@@ -17,6 +19,7 @@ struct Loop::Handles {
   uv_async_t async;
   uv_timer_t timer;
   uv_timer_t alarm;
+  std::optional<TlsTurns> tls;  // there once the loop is
   int64_t alarm_ms = INT64_MAX;
   bool spinning = false;
 
@@ -42,6 +45,7 @@ Loop::Loop(Hooks& hooks) : handles_(std::make_unique<Handles>(hooks)) {
             0);  // after_poll looks at everything anyway
   uv_timer_init(&h.loop, &h.timer);
   uv_timer_init(&h.loop, &h.alarm);
+  h.tls.emplace(&h.loop);
   h.prepare.data = h.alarm.data = &h;
   h.check.data = h.timer.data = &hooks;
   uv_prepare_start(&h.prepare, [](uv_prepare_t* handle) {
@@ -78,6 +82,7 @@ void Loop::stop() {
         reinterpret_cast<uv_handle_t*>(&h.timer), reinterpret_cast<uv_handle_t*>(&h.alarm)}) {
     if (!uv_is_closing(handle)) uv_close(handle, nullptr);
   }
+  h.tls->stop();
 }
 
 void Loop::wake() { uv_async_send(&handles_->async); }
@@ -112,6 +117,8 @@ void Loop::set_alarm(int64_t at_ms) {
 }
 
 int64_t Loop::now_ms() const { return static_cast<int64_t>(uv_now(&handles_->loop)); }
+
+TlsTurns& Loop::tls_turns() { return *handles_->tls; }
 
 uv_loop_s* Loop::uv() const { return &handles_->loop; }
 

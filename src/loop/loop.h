@@ -2,6 +2,7 @@
 // of it goes through these steps:
 //
 //   on_timer, on_alarm   timers that are due
+//   TlsTurns             handshakes, if there are any (tls_stream.h)
 //   before_poll          says whether the poll may block (libuv's prepare)
 //   poll                 sockets are read, accepted and written
 //   after_poll           the work of the turn (libuv's check)
@@ -18,6 +19,8 @@
 struct uv_loop_s;
 
 namespace cobnut {
+
+class TlsTurns;
 
 class Loop {
  public:
@@ -43,6 +46,7 @@ class Loop {
   void set_alarm(int64_t at_ms);      // calls on_alarm once, at this now_ms(); INT64_MAX: never
 
   uv_loop_s* uv() const;
+  TlsTurns& tls_turns();
 
  private:
   struct Handles;

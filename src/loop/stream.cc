@@ -6,17 +6,16 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <iterator>
 #include <new>
+#include <utility>
 
 #include "base/assert.h"
+#include "loop/tls_stream.h"
 
 namespace cobnut {
 namespace {
-
-// Reads of one socket before the next one's turn: one that sends faster than we read would hold up
-// the others.
-constexpr int kReadsMax = 32;
 
 uv_poll_t* uv(PollHandle& handle) {
   static_assert(sizeof(uv_poll_t) <= sizeof handle.bytes);
@@ -33,31 +32,48 @@ struct Stream::Callbacks {
     // A failed socket: libuv stops polling it. The read has the reason, after what came before it.
     if (status < 0) events = UV_READABLE | UV_WRITABLE;
     if ((events & UV_READABLE) != 0 && self.reading_) self.read();
-    if ((events & UV_WRITABLE) != 0 && self.writing_ && !self.closing_) {
-      self.writing_ = false;
-      if (status == 0) self.poll();
-      self.owner_.on_writable();
-    }
-    if (status < 0 && self.reading_ && !self.closing_) self.end(EIO);
+    self.after_read(status < 0, (events & UV_WRITABLE) != 0);
   }
   static void closed(uv_handle_t* handle) {
     static_cast<Stream*>(handle->data)->owner_.on_closed();
   }
 };
 
-bool Stream::open(Loop& loop, int fd) {
-  if (uv_poll_init(loop.uv(), uv(handle_), fd) != 0) {
-    ::close(fd);
+void Stream::after_read(bool has_failed, bool is_writable) {
+  if (is_writable && writing_ && !closing_) {
+    writing_ = false;
+    if (!has_failed) poll();
+    owner_.on_writable();
+  }
+  if (has_failed && reading_ && !closing_) end(EIO);
+}
+
+TlsStream* Stream::tls() const {
+  void* const data = reinterpret_cast<const uv_poll_t*>(handle_.bytes)->data;
+  return data == this ? nullptr : static_cast<TlsStream*>(data);
+}
+
+std::string Stream::reason(int error) const {
+  const bool knows_more = has_tls() && !tls()->session().why().empty();
+  return knows_more ? tls()->session().why() : strerror(error);
+}
+
+bool Stream::open(Loop& loop, ConnectedSocket socket) {
+  if (uv_poll_init(loop.uv(), uv(handle_), socket.fd) != 0) {
+    ::close(socket.fd);
     return false;
   }
   uv(handle_)->data = this;
-  fd_ = fd;
+  if (socket.tls != nullptr)
+    uv(handle_)->data = new TlsStream(*this, loop.tls_turns(), std::move(socket.tls));
+  fd_ = socket.fd;
   reading_ = true;
   poll();
   return true;
 }
 
 void Stream::poll() {
+  if (has_tls()) return tls()->poll();
   const int events = (reading_ && !resting_ ? UV_READABLE : 0) | (writing_ ? UV_WRITABLE : 0);
   if (events == 0) {
     uv_poll_stop(uv(handle_));
@@ -91,6 +107,8 @@ void Stream::end(int error) {
 
 // REQUIRES: not awaiting on_writable().
 int64_t Stream::try_write(std::span<const iovec> pieces, int* error) {
+  if (uv(handle_)->data != this) [[unlikely]]
+    return tls()->try_write(pieces, error);
   *error = 0;
   ssize_t n;
   do {
@@ -122,10 +140,18 @@ void Stream::rest(bool rests) {
 
 void Stream::close() {
   if (closing_) return;
+  const ConnectedSocket socket = release();
+  if (socket.tls != nullptr) socket.tls->say_goodbye();
+  ::close(socket.fd);
+}
+
+// uv_close() stops polling at once, so the descriptor may go.
+ConnectedSocket Stream::release() {
   closing_ = true;
   reading_ = writing_ = false;
-  uv_close(base(handle_), Callbacks::closed);  // stops polling at once: the descriptor may go
-  ::close(fd_);
+  if (has_tls()) return {fd_, tls()->close()};
+  uv_close(base(handle_), Callbacks::closed);
+  return fd_;
 }
 
 // accept(2): Linux reports errors that the network had with the new connection. EPERM is the word

@@ -11,7 +11,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 
+#include "loop/connected_socket.h"
 #include "loop/loop.h"
 
 namespace cobnut {
@@ -21,7 +23,9 @@ struct PollHandle {
   alignas(16) char bytes[160];
 };
 
-// A connected TCP or unix-domain socket.
+class TlsStream;
+
+// A connected TCP or unix-domain socket, plain or with TLS (tls_stream.h).
 class Stream {
  public:
   class Owner {
@@ -43,17 +47,22 @@ class Stream {
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
-  // Takes the descriptor and starts reading. False: it cannot be polled and is closed; nothing
+  // Takes the socket and starts reading. False: it cannot be polled and is closed; nothing
   // follows, and nothing else may be called.
-  bool open(Loop& loop, int fd);
+  bool open(Loop& loop, ConnectedSocket socket);
   // What the socket takes at once: bytes, or -1 with an errno in *error (0 bytes when it takes none
-  // now).
+  // now). With TLS, the next call must begin with the bytes that were not taken, in their order.
   int64_t try_write(std::span<const iovec> pieces, int* error);
   void await_writable();
   bool awaits_writable() const { return writing_; }
   // Leaves what comes in the kernel, so that the peer has to wait.
   void rest(bool rests);
   void close();
+  // Like close(), but the socket stays open for another Stream. REQUIRES: !closing().
+  ConnectedSocket release();
+  bool has_tls() const { return tls() != nullptr; }
+  // The words for an error of on_end() or try_write(). REQUIRES: !closing().
+  std::string reason(int error) const;
   bool closing() const { return closing_; }
   // on_end() was called, or is being called.
   bool ended() const { return !reading_; }
@@ -61,7 +70,15 @@ class Stream {
  private:
   struct Callbacks;
   friend struct Callbacks;
+  friend class TlsStream;
+  friend class TlsTurns;
+  // Reads of one socket before the next one's turn: one that sends faster than we read would hold
+  // up the others.
+  static constexpr int kReadsMax = 32;
+
+  TlsStream* tls() const;  // nullptr: it is plain
   void read();
+  void after_read(bool has_failed, bool is_writable);
   void end(int error);
   void poll();
 

@@ -31,59 +31,76 @@ constexpr char kProtectedText[] =
 // The listeners that bound_ replaces, on their way to the first loop.
 class Acceptor::Move final : public Message {
  public:
-  Move(Acceptor& acceptor, std::vector<int> added, std::vector<int> removed,
-       std::vector<int> waiting)
+  struct Waiting {
+    std::vector<int> plain, tls;
+  };
+  Move(Acceptor& acceptor, std::vector<Bound> added, std::vector<Bound> removed, Waiting waiting)
       : acceptor_(acceptor),
         added_(std::move(added)),
         removed_(std::move(removed)),
         waiting_(std::move(waiting)) {}
   void deliver() override {
     acceptor_.replace(added_, removed_);
-    for (const int fd : waiting_) {
-      if (acceptor_.stopped_)
-        ::close(fd);
-      else
-        acceptor_.on_accept(fd, false);
+    for (const bool tls : {false, true}) {
+      for (const int fd : tls ? waiting_.tls : waiting_.plain) {
+        if (acceptor_.stopped_)
+          ::close(fd);
+        else
+          acceptor_.admit(fd, false, tls);
+      }
     }
     delete this;
   }
 
  private:
   Acceptor& acceptor_;
-  std::vector<int> added_, removed_;
-  std::vector<int> waiting_;  // accepted from those removed
+  std::vector<Bound> added_, removed_;
+  Waiting waiting_;  // accepted from those removed
 };
+
+std::vector<Acceptor::Bound> Acceptor::wanted_by(const Options& options) {
+  std::vector<Bound> wanted;
+  for (const std::string& address : options.bind) {
+    if (options.port != 0) wanted.push_back({address, options.port, false});
+    if (options.tls_port != 0) wanted.push_back({address, options.tls_port, true});
+  }
+  return wanted;
+}
 
 // Listens on all addresses of bind, and keeps those of `before`. After an error nothing new is
 // open.
 Status Acceptor::open(const Options& options, std::vector<Bound> before, std::vector<Bound>& now) {
-  if (options.port == 0) return Ok{};
+  if (options.port != 0 && options.port == options.tls_port)
+    return Error{"port and tls-port are the same: for TLS alone, set port 0"};
   std::vector<int> opened;
-  for (const std::string& address : options.bind) {
-    const auto kept = std::ranges::find_if(before, [&](const Bound& bound) {
-      return bound.address == address && bound.port == options.port;
-    });
+  for (const Bound& wanted : wanted_by(options)) {
+    const auto kept =
+        std::ranges::find_if(before, [&](const Bound& bound) { return bound.is_like(wanted); });
     if (kept != before.end()) {
       now.push_back(*kept);
       before.erase(kept);
       continue;
     }
-    Result<std::optional<int>> fd = listen_tcp(address, options.port, options.tcp_backlog);
+    Result<std::optional<int>> fd = listen_tcp(wanted.address, wanted.port, options.tcp_backlog);
     if (!fd.ok()) {
       for (const int other : opened) ::close(other);
       return Error{fd.error()};
     }
     if (!*fd) continue;
-    now.push_back({address, options.port, **fd});
+    now.push_back({wanted.address, wanted.port, wanted.tls, **fd});
     opened.push_back(**fd);
   }
   return Ok{};
 }
 
+void Acceptor::add_listener(const Bound& bound) {
+  Listener::Owner& owner = bound.tls ? static_cast<Listener::Owner&>(tls_port_) : *this;
+  listeners_.push_back(std::make_unique<Listener>(owner, bound.fd, false));
+}
+
 Status Acceptor::listen(const Options& options) {
   if (Status opened = open(options, {}, bound_); !opened.ok()) return opened;
-  for (const Bound& bound : bound_)
-    listeners_.push_back(std::make_unique<Listener>(*this, bound.fd, false));
+  for (const Bound& bound : bound_) add_listener(bound);
   if (!options.unixsocket.empty()) {
     Result<int> fd = listen_unix(options.unixsocket, options.unixsocketperm,
                                  options.unixsocketgroup, options.tcp_backlog);
@@ -102,10 +119,11 @@ Status Acceptor::listen(const Options& options) {
 // their clients have seen them succeed, so they are accepted here.
 Status Acceptor::move(const Options& options) {
   std::vector<Bound> removed;
-  std::vector<int> waiting;
+  Move::Waiting waiting;
+  const std::vector<Bound> wanted = wanted_by(options);
   for (const Bound& bound : bound_) {
-    if (bound.port == options.port && std::ranges::count(options.bind, bound.address) > 0) continue;
-    accept_waiting(bound.fd, waiting);
+    if (std::ranges::any_of(wanted, [&](const Bound& one) { return one.is_like(bound); })) continue;
+    accept_waiting(bound.fd, bound.tls ? waiting.tls : waiting.plain);
     shutdown(bound.fd, SHUT_RDWR);
     removed.push_back(bound);
   }
@@ -116,32 +134,32 @@ Status Acceptor::move(const Options& options) {
         log::warning("net", "cannot listen on %s port %lld again: %s", bound.address.c_str(),
                      static_cast<long long>(bound.port), strerror(errno));
     }
-    if (!waiting.empty()) loops_[0]->post(new Move(*this, {}, {}, std::move(waiting)));
+    loops_[0]->post(new Move(*this, {}, {}, std::move(waiting)));
     return opened;
   }
   const auto without = [](const std::vector<Bound>& all, const std::vector<Bound>& others) {
-    std::vector<int> fds;
+    std::vector<Bound> left;
     for (const Bound& bound : all) {
-      if (std::ranges::find(others, bound.fd, &Bound::fd) == others.end()) fds.push_back(bound.fd);
+      if (std::ranges::find(others, bound.fd, &Bound::fd) == others.end()) left.push_back(bound);
     }
-    return fds;
+    return left;
   };
   loops_[0]->post(new Move(*this, without(now, bound_), without(bound_, now), std::move(waiting)));
   bound_ = std::move(now);
   return Ok{};
 }
 
-void Acceptor::replace(const std::vector<int>& added, const std::vector<int>& removed) {
-  for (const int fd : removed) {
+void Acceptor::replace(const std::vector<Bound>& added, const std::vector<Bound>& removed) {
+  for (const Bound& bound : removed) {
     const auto gone = std::ranges::find_if(
-        listeners_, [&](const auto& listener) { return listener->fd() == fd; });
+        listeners_, [&](const auto& listener) { return listener->fd() == bound.fd; });
     ASSERT(gone != listeners_.end());
     (*gone)->close();
     retired_.push_back(std::move(*gone));
     listeners_.erase(gone);
   }
-  for (const int fd : added) {
-    listeners_.push_back(std::make_unique<Listener>(*this, fd, false));
+  for (const Bound& bound : added) {
+    add_listener(bound);
     if (stopped_) continue;  // closed with the others, at the end
     listeners_.back()->start(loops_[0]->loop());
     if (paused_) listeners_.back()->pause();
@@ -169,14 +187,15 @@ void Acceptor::close() {
   closed_.count_down();
 }
 
-void Acceptor::refuse(int fd, const char* text) {
+void Acceptor::refuse(int fd, Bytes text) {
   // A new socket takes a short text at once; if not, the client sees the connection close.
-  [[maybe_unused]] const ssize_t written = write(fd, text, strlen(text));
+  [[maybe_unused]] const ssize_t written = write(fd, text.data(), text.size());
   ::close(fd);
   server_.counters[0].connections_rejected.add();
 }
 
-void Acceptor::on_accept(int fd, bool unix_socket) {
+// With TLS a refusal can be read only after a handshake. One client too many does not get that.
+void Acceptor::admit(int fd, bool unix_socket, bool tls) {
   server_.options.announce(0);  // in the midst of the first loop's poll, which was quiet
   const Options& options = server_.options.current();
   size_t total = 0;
@@ -185,10 +204,10 @@ void Acceptor::on_accept(int fd, bool unix_socket) {
     total += loop->connections();
     if (loop->connections() < least->connections()) least = loop.get();
   }
-  if (total >= static_cast<size_t>(options.maxclients)) return refuse(fd, kTooManyText);
+  if (total >= static_cast<size_t>(options.maxclients)) return refuse(fd, tls ? "" : kTooManyText);
   Peer peer = peer_of(fd, unix_socket);
-  if (!peer.loopback && options.protected_mode && options.requirepass.empty())
-    return refuse(fd, kProtectedText);
+  const bool is_denied = !peer.loopback && options.protected_mode && options.requirepass.empty();
+  if (is_denied && !tls) return refuse(fd, kProtectedText);
   if (!unix_socket) tune_tcp(fd, options.tcp_keepalive);
 
   auto info = std::make_shared<ClientInfo>();
@@ -198,11 +217,13 @@ void Acceptor::on_accept(int fd, bool unix_socket) {
   info->local = peer.loopback;
   info->local_address = std::move(peer.local_address);
   info->unix_socket = unix_socket;
+  info->tls = tls;
   info->connected_ms = monotonic_clock_ms();
   info->last_active_ms.store(info->connected_ms, std::memory_order_relaxed);
   info->authenticated.store(options.requirepass.empty(), std::memory_order_relaxed);
-  server_.counters[0].connections_received.add();
-  least->adopt(std::move(info));
+  LoopCounters& counters = server_.counters[0];
+  (is_denied ? counters.connections_rejected : counters.connections_received).add();
+  least->adopt(std::move(info), is_denied ? kProtectedText : "");
 }
 
 void Acceptor::on_accept_error(int error) {

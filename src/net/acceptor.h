@@ -23,8 +23,8 @@ class Acceptor final : public Listener::Owner {
   // Before the loops run. All of bind, and the unix socket. An error tells which one failed.
   Status listen(const Options& options);
   void start();  // before the loops run: on the first loop
-  // Other values of bind and port, while the loops run. Clients stay connected. An error: what was
-  // listened on before still is. REQUIRES: one call at a time (the lock of CONFIG SET).
+  // Other values of bind, port and tls-port, while the loops run. Clients stay connected. An error:
+  // what was listened on before still is. REQUIRES: one call at a time (the lock of CONFIG SET).
   Status move(const Options& options);
   // Before loops[0] is told to stop; then wait() until no socket will be handed to another loop any
   // more.
@@ -36,19 +36,38 @@ class Acceptor final : public Listener::Owner {
   struct Bound {
     std::string address;
     int64_t port;
-    int fd;
+    bool tls;
+    int fd = -1;
+
+    bool is_like(const Bound& other) const {
+      return address == other.address && port == other.port && tls == other.tls;
+    }
+  };
+  // The owner of the listeners of tls-port.
+  class TlsPort final : public Listener::Owner {
+   public:
+    explicit TlsPort(Acceptor& acceptor) : acceptor_(acceptor) {}
+
+   private:
+    void on_accept(int fd, bool) override { acceptor_.admit(fd, false, true); }
+    void on_accept_error(int error) override { acceptor_.on_accept_error(error); }
+    Acceptor& acceptor_;
   };
 
+  static std::vector<Bound> wanted_by(const Options& options);
   static Status open(const Options& options, std::vector<Bound> before, std::vector<Bound>& now);
-  void replace(const std::vector<int>& added, const std::vector<int>& removed);
-  void on_accept(int fd, bool unix_socket) override;
+  void add_listener(const Bound& bound);
+  void replace(const std::vector<Bound>& added, const std::vector<Bound>& removed);
+  void on_accept(int fd, bool unix_socket) override { admit(fd, unix_socket, false); }
+  void admit(int fd, bool unix_socket, bool tls);
   void on_accept_error(int error) override;
-  void refuse(int fd, const char* text);
+  void refuse(int fd, Bytes text);
   void resume();  // goes on after running out of descriptors
   void close();
 
   Server& server_;
   std::span<const std::unique_ptr<LoopThread>> loops_;
+  TlsPort tls_port_{*this};
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<std::unique_ptr<Listener>> retired_;  // closed; destroyed on the next tick
   bool paused_ = false;

@@ -1,10 +1,12 @@
 #include "net/connection.h"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <cstring>
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "loop/tls.h"
 #include "net/loop_thread.h"
 
 namespace cobnut {
@@ -26,9 +28,24 @@ Connection::Connection(LoopThread& loop, std::shared_ptr<ClientInfo> info)
 Connection::~Connection() = default;
 
 bool Connection::open(Loop& loop) {
-  if (stream_.open(loop, info().fd)) return true;
-  loop_.executor().server().clients.remove(info().id);
+  Server& server = loop_.executor().server();
+  const std::shared_ptr<const TlsContext> tls = info().tls ? server.tls.get().clients : nullptr;
+  if (info().tls && tls == nullptr) {  // tls-port was turned off a moment ago
+    ::close(info().fd);
+  } else if (stream_.open(loop, with_tls(info().fd, tls, TlsRole::kAcceptsClient))) {
+    return true;
+  }
+  server.clients.remove(info().id);
   return false;
+}
+
+void Connection::refuse(Bytes reply) {
+  closing = true;
+  stream_.rest(true);
+  output.open(nullptr);
+  output.append(reply);
+  output.close();
+  loop_.executor().touch(*this);
 }
 
 Stream::Owner::Room Connection::on_room() {
@@ -53,7 +70,7 @@ void Connection::on_read(size_t bytes) {
 
 void Connection::on_end(int error) {
   if (error != 0) {
-    log::verbose("net", "client %s: %s", info().address.c_str(), strerror(error));
+    log::verbose("net", "client %s: %s", info().address.c_str(), stream_.reason(error).c_str());
     if (state() == State::kIdle || state() == State::kHeldBack) return close();
     // What it sent before still runs; writing the replies will fail and close it.
   }
@@ -83,7 +100,8 @@ bool Connection::write_some() {
     int error = 0;
     const int64_t written = stream_.try_write({pieces, count}, &error);
     if (written < 0) {
-      log::verbose("net", "writing to client %s: %s", info().address.c_str(), strerror(error));
+      log::verbose("net", "writing to client %s: %s", info().address.c_str(),
+                   stream_.reason(error).c_str());
       close();
       return false;
     }
@@ -109,8 +127,17 @@ void Connection::flush() {
     return check_output_limits();
   }
   over_soft_ms_ = 0;
-  if (closing || done()) return close();
+  if (closing || done()) return finish();
   resume_if_drained();
+}
+
+// All replies have left.
+void Connection::finish() {
+  const auto heir = std::move(info().heir);
+  if (heir == nullptr) return close();
+  closing = true;
+  loop_.executor().server().clients.remove(info().id);
+  (*heir)(stream_.release());
 }
 
 void Connection::on_writable() {

@@ -5,7 +5,8 @@
 // A connection ends in these steps:
 //   1. The peer sends nothing more (Stream::ended), or nothing more of it is to run
 //      (Session::closing). In both cases what it is owed is still written.
-//   2. close() closes the socket. The executor may still hold the session, in any of its states.
+//   2. close() closes the socket, unless ClientInfo::heir gets it. The executor may still hold the
+//   session, in any of its states.
 //   3. on_closed(): the handle has closed. If a letter to the session is on its way, because a
 //      command of it runs elsewhere or because somebody wakes it (B4), the session waits for it.
 //   4. LoopThread::destroy().
@@ -25,8 +26,9 @@ class Connection final : private Stream::Owner, public Session {
   Connection(LoopThread& loop, std::shared_ptr<ClientInfo> info);
   ~Connection() override;
 
-  bool open(Loop& loop);  // takes info().fd; false: it is to be destroyed
-  void flush();           // writes what the socket takes (Flusher::flush)
+  bool open(Loop& loop);     // takes info().fd; false: it is to be destroyed
+  void refuse(Bytes reply);  // the client gets this, and none of its commands runs
+  void flush();              // writes what the socket takes (Flusher::flush)
   void close();  // at once; destroyed when its handle has closed and no command of it runs or waits
   // Nothing was received or written since then, and no command runs. Never true after MONITOR.
   bool idle_since(int64_t monotonic_ms);
@@ -51,6 +53,7 @@ class Connection final : private Stream::Owner, public Session {
 
   bool done() const;
   bool write_some();
+  void finish();
   void close_over_limit();
   void resume_if_drained();
 

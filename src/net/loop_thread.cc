@@ -58,11 +58,12 @@ Status LoopThread::start() {
 
 void LoopThread::join() { thread_.join(); }
 
-void LoopThread::adopt(std::shared_ptr<ClientInfo> client) {
+void LoopThread::adopt(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   connections_.fetch_add(1, std::memory_order_relaxed);
   client->loop = this;
   client->executor = &executor_;
-  post_call([this, client = std::move(client)]() mutable { add(std::move(client)); });
+  post_call(
+      [this, client = std::move(client), refusal]() mutable { add(std::move(client), refusal); });
 }
 
 void LoopThread::begin_stop() {
@@ -166,7 +167,7 @@ void LoopThread::run_background() {
 
 // ---- connections
 
-void LoopThread::add(std::shared_ptr<ClientInfo> client) {
+void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   server_.clients.add(client);
   auto* connection = new Connection(*this, std::move(client));
   connection->client.local = connection->info().local;
@@ -178,7 +179,8 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client) {
   (last_ == nullptr ? first_ : last_->next) = connection;
   last_ = connection;
   if (!connection->open(loop_)) return destroy(*connection);
-  if (stopping_) connection->close();
+  if (stopping_) return connection->close();
+  if (!refusal.empty()) connection->refuse(refusal);
 }
 
 void LoopThread::destroy(Connection& connection) {

@@ -41,8 +41,9 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void join();
 
   // -- any thread
-  void adopt(std::shared_ptr<ClientInfo> client);  // a connected socket: info->fd
-  void kick();                                     // looks for clients that were marked as killed
+  // A connected socket: client->fd. With a `refusal`, a constant, the client gets only that reply.
+  void adopt(std::shared_ptr<ClientInfo> client, Bytes refusal);
+  void kick();  // looks for clients that were marked as killed
   size_t connections() const { return connections_.load(std::memory_order_relaxed); }
 
   // -- this loop
@@ -64,7 +65,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void flush(Session& session) override { static_cast<Connection&>(session).flush(); }
   void close(Session& session) override { static_cast<Connection&>(session).close(); }
 
-  void add(std::shared_ptr<ClientInfo> client);
+  void add(std::shared_ptr<ClientInfo> client, Bytes refusal);
   void stop_now();
   void finish_stop();
   void run_background();

@@ -53,8 +53,9 @@ class ChangeSender final : private Replicas::Host {
   // size.
   ChangeSender(const Parts& parts, std::function<void()> on_news);
 
-  void adopt(int fd, const ReplicaPeer& peer, const std::vector<std::string>& request) {
-    replicas_.adopt(fd, peer, request);
+  void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+             const std::vector<std::string>& request) {
+    replicas_.adopt(socket, peer, request);
   }
   void set_history(const History& history) { replicas_.set_history(history); }
   void close_replicas(const char* why) { replicas_.close_all(why); }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "config/option_table.h"
 #include "loop/sockets.h"
+#include "loop/tls.h"
 #include "rdb/origin.h"
 
 namespace cobnut::replication {
@@ -106,7 +107,8 @@ void MasterLink::connected(Result<int> socket) {
   connecting_.reset();
   if (!socket.ok()) return fail(socket.error());
   tune_tcp(*socket, options_.tcp_keepalive);
-  socket_ = PeerSocket::open(home_.loop(), *socket, *this);
+  socket_ =
+      PeerSocket::open(home_.loop(), with_tls(*socket, home_.tls(), TlsRole::kConnects), *this);
   if (socket_ == nullptr) return fail("its socket cannot be polled");
   listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster,
                                          master_.host + ":" + std::to_string(master_.port));
@@ -154,8 +156,10 @@ void MasterLink::ask(Stage stage) {
       if (options_.masteruser.empty()) return send({"AUTH", options_.masterauth});
       return send({"AUTH", options_.masteruser, options_.masterauth});
     case Stage::kPort: {
+      const bool names_tls = options_.tls_replication && options_.tls_port != 0;
+      const int64_t own_port = names_tls ? options_.tls_port : options_.port;
       const int64_t port =
-          options_.replica_announce_port != 0 ? options_.replica_announce_port : options_.port;
+          options_.replica_announce_port != 0 ? options_.replica_announce_port : own_port;
       return send({"REPLCONF", "listening-port", std::to_string(port)});
     }
     case Stage::kAddress:

@@ -42,6 +42,7 @@ class MasterLink final : private PeerSocket::Owner {
     virtual Options options() = 0;  // a copy
     virtual Loop& loop() = 0;
     virtual LoopPort& port() = 0;
+    virtual std::shared_ptr<const TlsContext> tls() = 0;  // nullptr: the link is plain
     virtual Clients& clients() = 0;
     virtual const DataLogState& data_log() = 0;
     virtual ReplicationCounts& counts() = 0;

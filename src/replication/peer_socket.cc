@@ -1,13 +1,12 @@
 #include "replication/peer_socket.h"
 
-#include <cstring>
 #include <utility>
 
 namespace cobnut::replication {
 
-PeerSocket* PeerSocket::open(Loop& loop, int fd, Owner& owner) {
+PeerSocket* PeerSocket::open(Loop& loop, const ConnectedSocket& connected, Owner& owner) {
   auto* const socket = new PeerSocket(owner);
-  if (socket->stream_.open(loop, fd)) return socket;
+  if (socket->stream_.open(loop, connected)) return socket;
   delete socket;
   return nullptr;
 }
@@ -17,7 +16,7 @@ void PeerSocket::on_read(size_t bytes) {
 }
 
 void PeerSocket::on_end(int error) {
-  lost(error == 0 ? "the other server has closed the connection" : strerror(error));
+  lost(error == 0 ? "the other server has closed the connection" : stream_.reason(error));
 }
 
 void PeerSocket::lost(const std::string& why) {
@@ -36,7 +35,7 @@ void PeerSocket::write() {
   int error = 0;
   const iovec piece{waiting_.data(), waiting_.size()};
   const int64_t taken = stream_.try_write({&piece, 1}, &error);
-  if (taken < 0) return lost(strerror(error));
+  if (taken < 0) return lost(stream_.reason(error));
   waiting_.erase(0, static_cast<size_t>(taken));
   if (waiting_.size() > kWaitingMax) return lost("the other server reads nothing");
   if (!waiting_.empty()) stream_.await_writable();

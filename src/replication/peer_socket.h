@@ -22,8 +22,8 @@ class PeerSocket final : private Stream::Owner {
   // What is sent and not taken yet. The other server has to read before it gets more.
   static constexpr size_t kWaitingMax = 1 << 20;
 
-  // Takes the descriptor. nullptr: it cannot be polled.
-  static PeerSocket* open(Loop& loop, int fd, Owner& owner);
+  // Takes a descriptor, or what with_tls() has made of one. nullptr: it cannot be polled.
+  static PeerSocket* open(Loop& loop, const ConnectedSocket& connected, Owner& owner);
   void send(Bytes bytes);
   void rest(bool rests) { stream_.rest(rests); }  // reads nothing meanwhile
   void close();                                   // the last call; the owner hears nothing more

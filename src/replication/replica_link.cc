@@ -23,14 +23,14 @@ constexpr size_t kPiecesMax = 8;
 ReplicaLink::ReplicaLink(Owner& owner, ReplicaPeer peer, bool by_sync)
     : owner_(owner), peer_(std::move(peer)), by_sync_(by_sync) {}
 
-bool ReplicaLink::open(Loop& loop, int fd) {
+bool ReplicaLink::open(Loop& loop, const ConnectedSocket& connected) {
   loop_ = &loop;
   heard_ms_ = wrote_ms_ = loop.now_ms();
-  const std::string socket = peer_of(fd, false).address;
+  const std::string socket = peer_of(connected.fd, false).address;
   address_ = peer_.address.empty() ? socket.substr(0, socket.rfind(':')) : peer_.address;
   std::erase_if(address_, [](char c) { return c == '[' || c == ']'; });
   name_ = peer_.port == 0 ? socket : address_ + ":" + std::to_string(peer_.port);
-  return stream_.open(loop, fd);
+  return stream_.open(loop, connected);
 }
 
 // -- the answer
@@ -129,7 +129,7 @@ bool ReplicaLink::write_some() {
   int error = 0;
   const int64_t wrote = stream_.try_write({pieces, count}, &error);
   if (wrote < 0) {
-    close(strerror(error));
+    close(stream_.reason(error));
     return false;
   }
   if (wrote == 0) {
@@ -200,7 +200,7 @@ void ReplicaLink::acknowledge(std::span<const Bytes> words) {
 }
 
 void ReplicaLink::on_end(int error) {
-  close(error == 0 ? "it has closed the connection" : strerror(error));
+  close(error == 0 ? "it has closed the connection" : stream_.reason(error));
 }
 
 // -- time

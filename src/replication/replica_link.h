@@ -44,8 +44,8 @@ class ReplicaLink final : private Stream::Owner {
   ReplicaLink(const ReplicaLink&) = delete;
   ReplicaLink& operator=(const ReplicaLink&) = delete;
 
-  // Takes the descriptor. False: it is closed, and the object is to be destroyed.
-  bool open(Loop& loop, int fd);
+  // Takes the socket. False: it is closed, and the object is to be destroyed.
+  bool open(Loop& loop, const ConnectedSocket& connected);
 
   // -- the answer, once
   void go_on(const std::string& id, Backlog& backlog, uint64_t offset);  // without a snapshot

@@ -29,12 +29,13 @@ void Replicas::look_at_kinds() {
 
 // -- a new one
 
-void Replicas::adopt(int fd, const ReplicaPeer& peer, const std::vector<std::string>& request) {
+void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+                     const std::vector<std::string>& request) {
   const bool by_sync = !equal_ignore_case(request[0], "psync");
   ReplicaLink::Owner& owner = *this;
   links_.push_back(std::make_unique<ReplicaLink>(owner, peer, by_sync));
   ReplicaLink& link = *links_.back();
-  if (!link.open(loop_, fd)) return links_.pop_back();
+  if (!link.open(loop_, socket)) return links_.pop_back();
   log::info("replication", "Replica %s asks for synchronization", link.name().c_str());
   look_at_kinds();
   host_.on_replicas_changed();

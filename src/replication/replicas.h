@@ -50,7 +50,8 @@ class Replicas final : private ReplicaLink::Owner {
 
   // A client's connection becomes that of a replica. `request`: the words of its PSYNC or SYNC. It
   // takes the descriptor, from which nobody else may read.
-  void adopt(int fd, const ReplicaPeer& peer, const std::vector<std::string>& request);
+  void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+             const std::vector<std::string>& request);
 
   // The answer to order_snapshot(). nullptr: none can begin now, and it asks again soon. REQUIRES:
   // the backlog ends at the position of the snapshot, and the next command in it selects its

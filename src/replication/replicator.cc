@@ -164,17 +164,17 @@ void Replicator::publish_facts() {
   judge();
 }
 
-void Replicator::adopt_now(int fd, const std::vector<std::string>& said,
+void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std::string>& said,
                            const std::vector<std::string>& request) {
   ReplicaPeer peer;
   static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end())));
   const Options now = options();
-  if (now.repl_disable_tcp_nodelay) delay_small_packets(fd);
+  if (now.repl_disable_tcp_nodelay) delay_small_packets(socket.fd);
   if (ends_) {
-    close(fd);
+    close(socket.fd);
     return;
   }
-  sender_.adopt(fd, peer, request);
+  sender_.adopt(socket, peer, request);
 }
 
 void Replicator::acknowledged() {
@@ -197,10 +197,10 @@ ReplicationFacts Replicator::facts() const {
   return facts;
 }
 
-void Replicator::adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) {
-  post_call([this, fd, said = std::move(said), request = std::move(request)] {
-    adopt_now(fd, said, request);
-  });
+void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
+                       std::vector<std::string> request) {
+  post_call([this, socket = std::move(socket), said = std::move(said),
+             request = std::move(request)] { adopt_now(socket, said, request); });
 }
 
 void Replicator::with_final_offset(std::function<void(int64_t)> then) {

@@ -72,7 +72,8 @@ class Replicator final : public Replication,
   std::optional<Bookmark> bookmark_of_keys() const override;
   void forget_history() override;
   ReplicationFacts facts() const override;
-  void adopt(int fd, std::vector<std::string> said, std::vector<std::string> request) override;
+  void adopt(ConnectedSocket socket, std::vector<std::string> said,
+             std::vector<std::string> request) override;
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
   void send(std::vector<std::string> words) override;
   void disk_moved() override {
@@ -104,6 +105,7 @@ class Replicator final : public Replication,
   Options options() override;
   Loop& loop() override { return loop_; }
   LoopPort& port() override { return *this; }
+  std::shared_ptr<const TlsContext> tls() override { return server_.tls.get().replication; }
   Clients& clients() override { return server_.clients; }
   const DataLogState& data_log() override { return server_.data_log; }
   ReplicationCounts& counts() override { return server_.replication.counts; }
@@ -126,7 +128,7 @@ class Replicator final : public Replication,
   void begin_leading(bool has_history);
   void show_master(const std::string& replicaof);
   void applied(Bytes bytes, int64_t end);
-  void adopt_now(int fd, const std::vector<std::string>& said,
+  void adopt_now(const ConnectedSocket& socket, const std::vector<std::string>& said,
                  const std::vector<std::string>& request);
   void acknowledged();
   void wake_waiting();

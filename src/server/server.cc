@@ -45,6 +45,7 @@
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
 #include "net/loop_thread.h"
+#include "net/tls_keeper.h"
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_keeper.h"
@@ -68,12 +69,14 @@ constexpr size_t kShardsPerThread = 8;  // so that two threads seldom want the s
 // What works beside the loops.
 struct Services {
   explicit Services(Server& server)
-      : saver(server),
+      : tls(server.tls),
+        saver(server),
         feed(server),
         keeper(server, feed),
         replicator(server, feed, saver),
         migrator(server) {}
 
+  TlsKeeper tls;
   DumpSaver saver;
   data_log::ChangeFeed feed;
   data_log::LogKeeper keeper;
@@ -121,8 +124,14 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
                                    std::to_string(room));
     }
   }
-  if (Status followed = data_log.follow(before, after); !followed.ok()) return followed;
-  const bool moves = after.bind != before.bind || after.port != before.port;
+  if (const Status loaded = services.tls.follow(after); !loaded.ok())
+    return Error{"ERR CONFIG SET failed - Unable to update TLS configuration: " + loaded.error()};
+  if (Status followed = data_log.follow(before, after); !followed.ok()) {
+    services.tls.undo();
+    return followed;
+  }
+  const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
+  const bool moves = after.bind != before.bind || port_moves;
   const Status moved = moves ? acceptor.move(after) : Ok{};
   if (moved.ok()) {
     services.replicator.follow_options(after);
@@ -130,10 +139,11 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     return Ok{};
   }
   static_cast<void>(data_log.follow(after, before));
+  services.tls.undo();
   log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
-  return after.port != before.port
-             ? config_set_failed("port", "Unable to listen on this port. Check server logs.")
-             : config_set_failed("bind", "Failed to bind to specified addresses.");
+  const Bytes port = after.port != before.port ? "port" : "tls-port";
+  return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
+                    : config_set_failed("bind", "Failed to bind to specified addresses.");
 }
 
 size_t shard_count(const Options& options, size_t threads) {
@@ -171,9 +181,10 @@ void print_start(const Options& options, const Server& server, size_t threads) {
   if (options.maxmemory > 0)
     snprintf(memory, sizeof memory, "%.1f MiB", static_cast<double>(options.maxmemory) / (1 << 20));
   std::string where;
-  if (options.port != 0) {
+  if (options.port != 0 || options.tls_port != 0) {
     for (const std::string& address : options.bind) where += (where.empty() ? "" : " ") + address;
-    where += " port " + std::to_string(options.port);
+    if (options.port != 0) where += " port " + std::to_string(options.port);
+    if (options.tls_port != 0) where += " tls-port " + std::to_string(options.tls_port);
   }
   if (!options.unixsocket.empty()) where += (where.empty() ? "" : ", ") + options.unixsocket;
   printf(
@@ -214,12 +225,13 @@ bool prepare_process(const CommandLine& line, const Options& options, Background
 // What the main thread looks after ten times a second.
 class Tender {
  public:
-  Tender(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper)
-      : server_(server), saver_(saver), keeper_(keeper), memory_(server) {}
+  Tender(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper, TlsKeeper& tls)
+      : server_(server), saver_(saver), keeper_(keeper), tls_(tls), memory_(server) {}
 
   void tick() {
     saver_.tick();
     keeper_.tick();
+    tls_.tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
       log::info("server", "the system's clock was set by %+.3f s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
@@ -232,6 +244,7 @@ class Tender {
   Server& server_;
   DumpSaver& saver_;
   data_log::LogKeeper& keeper_;
+  TlsKeeper& tls_;
   MemoryTender memory_;
 };
 
@@ -299,8 +312,9 @@ Status load(const sigset_t& signals, const Background& background, const Options
   return keeper.load_at_start(saver);
 }
 
-// Master or replica: the options say it, or else nodes.conf.
+// Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
 Status take_role(Server& server, Services& services, const Options& options) {
+  if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
   services.replicator.take_role();
   if (!options.cluster_enabled) return Ok{};
   auto opened = cluster::BusThread::open(server, services.replicator, options);
@@ -359,7 +373,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   Acceptor acceptor(server, loops);
   if (Status listening = acceptor.listen(options); !listening.ok()) {
     log::warning("server", "Failed listening on port %lld, aborting.",
-                 static_cast<long long>(options.port));
+                 static_cast<long long>(options.port != 0 ? options.port : options.tls_port));
     return fail_start(options, listening.error());
   }
   Services services(server);
@@ -388,7 +402,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
     print_start(options, server, threads);
     if (!options.logfile.empty()) log::info("server", "ready to accept connections");
     background.ready();
-    Tender tender(server, services.saver, services.keeper);
+    Tender tender(server, services.saver, services.keeper, services.tls);
     outcome = serve_until_stop(signals, tender, ending);
   }
   background.stopping();

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "loop/sockets.h"
+#include "loop/tls.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -20,9 +21,9 @@ constexpr size_t kPiecesMax = 64;        // messages in one system call
 BusLink::BusLink(Home& home, LinkId id, bool is_outgoing)
     : home_(home), id_(id), is_outgoing_(is_outgoing), created_ms_(wall_clock_ms()) {}
 
-bool BusLink::open(Loop& loop, int fd) {
-  if (!stream_.open(loop, fd)) return false;
-  fd_ = fd;
+bool BusLink::open(Loop& loop, const ConnectedSocket& socket) {
+  if (!stream_.open(loop, socket)) return false;
+  fd_ = socket.fd;
   connects_ = is_outgoing_;
   if (connects_) stream_.await_writable();
   return true;
@@ -74,7 +75,9 @@ size_t BusLink::read_messages(Bytes input) {
   return used;
 }
 
-void BusLink::on_end(int error) { fail(error == 0 ? "the peer has closed it" : strerror(error)); }
+void BusLink::on_end(int error) {
+  fail(error == 0 ? "the peer has closed it" : stream_.reason(error).c_str());
+}
 
 // ---- writing
 
@@ -100,10 +103,21 @@ void BusLink::flush() {
     }
     int error = 0;
     const int64_t sent = stream_.try_write({pieces.data(), count}, &error);
-    if (sent < 0) return fail(strerror(error));
-    if (sent == 0) return stream_.await_writable();
+    if (sent < 0) return fail(stream_.reason(error).c_str());
+    if (sent == 0) {
+      if (stream_.has_tls()) pin_encrypted();
+      return stream_.await_writable();
+    }
     drop_sent(static_cast<size_t>(sent));
   }
+}
+
+// TLS has made a record of the bytes that the socket did not take, so nothing may overtake them.
+void BusLink::pin_encrypted() {
+  size_t count = 0;
+  for (size_t bytes = 0; count < queue_.size() && bytes < front_sent_ + TlsSession::kRecordBytes;)
+    bytes += queue_[count++]->size();
+  urgent_ = std::max(urgent_, count);
 }
 
 void BusLink::drop_sent(size_t bytes) {

@@ -30,9 +30,9 @@ class BusLink final : private Stream::Owner {
 
   BusLink(Home& home, LinkId id, bool is_outgoing);
 
-  // Takes the descriptor. That of an outgoing link may still be connecting. False: it is closed,
+  // Takes the socket. That of an outgoing link may still be connecting. False: it is closed,
   // and the link may be destroyed at once.
-  bool open(Loop& loop, int fd);
+  bool open(Loop& loop, const ConnectedSocket& socket);
   void queue(std::shared_ptr<const std::string> message, bool is_publication);
   void flush();
   void rest(bool rests) { stream_.rest(rests); }  // the peer has to wait meanwhile
@@ -55,6 +55,7 @@ class BusLink final : private Stream::Owner {
 
   size_t read_messages(Bytes input);
   void drop_sent(size_t bytes);
+  void pin_encrypted();
 
   Home& home_;
   const LinkId id_;

@@ -19,7 +19,8 @@ uint16_t announced(int64_t option, int64_t real) {
 }  // namespace
 
 int64_t bus_port_of(const Options& options) {
-  return options.cluster_port != 0 ? options.cluster_port : options.port + kBusPortOffset;
+  return options.cluster_port != 0 ? options.cluster_port
+                                   : options.port_for_nodes() + kBusPortOffset;
 }
 
 BusSettings settings_of(const Options& options, int64_t bus_port) {
@@ -28,6 +29,9 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .name = options.cluster_announce_human_nodename,
           .port = announced(options.cluster_announce_port, options.port),
           .bus_port = announced(options.cluster_announce_bus_port, bus_port),
+          .tls_port = announced(options.cluster_announce_tls_port, options.tls_port),
+          .has_tls = options.tls_cluster,
+          .replicates_with_tls = options.tls_replication,
           .node_timeout_ms = std::min(options.cluster_node_timeout, kTimeMax),
           .ping_interval_ms = std::min(options.cluster_ping_interval, kTimeMax),
           .manual_failover_timeout_ms = options.cluster_manual_failover_timeout,

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "loop/connect.h"
 #include "loop/sockets.h"
+#include "loop/tls.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -97,7 +98,9 @@ void BusSockets::add(LinkId id, int fd, bool is_outgoing) {
   tune_tcp(fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
   auto link = std::make_unique<BusLink>(home, id, is_outgoing);
-  if (!link->open(loop_, fd)) return state_.step(input::Closed{id});
+  const TlsRole role = is_outgoing ? TlsRole::kConnects : TlsRole::kAcceptsNode;
+  if (!link->open(loop_, with_tls(fd, tls_.get().cluster, role)))
+    return state_.step(input::Closed{id});
   links_.emplace(id, std::move(link));
   facts_changed_ = true;
 }
@@ -118,7 +121,9 @@ void BusSockets::fail(LinkId id, const char* why) {
 }
 
 void BusSockets::on_broken(BusLink& link, const char* why) {
-  log::debug("cluster", "the link with %s ends: %s", link.peer_address().c_str(), why);
+  const bool warns = Bytes(why).starts_with("TLS") && may_warn();  // a wrong certificate stays so
+  (warns ? log::warning : log::debug)("cluster", "the link with %s ends: %s",
+                                      link.peer_address().c_str(), why);
   state_.step(input::Closed{link.id()});
   facts_changed_ = true;
 }

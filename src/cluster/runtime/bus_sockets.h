@@ -13,6 +13,7 @@
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/shared_state.h"
+#include "loop/tls_in_force.h"
 #include "replication/connecting.h"
 
 namespace cobnut::cluster {
@@ -22,8 +23,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   // With so many links, two for each of 2,048 nodes, no further one is accepted.
   static constexpr size_t kLinksMax = 4096;
 
-  BusSockets(Loop& loop, LoopPort& port, SharedState& state, const Channels& channels)
-      : loop_(loop), port_(port), state_(state), channels_(channels) {}
+  BusSockets(Loop& loop, LoopPort& port, SharedState& state, const Channels& channels,
+             const TlsInForce& tls)
+      : loop_(loop), port_(port), state_(state), channels_(channels), tls_(tls) {}
 
   // The bus has no password, so it listens only on the addresses of `bind`.
   Status listen(const Options& options);
@@ -68,6 +70,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   LoopPort& port_;
   SharedState& state_;
   const Channels& channels_;
+  const TlsInForce& tls_;
   LinkRules rules_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<LinkId, std::unique_ptr<BusLink>> links_;

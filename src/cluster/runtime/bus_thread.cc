@@ -54,7 +54,7 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       local_(server),
       file_(std::move(file)),
       loop_(*this),
-      sockets_(loop_, *this, state_, server.channels) {
+      sockets_(loop_, *this, state_, server.channels, server.tls) {
   sockets_.set_rules(link_rules_of(options));
 }
 

@@ -24,7 +24,8 @@ bool slot_has_keys(const Server& server, uint32_t slot) {
 
 void LocalNode::take_role(const ClusterView& saved) {
   const NodeView* const master = saved.find(saved.myself().master_id);
-  if (master != nullptr) server_.replication.replication->follow(master->ip, master->port);
+  const bool tls = server_.tls.get().replication != nullptr;
+  if (master != nullptr) server_.replication.replication->follow(master->ip, master->port_for(tls));
 }
 
 // ---- all shards are held

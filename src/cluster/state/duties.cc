@@ -7,7 +7,8 @@ namespace cobnut::cluster {
 bool Duties::update(BusContext& bus) {
   const Node* master = bus.myself().master;
   const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
-  const NodeAddress address = master != nullptr ? master->address : NodeAddress();
+  NodeAddress address = master != nullptr ? master->address : NodeAddress();
+  address.port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls);
   const bool is_new = id != master_id_;
   if (is_new || address != master_address_) {
     master_id_ = id;

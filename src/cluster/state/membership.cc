@@ -15,14 +15,21 @@ bool is_usable(const NodeAddress& address) {
   return !address.ip.empty() && is_host_text(address.ip) && address.bus_port != 0;
 }
 
-std::string text_of(const NodeAddress& address) { return address.ip + ":" + to_text(address.port); }
-
-NodeAddress address_of(const Gossip& entry) {
-  return {std::string(entry.ip), entry.port, entry.bus_port};
+std::string text_of(const NodeAddress& address) {
+  return address.ip + ":" + to_text(client_port(address.port, address.tls_port, false));
 }
 
-NodeAddress address_of(const BusMessage& message, Bytes socket_ip) {
-  return {std::string(message.ip.empty() ? socket_ip : message.ip), message.port, message.bus_port};
+NodeAddress address_of(const BusContext& bus, const Gossip& entry) {
+  NodeAddress address{.ip = std::string(entry.ip), .bus_port = entry.bus_port};
+  address.set_ports(bus.settings.has_tls, entry.port, entry.other_port);
+  return address;
+}
+
+NodeAddress address_of(const BusContext& bus, const BusMessage& message, Bytes socket_ip) {
+  NodeAddress address{.ip = std::string(message.ip.empty() ? socket_ip : message.ip),
+                      .bus_port = message.bus_port};
+  address.set_ports(bus.settings.has_tls, message.port, message.other_port);
+  return address;
 }
 
 void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
@@ -39,13 +46,13 @@ Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
     Node* known = bus.members.find(message.sender);
     if (known != nullptr && known != &bus.myself())
-      move_node(bus, *known, address_of(message, node.address.ip));
+      move_node(bus, *known, address_of(bus, message, node.address.ip));
     remove_node(bus, node);
     return nullptr;
   }
   bus.members.rename(node, message.sender);
   node.flags = 0;
-  node.address.port = message.port;
+  node.address.set_ports(bus.settings.has_tls, message.port, message.other_port);
   bus.note("Met node " + node.label() + " at " + text_of(node.address));
   bus.changed();
   bus.announces = true;
@@ -81,7 +88,7 @@ Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
   const bool is_meet = message.type == MessageType::kMeet;
   if (is_meet || !bus.has_learned_ip) learn_own_ip(bus, ends.own_ip);
   if (sender == &bus.myself()) return nullptr;
-  const NodeAddress address = address_of(message, ends.peer_ip);
+  const NodeAddress address = address_of(bus, message, ends.peer_ip);
   if (sender != nullptr) {
     if (ends.node == nullptr) adopt_link(bus, link, *sender);
     if (is_heartbeat(message.type)) move_node(bus, *sender, address);
@@ -92,7 +99,7 @@ Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
 }
 
 void add_by_gossip(BusContext& bus, const Gossip& entry) {
-  const NodeAddress address = address_of(entry);
+  const NodeAddress address = address_of(bus, entry);
   if ((entry.flags & node_flag::kNoAddress) != 0 || !is_usable(address) ||
       bus.members.is_banned(entry.id))
     return;
@@ -109,7 +116,7 @@ void update_by_gossip(BusContext& bus, const Node& sender, Node& node, const Gos
   take_report(bus, sender, node, is_failing);
   if (is_failing || (entry.flags & node_flag::kNoAddress) != 0) return;
   if (node.is_failing()) {
-    move_node(bus, node, address_of(entry));
+    move_node(bus, node, address_of(bus, entry));
   } else if (node.awaited_ms == kNever && node.reports.empty() && entry.pong_received_s != 0) {
     const int64_t age_ms = bus.unix_ms - int64_t{entry.pong_received_s} * 1000;
     if (age_ms >= -kClockSkewMsMax) node.pong_ms = std::max(node.pong_ms, bus.now_ms - age_ms);

@@ -17,7 +17,15 @@ constexpr int64_t kNever = INT64_MIN / 4;  // long ago, but differences do not o
 
 struct NodeAddress {
   std::string ip;
-  uint16_t port = 0, bus_port = 0;
+  uint16_t port = 0, bus_port = 0, tls_port = 0;
+
+  // A message names first the port that is of the same kind as the bus, plain or TLS.
+  uint16_t first_port(bool bus_has_tls) const { return bus_has_tls ? tls_port : port; }
+  uint16_t other_port(bool bus_has_tls) const { return first_port(!bus_has_tls); }
+  void set_ports(bool bus_has_tls, uint16_t first, uint16_t other) {
+    port = bus_has_tls ? other : first;
+    tls_port = bus_has_tls ? first : other;
+  }
   bool operator==(const NodeAddress&) const = default;
 };
 

@@ -102,9 +102,9 @@ struct Clerk {
     const std::string ip = canonical_ip(meet.ip);
     if (ip.empty() || !is_port(meet.port) || !is_port(meet.bus_port))
       return Error{"Invalid node address specified: " + echoed(meet.ip) + ":" + to_text(meet.port)};
-    if (!begin_handshake(
-            bus, {ip, static_cast<uint16_t>(meet.port), static_cast<uint16_t>(meet.bus_port)},
-            true))
+    NodeAddress address{.ip = ip, .bus_port = static_cast<uint16_t>(meet.bus_port)};
+    address.set_ports(bus.settings.has_tls, static_cast<uint16_t>(meet.port), 0);
+    if (!begin_handshake(bus, address, true))
       return Error{"A cluster has at most " + to_text(kNodesMax) + " nodes"};
     return done();
   }

@@ -31,9 +31,10 @@ Gossip gossip_about(const BusContext& bus, const Node& node) {
           .ping_sent_s = static_cast<uint32_t>(bus.to_unix_ms(node.awaited_ms) / 1000),
           .pong_received_s = static_cast<uint32_t>(bus.to_unix_ms(node.pong_ms) / 1000),
           .ip = node.address.ip,
-          .port = node.address.port,
+          .port = node.address.first_port(bus.settings.has_tls),
           .bus_port = node.address.bus_port,
-          .flags = node.flags};
+          .flags = node.flags,
+          .other_port = node.address.other_port(bus.settings.has_tls)};
 }
 
 // Takes a run of nodes from a random place in the table, and all that are failing.
@@ -84,8 +85,9 @@ BusMessage own_message(BusContext& bus, MessageType type, Bytes data) {
       .sender = myself.id.bytes(),
       .master = myself.master != nullptr ? myself.master->id.bytes() : Bytes(),
       .ip = bus.settings.announced_ip,
-      .port = myself.address.port,
+      .port = myself.address.first_port(bus.settings.has_tls),
       .bus_port = myself.address.bus_port,
+      .other_port = myself.address.other_port(bus.settings.has_tls),
       .current_epoch = bus.current_epoch,
       .config_epoch = myself.head().config_epoch,
       .offset = bus.paused_offset.value_or(bus.replication.offset),

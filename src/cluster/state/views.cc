@@ -15,6 +15,7 @@ NodeView node_view(const BusContext& bus, const Node& node) {
           .name = node.name,
           .port = node.address.port,
           .bus_port = node.address.bus_port,
+          .tls_port = node.address.tls_port,
           .flags = node.flags,
           .is_connected = is_myself || node.is_connected,
           .ping_sent_ms = bus.to_unix_ms(node.awaited_ms),
@@ -63,7 +64,7 @@ void restore(BusContext& bus, const ClusterView& saved) {
   for (const NodeView& line : saved.nodes) {
     Node& node = *bus.members.add(
         line.id, line.flags & (kMyself | kMaster | kReplica | kNoAddress | kNoFailover), kNever);
-    node.address = {line.ip, line.port, line.bus_port};
+    node.address = {line.ip, line.port, line.bus_port, line.tls_port};
     if (line.ip.empty() && !line.has(kMyself)) node.set(kNoAddress, true);
     node.hostname = line.hostname;
     node.name = line.name;

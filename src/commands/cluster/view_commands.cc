@@ -63,10 +63,10 @@ void add_message_counts(std::string& text, const BusMessageCounts& counts, const
 bool is_loading(const NodeView& node) { return node.has(node_flag::kReplica) && node.offset == 0; }
 
 // The last element has the names of the node that the first one does not show.
-void reply_slots_node(Reply& reply, const NodeView& node, EndpointType type) {
+void reply_slots_node(Reply& reply, const NodeView& node, EndpointType type, bool tls) {
   reply.array(4);
   type == EndpointType::kUnknown ? reply.null() : reply.bulk(endpoint_of(node, type));
-  reply.integer(node.port);
+  reply.integer(node.port_for(tls));
   reply.bulk(node.id);
   const bool shows_ip = type != EndpointType::kIp;
   const bool shows_hostname = type != EndpointType::kHostname && !node.hostname.empty();
@@ -76,9 +76,11 @@ void reply_slots_node(Reply& reply, const NodeView& node, EndpointType type) {
 }
 
 void reply_shards_node(Reply& reply, const NodeView& node, EndpointType type) {
-  reply.map(node.hostname.empty() ? 7 : 8);
+  const bool shows_tls = node.tls_port != 0, shows_plain = node.port != 0 || !shows_tls;
+  reply.map(6 + size_t{shows_plain} + size_t{shows_tls} + size_t{!node.hostname.empty()});
   reply_text_field(reply, "id", node.id);
-  reply_number_field(reply, "port", node.port);
+  if (shows_plain) reply_number_field(reply, "port", node.port);
+  if (shows_tls) reply_number_field(reply, "tls-port", node.tls_port);
   reply_text_field(reply, "ip", node.ip);
   reply_text_field(reply, "endpoint", endpoint_of(node, type));
   if (!node.hostname.empty()) reply_text_field(reply, "hostname", node.hostname);
@@ -132,7 +134,8 @@ void cmd_cluster_myshardid(Context& cx, Args) {
 }
 
 void cmd_cluster_nodes(Context& cx, Args) {
-  cx.reply.verbatim(cluster::nodes_reply(*cluster_of(cx).newest_view()), "txt");
+  cx.reply.verbatim(cluster::nodes_reply(*cluster_of(cx).newest_view(), has_tls(cx.client.info)),
+                    "txt");
 }
 
 void cmd_cluster_replicas(Context& cx, Args args) {
@@ -143,7 +146,8 @@ void cmd_cluster_replicas(Context& cx, Args args) {
   Nodes replicas = sorted_nodes(*view);
   std::erase_if(replicas, [&](const NodeView* node) { return node->master_id != master->id; });
   cx.reply.array(replicas.size());
-  for (const NodeView* replica : replicas) cx.reply.bulk(cluster::node_line(*view, *replica));
+  for (const NodeView* replica : replicas)
+    cx.reply.bulk(cluster::node_line(*view, *replica, has_tls(cx.client.info)));
 }
 
 void cmd_cluster_count_failure_reports(Context& cx, Args args) {
@@ -205,8 +209,9 @@ void cmd_cluster_slots(Context& cx, Args) {
     cx.reply.array(3 + its_replicas.size());
     cx.reply.integer(range.first);
     cx.reply.integer(range.last);
-    reply_slots_node(cx.reply, master, type);
-    for (const NodeView* replica : its_replicas) reply_slots_node(cx.reply, *replica, type);
+    const bool tls = has_tls(cx.client.info);
+    reply_slots_node(cx.reply, master, type, tls);
+    for (const NodeView* replica : its_replicas) reply_slots_node(cx.reply, *replica, type, tls);
   }
 }
 

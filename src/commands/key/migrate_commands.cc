@@ -84,7 +84,8 @@ std::optional<Migration> read_migration(Context& cx, Args args) {
   migration.to = {.host = std::string(args[1]),
                   .port = *port,
                   .from = cx.server.options.current().bind_source_addr,
-                  .timeout_ms = *timeout_ms > 0 ? *timeout_ms : kUsualTimeoutMs};
+                  .timeout_ms = *timeout_ms > 0 ? *timeout_ms : kUsualTimeoutMs,
+                  .tls = cx.server.tls.get().cluster};
   return migration;
 }
 

@@ -250,7 +250,7 @@ void gather_memory(Server& server, MetricFacts& facts) {
 
 void gather_options(const Server& server, MetricFacts& facts) {
   const Options& options = server.options.current();
-  facts.tcp_port = options.port;
+  facts.tcp_port = options.port != 0 ? options.port : options.tls_port;
   facts.clients_max = options.maxclients;
   facts.maxmemory = options.maxmemory;
   facts.maxmemory_policy = options.maxmemory_policy;

@@ -1,6 +1,4 @@
 // The commands of replication. The thread of replication does the work (replication/replicator.h).
-#include <fcntl.h>
-
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -155,8 +153,8 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
   if (takes_over(args)) wanted.add_all();
 }
 
-// PSYNC and SYNC. The connection goes to the replication thread in the next turn: the replies to
-// earlier requests have left by then.
+// PSYNC and SYNC. The connection goes to the replication thread when the replies to earlier
+// requests have left.
 void cmd_psync(Context& cx, Args args) {
   if (const Cluster* const cluster = cx.server.cluster.cluster) {
     if (takes_over(args)) return cx.reply.error(err::kFailoverInCluster);
@@ -179,12 +177,11 @@ void cmd_psync(Context& cx, Args args) {
     return cx.reply.error(err::kNoMasterLink);
   }
   ClientInfo& client = cx.session->info();
-  const int fd = fcntl(client.fd, F_DUPFD_CLOEXEC, 0);
-  if (fd < 0) return cx.reply.error("ERR out of file descriptors");
   std::vector<std::string> said;
   if (client.replconf != nullptr) said = std::move(*client.replconf);
   std::vector<std::string> request(args.words().begin(), args.words().end());
-  client.loop->post_call([=] { replication->adopt(fd, said, request); });
+  client.heir = std::make_unique<std::function<void(ConnectedSocket)>>(
+      [=](ConnectedSocket socket) { replication->adopt(std::move(socket), said, request); });
   cx.session->close_after_reply();
 }
 

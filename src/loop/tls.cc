@@ -1,0 +1,293 @@
+// Every function leaves OpenSSL's queue of errors empty, which SSL_get_error() relies on. So no
+// read or write has to clear it first.
+#include "loop/tls.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <ctime>
+#include <utility>
+
+namespace cobnut {
+namespace {
+
+// The first error is the cause. Those after it only name the callers.
+std::string take_tls_reason() {
+  const auto code = ERR_get_error();
+  ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(code)) return strerror(ERR_GET_REASON(code));
+  const char* const reason = ERR_reason_error_string(code);
+  return reason != nullptr ? reason : "unknown error";
+}
+
+Error wrong_tls_option(const std::string& option, const std::string& value,
+                       const std::string& why) {
+  return {option + " " + value + ": " + why};
+}
+
+// OpenSSL would wait for ever at a pipe, and takes a folder that does not exist.
+Status check_tls_path(const std::string& option, const std::string& path, mode_t kind) {
+  struct stat about {};
+  if (stat(path.c_str(), &about) != 0) return wrong_tls_option(option, path, strerror(errno));
+  if ((about.st_mode & S_IFMT) == kind) return Ok{};
+  return wrong_tls_option(option, path, kind == S_IFDIR ? "is no folder" : "is no file");
+}
+
+// Without this function OpenSSL would ask for the password on the terminal.
+int give_key_password(char* room, int size, int, void* password) {
+  const auto* const text = static_cast<const std::string*>(password);
+  if (text == nullptr || text->empty() || text->size() > static_cast<size_t>(size)) return -1;
+  return static_cast<int>(text->copy(room, text->size()));
+}
+
+Status use_identity(SSL_CTX* context, const TlsIdentity& identity) {
+  const std::string cert = identity.option_prefix + "cert-file";
+  const std::string key = identity.option_prefix + "key-file";
+  if (Status found = check_tls_path(cert, identity.cert_file, S_IFREG); !found) return found;
+  if (Status found = check_tls_path(key, identity.key_file, S_IFREG); !found) return found;
+  SSL_CTX_set_default_passwd_cb(context, give_key_password);
+  SSL_CTX_set_default_passwd_cb_userdata(context, const_cast<std::string*>(&identity.key_password));
+  const int has_key =
+      SSL_CTX_use_PrivateKey_file(context, identity.key_file.c_str(), SSL_FILETYPE_PEM);
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  if (has_key != 1) {
+    return wrong_tls_option(key, identity.key_file,
+                            "cannot read a key in PEM form (" + take_tls_reason() +
+                                "); an encrypted key needs the right " + key + "-pass");
+  }
+  if (SSL_CTX_use_certificate_chain_file(context, identity.cert_file.c_str()) != 1)
+    return wrong_tls_option(cert, identity.cert_file,
+                            "cannot use a certificate in PEM form (" + take_tls_reason() + ")");
+  if (SSL_CTX_check_private_key(context) == 1) return Ok{};
+  return wrong_tls_option(key, identity.key_file,
+                          "the key does not fit the certificate " + identity.cert_file);
+}
+
+Status use_authorities(SSL_CTX* context, const TlsSettings& settings) {
+  if (const std::string& file = settings.ca_file; !file.empty()) {
+    if (Status found = check_tls_path("tls-ca-cert-file", file, S_IFREG); !found) return found;
+    if (SSL_CTX_load_verify_file(context, file.c_str()) != 1)
+      return wrong_tls_option("tls-ca-cert-file", file, take_tls_reason());
+  }
+  if (const std::string& folder = settings.ca_folder; !folder.empty()) {
+    if (Status found = check_tls_path("tls-ca-cert-dir", folder, S_IFDIR); !found) return found;
+    if (SSL_CTX_load_verify_dir(context, folder.c_str()) != 1)
+      return wrong_tls_option("tls-ca-cert-dir", folder, take_tls_reason());
+  }
+  return Ok{};
+}
+
+// What both ends of a connection have in common.
+Status configure_context(SSL_CTX* context, const TlsSettings& settings,
+                         const TlsIdentity& identity) {
+  if (context == nullptr) return Error{"OpenSSL cannot start: " + take_tls_reason()};
+  SSL_CTX_set_min_proto_version(context, settings.allows_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  if (!settings.allows_1_3) SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
+  // Many clients close without a goodbye. A request shows by itself whether it is whole.
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  // Replies move out of the arena while they wait, and an idle connection keeps no buffers.
+  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                                SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_read_ahead(context, 1);  // one system call for a record, and not two
+  if (!settings.ciphers.empty() && SSL_CTX_set_cipher_list(context, settings.ciphers.c_str()) != 1)
+    return wrong_tls_option("tls-ciphers", settings.ciphers, take_tls_reason());
+  if (!settings.ciphersuites.empty() &&
+      SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1)
+    return wrong_tls_option("tls-ciphersuites", settings.ciphersuites, take_tls_reason());
+  if (Status used = use_identity(context, identity); !used) return used;
+  return use_authorities(context, settings);
+}
+
+void configure_accepting(SSL_CTX* context, const TlsSettings& settings) {
+  const int required = settings.requires_clients ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+  SSL_CTX_set_verify(context, settings.asks_clients ? SSL_VERIFY_PEER | required : SSL_VERIFY_NONE,
+                     nullptr);
+  SSL_CTX_set_dh_auto(context, 1);
+  if (settings.prefers_own_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
+  SSL_CTX_set_session_cache_mode(context,
+                                 settings.resumes ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, settings.resumes ? 1 : 0);
+  if (!settings.resumes) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+  SSL_CTX_sess_set_cache_size(context, settings.sessions_max);
+  SSL_CTX_set_timeout(context, settings.session_seconds);
+}
+
+// A session is resumed only under the name under which it began. So the ticket of a client that
+// has shown no certificate does not open the bus.
+void name_sessions(SSL* ssl, TlsRole role) {
+  const auto name = static_cast<unsigned char>(role);
+  SSL_set_session_id_context(ssl, &name, sizeof name);
+}
+
+// The bytes of several pieces, record by record.
+class RecordCutter {
+ public:
+  explicit RecordCutter(std::span<const iovec> pieces) : pieces_(pieces) { advance(0); }
+
+  bool is_empty() const { return pieces_.empty(); }
+  // Small pieces are joined, since each record costs a system call.
+  std::span<const char> next() {
+    const std::span<const char> first = bytes_of(pieces_[0]).subspan(used_);
+    if (pieces_.size() == 1 || first.size() >= sizeof joined_)
+      return first.first(std::min(first.size(), sizeof joined_));
+    size_t size = 0;
+    for (size_t i = 0; i < pieces_.size() && size < sizeof joined_; i++) {
+      const std::span<const char> piece = i == 0 ? first : bytes_of(pieces_[i]);
+      const size_t taken = std::min(piece.size(), sizeof joined_ - size);
+      std::copy_n(piece.data(), taken, joined_ + size);
+      size += taken;
+    }
+    return {joined_, size};
+  }
+  void advance(size_t bytes) {
+    for (used_ += bytes; !is_empty() && used_ >= pieces_[0].iov_len; pieces_ = pieces_.subspan(1))
+      used_ -= pieces_[0].iov_len;
+  }
+
+ private:
+  static std::span<const char> bytes_of(const iovec& piece) {
+    return {static_cast<const char*>(piece.iov_base), piece.iov_len};
+  }
+
+  std::span<const iovec> pieces_;
+  size_t used_ = 0;  // bytes of the first piece
+  char joined_[TlsSession::kRecordBytes];
+};
+
+}  // namespace
+
+// ---- contexts
+
+TlsContext::TlsContext(Handle server, Handle client, int64_t handshakes_per_turn)
+    : server_(std::move(server)),
+      client_(std::move(client)),
+      handshakes_per_turn_(handshakes_per_turn) {}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings) {
+  // Threads may still use OpenSSL while the process exits.
+  OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  Handle server(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  Handle client(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+  Status made = configure_context(server.get(), settings, settings.server);
+  if (made) made = configure_context(client.get(), settings, settings.client);
+  if (made) {
+    configure_accepting(server.get(), settings);
+    SSL_CTX_set_verify(client.get(), SSL_VERIFY_PEER, nullptr);
+  }
+  ERR_clear_error();
+  if (!made) return Error{made.error()};
+  return std::shared_ptr<const TlsContext>(
+      new TlsContext(std::move(server), std::move(client), settings.handshakes_per_turn));
+}
+
+std::string TlsContext::expiry() const {
+  tm when{};
+  char text[32] = "an unknown date";
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(server_.get())), &when) == 1)
+    strftime(text, sizeof text, "%F %T UTC", &when);
+  ERR_clear_error();
+  return text;
+}
+
+bool TlsContext::has_expired() const {
+  const int order =
+      X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(server_.get())));
+  ERR_clear_error();
+  return order < 0;
+}
+
+// ---- sessions
+
+ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& context, TlsRole role) {
+  if (context == nullptr) return fd;
+  return {fd, std::make_shared<TlsSession>(*context, role, fd)};
+}
+
+TlsSession::TlsSession(const TlsContext& context, TlsRole role, int fd)
+    : ssl_(SSL_new((role == TlsRole::kConnects ? context.client_ : context.server_).get())),
+      handshakes_per_turn_(context.handshakes_per_turn_),
+      connects_(role == TlsRole::kConnects) {
+  if (ssl_ == nullptr || SSL_set_fd(ssl_, fd) != 1) {
+    fail(ENOMEM, take_tls_reason());
+    return;
+  }
+  name_sessions(ssl_, role);
+  if (role == TlsRole::kAcceptsNode)
+    SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  connects_ ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
+}
+
+TlsSession::~TlsSession() { SSL_free(ssl_); }
+
+TlsSession::Outcome TlsSession::fail(int error, std::string why) {
+  if (error_ != 0) return Outcome::kFailed;
+  error_ = error;
+  if (!why.empty()) why_ = "TLS: " + std::move(why);
+  return Outcome::kFailed;
+}
+
+// Of a call that has not succeeded.
+TlsSession::Outcome TlsSession::outcome_of(int returned) {
+  const int system_error = errno;
+  const int kind = SSL_get_error(ssl_, returned);
+  if (kind == SSL_ERROR_WANT_READ) return Outcome::kWantsRead;
+  if (kind == SSL_ERROR_WANT_WRITE) return Outcome::kWantsWrite;
+  if (kind == SSL_ERROR_ZERO_RETURN) return Outcome::kEnded;
+  if (kind == SSL_ERROR_SYSCALL) {
+    ERR_clear_error();
+    return fail(system_error != 0 ? system_error : ECONNRESET, "");
+  }
+  std::string why = take_tls_reason();
+  if (const auto verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK)
+    why.append(": ").append(X509_verify_cert_error_string(verdict));
+  return fail(EPROTO, std::move(why));
+}
+
+TlsSession::Outcome TlsSession::shake_hands() {
+  if (error_ != 0) return Outcome::kFailed;
+  const int returned = SSL_do_handshake(ssl_);
+  is_established_ = returned == 1;
+  const Outcome outcome = is_established_ ? Outcome::kDone : outcome_of(returned);
+  ERR_clear_error();
+  if (outcome != Outcome::kEnded) return outcome;
+  return fail(ECONNRESET, "the peer has closed the connection during the handshake");
+}
+
+TlsSession::Step TlsSession::read(char* room, size_t size) {
+  if (error_ == EPROTO) return {Outcome::kFailed};
+  size_t bytes = 0;
+  if (SSL_read_ex(ssl_, room, size, &bytes) == 1) return {Outcome::kDone, bytes};
+  return {outcome_of(0)};
+}
+
+TlsSession::Step TlsSession::write(std::span<const iovec> pieces) {
+  if (error_ != 0) return {Outcome::kFailed};
+  size_t total = 0;
+  for (RecordCutter cutter(pieces); !cutter.is_empty();) {
+    const std::span<const char> record = cutter.next();
+    size_t bytes = 0;
+    if (SSL_write_ex(ssl_, record.data(), record.size(), &bytes) != 1) {
+      const Outcome outcome = outcome_of(0);
+      if (outcome == Outcome::kWantsWrite) return {outcome, total};
+      // It wants to read only if the peer has stopped within a message of the protocol itself.
+      return {fail(EPIPE, outcome == Outcome::kWantsRead ? "the peer sent half a message" : "")};
+    }
+    cutter.advance(bytes);
+    total += bytes;
+  }
+  return {Outcome::kDone, total};
+}
+
+bool TlsSession::has_unread() const { return SSL_has_pending(ssl_) == 1; }
+
+void TlsSession::say_goodbye() {
+  if (!is_established_ || error_ != 0) return;
+  SSL_shutdown(ssl_);
+  ERR_clear_error();
+}
+
+}  // namespace cobnut
