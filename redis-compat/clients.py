@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import time
 
-import suite
+import suite  # first: it puts the folder of certificates on the path
+import certificates
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLIENT_SECONDS_MAX = 300
@@ -25,7 +26,35 @@ SCRIPTS = {
     "bullmq@6": ["node", "bullmq.mjs"],
     "rate-limiter-flexible@11": ["node", "rate_limiter_flexible.mjs"],
     "redlock@4": ["node", "redlock.mjs"],
+    # These get the port with TLS, and after it the folder of the certificates.
+    "tls-redis-cli": ["sh", "tls_redis_cli.sh"],
+    "tls-hiredis": ["./tls_hiredis"],
+    "tls-python3-redis": [PYTHON, "tls_python_redis.py"],
+    "tls-redis@5": ["node", "tls_node.mjs"],
+    "tls-ioredis@5": ["node", "tls_node.mjs"],
+    "tls-php-redis": ["php", "tls_php_redis.php"],
+    "tls-ruby-redis": ["ruby", "tls_ruby_redis.rb"],
 }
+LAST_WORDS = {"tls-redis@5": ["redis"], "tls-ioredis@5": ["ioredis"]}
+
+
+class SecuredServer(suite.TestedServer):
+    """It has no plain port."""
+
+    def __init__(self, binary: str) -> None:
+        super().__init__(binary)
+        self.authority = certificates.Authority(os.path.join(self.directory, "certificates"))
+
+    def arguments(self) -> list[str]:
+        return [*super().arguments(), "--port", "0", "--tls-port", str(self.port), *self.authority.server_flags()]
+
+
+def compile_hiredis(folder: str) -> None:
+    """Debian 12's hiredis has no TLS, so this is the one in the sources of the suite."""
+    sources = os.path.join(suite.servers.fetched("suite"), "deps", "hiredis")
+    parts = [os.path.join(sources, f"{name}.c") for name in ("alloc", "async", "hiredis", "net", "read", "sds", "ssl")]
+    subprocess.run(["gcc", "-I", sources, "-o", "tls_hiredis", "tls_hiredis.c", *parts, "-lssl", "-lcrypto"],
+                   cwd=folder, check=True)
 
 
 def prepare(folder):
@@ -46,9 +75,11 @@ def outcome_of(name, binary, folder):
     """The tests that a client passes against a fresh server, and what was wrong with the others."""
     outcome = suite.Outcome(name)
     started = time.monotonic()
-    with suite.TestedServer(binary) as server:
+    has_tls = name.startswith("tls-")
+    with (SecuredServer if has_tls else suite.TestedServer)(binary) as server:
+        more = [server.authority.folder] if has_tls else []
         run = subprocess.Popen(
-            [*SCRIPTS[name], str(server.port)],
+            [*SCRIPTS[name], str(server.port), *more, *LAST_WORDS.get(name, [])],
             cwd=folder,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,

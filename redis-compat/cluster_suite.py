@@ -14,10 +14,13 @@ import resp
 
 PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
 
-# The suite starts this script as its server. It gives out ports in a row, so the two programs take turns.
+# The suite starts this script as its server. It gives out ports in a row, so the two programs take turns. With TLS
+# each server has two ports.
 STARTER = """\
 #!/bin/sh
-case $(sed -n 's/^port //p' "$1") in
+turn=$(sed -n 's/^port //p' "$1")
+! grep -q '^tls-port ' "$1" || turn=$(($(sed -n 's/^tls-port //p' "$1" | tail -n 1) / 2))
+case $turn in
   *[13579]) exec {odd} ;;
   *) exec {even} ;;
 esac
@@ -47,6 +50,7 @@ class ClusterSuite(suite.Suite):
         outcome = suite.Outcome(unit)
         # Each server has a unix socket in the copy, and such a path may only have 107 bytes.
         own = suite.Suite(self.sources, self.tools, tempfile.mkdtemp(prefix="cobnut-unit-"), self.starter)
+        own.certificates = self.certificates
         port = self.first_ports.get()
         ports = ["--baseport", str(port), "--portcount", str(PORTS_OF_UNIT - 32)]
         try:

@@ -94,6 +94,7 @@ class Suite:
     def __init__(self, sources, tools, folder, program):
         """`tools`: the folder of valkey-cli and others that the units call."""
         self.folder = folder
+        self.certificates = ""  # their folder; empty: the units run without TLS
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(os.path.join(folder, "src"))
         os.makedirs(os.path.join(folder, "logs"))
@@ -132,6 +133,9 @@ class Suite:
     def run(self, outcome, options, progress):
         command = ["./runtest", "--baseport", str(base_port()), "--durable", "--single", outcome.unit]
         command += ["--tags", "-slow"] + skipping(SKIPPED) + options
+        if self.certificates:
+            shutil.copytree(self.certificates, os.path.join(self.folder, "tests", "tls"), dirs_exist_ok=True)
+            command.append("--tls")
         path = self.log_path(outcome.unit, "suite")
         started = time.monotonic()
         with open(path, "wb") as log:

@@ -29,11 +29,11 @@ def raises(kind: Type[BaseException], call: Callable[..., Any], *arguments: Any,
     raise AssertionError(f"no {kind.__name__}")
 
 
-def run(tests: Sequence[Callable[[redis.Redis], None]]) -> int:
+def run(tests: Sequence[Callable[[redis.Redis], None]], new_client: Callable[[], redis.Redis] = connect) -> int:
     """The exit status: 1 when a test failed."""
     failed = 0
     for test in tests:
-        client = connect()
+        client = new_client()
         try:
             test(client)
             print(f"ok {test.__name__}", flush=True)
