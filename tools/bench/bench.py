@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas and clusters. The peer is Debian's redis-server 7.0.15, or the program that `--peer` names.
+on disk, replicas, clusters and TLS. The peer is Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or
+the program that `--peer` names.
 
 `make bench` or `tools/bench/bench.py [--rows get,set,memory] [--quick]`; `--list` names the
 rows.
@@ -31,6 +32,7 @@ import replicas
 import report
 import servers
 import snapshot
+import tls
 import upkeep
 from load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 
@@ -93,7 +95,7 @@ def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
             [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
-            replicas.ROW_NAMES + cluster.ROW_NAMES)
+            replicas.ROW_NAMES + cluster.ROW_NAMES + tls.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -273,6 +275,9 @@ class Bench:
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.keys(),
                      self.options.restart_keys or 5 * self.keys(), self.amount)
         cluster.run(self.wanted, self.ours, self.redis, self.options.rounds, self.keys(), self.amount)
+        if any(map(self.wanted, tls.ROW_NAMES)):
+            tls.run(self.wanted, self.ours, self.third_kind() or self.redis, self.options.rounds, self.keys(),
+                    self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 

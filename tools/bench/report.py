@@ -15,8 +15,8 @@ def shown(figure: float) -> str:
     return f"{figure:.2f}" if abs(figure) < 10 else f"{figure:.0f}"
 
 
-def header(title: str) -> None:
-    print(f"\n| {title} | ours | {peer} | must | aim | verdict |\n" + "|---" * 6 + "|", flush=True)
+def header(title: str, other: str = "") -> None:
+    print(f"\n| {title} | ours | {other or peer} | must | aim | verdict |\n" + "|---" * 6 + "|", flush=True)
 
 
 def row(label: str, ours: str, redis: str, must: str, aim: str, judged: str) -> None:

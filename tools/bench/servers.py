@@ -26,6 +26,12 @@ def free_port():
         return probe.getsockname()[1]
 
 
+def connect(port: int) -> socket.socket:
+    connection = socket.create_connection(("127.0.0.1", port), timeout=60)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return connection
+
+
 def encode(*words):
     parts = [b"*%d\r\n" % len(words)]
     for word in words:
@@ -91,9 +97,7 @@ class Server:
             return file.read()
 
     def connect(self):
-        connection = socket.create_connection(("127.0.0.1", self.port), timeout=60)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return connection
+        return connect(self.port)
 
     def ask(self, *words):
         """The first line of the reply to one command."""

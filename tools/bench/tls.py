@@ -1,0 +1,87 @@
+"""What TLS costs: rows of `make bench`. Both sides show certificates with RSA keys of 2,048 bits.
+
+tls_get_p1, tls_get_p16   processor time of a GET on connections that are there already
+tls_connections           new connections that one loop can take in a second, each with a PING: by a full handshake,
+                          and with a ticket. It is computed from the server's processor time
+"""
+import contextlib
+import os
+import ssl
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+import load
+import report
+import servers
+
+sys.path.append(os.path.join(servers.ROOT, "tools", "differ"))
+import certificates  # noqa: E402
+
+GET_ROWS = [("tls_get_p1", 1, 200_000), ("tls_get_p16", 16, 800_000)]  # name, pipeline, operations
+CONNECTIONS = "tls_connections"
+ROW_NAMES = [row[0] for row in GET_ROWS] + [CONNECTIONS]
+GET_MUST = 0.8  # of Valkey's processor time
+
+
+class Secured(NamedTuple):
+    server: servers.Server
+    port: int
+    authority: certificates.Authority
+
+
+@contextlib.contextmanager
+def started(kind: servers.Kind, authority: certificates.Authority) -> Iterator[Secured]:
+    port = servers.free_port()
+    with kind.start(core=load.SERVER_CORE, options=["--tls-port", str(port), *authority.server_flags()]) as server:
+        yield Secured(server, port, authority)
+
+
+def get_us(side: Secured, pipeline: int, operations: int, keys: int) -> float:
+    """A run of one round trip for each client tells what their handshakes cost, which is taken off."""
+    def total_us(count: int) -> float:
+        words = load.benchmark(side.server, ["GET", f"key:{load.R}"], pipeline, count, keys,
+                               options=["-p", str(side.port), *side.authority.client_flags()])
+        return load.cpu_us(side.server, words, 1)
+
+    least = pipeline * load.CLIENTS
+    return (total_us(least + operations) - total_us(least)) / operations
+
+
+def connections_a_second(side: Secured, count: int, resumes: bool) -> float:
+    context = side.authority.context(side.authority.client)
+
+    def visit(session: ssl.SSLSession | None) -> ssl.SSLSession | None:
+        with context.wrap_socket(servers.connect(side.port), server_hostname="localhost", session=session) as client:
+            client.sendall(b"PING\r\n")
+            if client.recv(100) != b"+PONG\r\n" or client.session_reused != (session is not None):
+                raise RuntimeError(f"{side.server.name} does not answer, or takes no ticket")
+            return client.session if resumes else None
+
+    session = visit(None)
+    before = side.server.cpu_ns()
+    for _ in range(count):
+        session = visit(session)
+    return count * 1e9 / (side.server.cpu_ns() - before)
+
+
+def run(wanted: Callable[[str], bool], ours: servers.Kind, peer: servers.Kind, rounds: int, keys: int,
+        amount: Callable[[int], int]) -> None:
+    with tempfile.TemporaryDirectory(prefix="cobnut_bench_") as folder, contextlib.ExitStack() as stack:
+        authority = certificates.Authority(folder, certificates.RSA)
+        sides = [stack.enter_context(started(kind, authority)) for kind in (ours, peer)]
+        report.header("TLS", f"{peer.name} {sides[1].server.version()}")
+        get_rows = [row for row in GET_ROWS if wanted(row[0])]
+        for side in sides if get_rows else []:
+            side.server.load_strings(keys, 64)
+        for name, pipeline, row_operations in get_rows:
+            operations = load.whole_rounds(amount(row_operations), pipeline)
+            mine, its = load.medians(sides, 2 * rounds + 1, lambda side: get_us(side, pipeline, operations, keys))
+            report.row(f"{name} µs/op", f"{mine:.2f} ({mine / its:.2f}x)", f"{its:.2f}", f"{GET_MUST}x", "",
+                       report.verdict(mine / its, GET_MUST, None))
+        for resumes in (False, True) if wanted(CONNECTIONS) else ():
+            count = min(amount(300), 300)
+            mine, its = load.medians(sides, rounds, lambda side: connections_a_second(side, count, resumes))
+            report.row(f"{CONNECTIONS} a second, {'with' if resumes else 'without'} tickets", f"{mine:.0f}",
+                       f"{its:.0f}", "", "", "")
