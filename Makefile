@@ -12,6 +12,7 @@ TESTS ?=
 BACKUPS ?=
 BENCH ?=
 CLUSTER ?=
+TLS ?=
 COMPAT ?=
 CRASH ?=
 MIXED ?=
@@ -39,7 +40,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  cluster simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -140,6 +141,11 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
+
+tls:            ## TLS with clients, replicas and clusters, also beside Redis and Valkey; TLS=--help
+	@tools/setup run test
+	@$(MAKE) --no-print-directory program
+	@tests/tls/run $(TLS)
 
 .PHONY: backups
 backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"

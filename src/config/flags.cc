@@ -163,7 +163,7 @@ void check_log_name(ConfigReading& reading) {
 void check_whole(ConfigReading& reading) {
   reading.finish();
   const Options& options = reading.options;
-  if (options.port == 0 && options.unixsocket.empty()) {
+  if (options.port == 0 && options.tls_port == 0 && options.unixsocket.empty()) {
     reading.refuse("port", "there is no unixsocket either: nobody could connect");
   }
   check_log_name(reading);
@@ -176,11 +176,23 @@ void check_whole(ConfigReading& reading) {
 }
 
 // With these options the nodes of a trial would get in each other's way, or could not be reached.
-constexpr Bytes kNotInTrials[] = {
-    "aclfile",         "bind",         "cluster-announce-*", "cluster-config-file",
-    "cluster-enabled", "cluster-port", "daemonize",          "include",
-    "logfile",         "pidfile",      "rename-command",     "replicaof",
-    "requirepass",     "slaveof",      "unixsocket",         "user"};
+constexpr Bytes kNotInTrials[] = {"aclfile",
+                                  "bind",
+                                  "cluster-announce-*",
+                                  "cluster-config-file",
+                                  "cluster-enabled",
+                                  "cluster-port",
+                                  "daemonize",
+                                  "include",
+                                  "logfile",
+                                  "pidfile",
+                                  "rename-command",
+                                  "replicaof",
+                                  "requirepass",
+                                  "slaveof",
+                                  "tls-*",
+                                  "unixsocket",
+                                  "user"};
 
 int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigReading& reading) {
   const std::string text = join(flag.values, " ");

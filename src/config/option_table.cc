@@ -31,7 +31,7 @@ std::span<const Option> option_table() {
     std::vector<Option> all;
     for (const std::span<const Option> rows :
          {effective_rows(), persistence_rows(), backup_rows(), user_rows(), replication_rows(),
-          cluster_rows(), redis_rows()})
+          cluster_rows(), tls_rows(), redis_rows()})
       all.insert(all.end(), rows.begin(), rows.end());
     return all;
   }();

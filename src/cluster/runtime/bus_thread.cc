@@ -56,7 +56,7 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       mover_(server, *this, options),
       file_(std::move(file)),
       loop_(*this),
-      sockets_(loop_, *this, state_, server.channels) {
+      sockets_(loop_, *this, state_, server.channels, server.tls) {
   sockets_.set_rules(link_rules_of(options));
   copy_.follow_options(options);
 }
