@@ -128,7 +128,7 @@ function(cobnut_precompiled name)
   # Nearly every file of these includes the headers of ours that are named here.
   elseif(name STREQUAL "executor")
     target_precompile_headers(executor PRIVATE ${STANDARD_HEADERS} src/executor/server.h)
-  elseif(name MATCHES "^(persist|replication|net|server)$")
+  elseif(name MATCHES "^(persist|replication|net|http|server)$")
     target_precompile_headers(${name} REUSE_FROM executor)
   elseif(name STREQUAL "commands")
     target_precompile_headers(commands PRIVATE ${STANDARD_HEADERS} src/executor/server.h src/command/arguments.h)
@@ -272,7 +272,14 @@ target_link_libraries(commands_test PRIVATE commands_testing replication)
 target_link_libraries(restore_fuzz PRIVATE commands_testing)
 
 cobnut_folder(net net DEPS loop executor)
-cobnut_folder(server server DEPS net commands persist replication)
+pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
+cobnut_folder(http http DEPS commands PkgConfig::MICROHTTPD)
+file(GLOB console_files CONFIGURE_DEPENDS src/http/console/*)
+add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/embed.cmake
+                   COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_SOURCE_DIR}/src/http/console -DOUTPUT=console_files.cc
+                           -P ${CMAKE_SOURCE_DIR}/src/http/embed.cmake)
+target_sources(http PRIVATE console_files.cc)
+cobnut_folder(server server DEPS net http commands persist replication)
 
 add_executable(cobnut src/server/main.cc)
 target_link_libraries(cobnut PRIVATE server)
@@ -336,6 +343,10 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
+
+# The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
+add_test(NAME http_port COMMAND ${CMAKE_SOURCE_DIR}/tests/http/run --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
 add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000

@@ -110,10 +110,11 @@ bench:          ## CPU per operation and memory per key, beside redis-server; op
 	@$(MAKE) --no-print-directory build
 	@python3 tools/bench/bench.py $(BENCH)
 
-compat:         ## Valkey's test suite and real clients; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
+compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory build
 	@redis-compat/run --mode $(MODE) --units "$(UNITS)" $(if $(UPDATE),--update) $(COMPAT)
+	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/http/run prometheus browser
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
 	@tools/setup run test

@@ -83,6 +83,10 @@ _cobnut_flags="
   --latency-monitor-threshold
   --latency-tracking
   --latency-tracking-info-percentiles
+  --http-port
+  --http-bind
+  --http-console
+  --http-hosts
   --loglevel
   --logfile
   --syslog-enabled
@@ -324,6 +328,8 @@ _cobnut() {
     --commandlog-large-reply-max-len) words="128" ;;
     --latency-monitor-threshold) words="0" ;;
     --latency-tracking) words="yes no" ;;
+    --http-port) words="0" ;;
+    --http-console) words="no local yes" ;;
     --loglevel) words="debug verbose notice warning nothing" ;;
     --syslog-enabled) words="yes no" ;;
     --syslog-facility) words="user local0 local1 local2 local3 local4 local5 local6 local7" ;;

@@ -54,7 +54,7 @@ class Server:
     def __init__(self, folder: str, words: list[str]) -> None:
         for _ in range(5):  # another process may take the port before the server does
             self.port = free_port()
-            if self._start(folder, words + ["--bind", "127.0.0.1", "--port", str(self.port)]):
+            if self._start(folder, words + ["--bind", "127.0.0.1", "--port", str(self.port), "--http-port", "0"]):
                 return
         raise AssertionError(f"{words} did not start: {read(folder, 'log')}")
 
@@ -267,7 +267,9 @@ class InstallTest(unittest.TestCase):
         entry = re.search(r"^ENTRYPOINT (.*)$", image, re.MULTILINE)
         assert installed is not None and entry is not None
         # Debian's /lib is /usr/lib: a package may name either.
-        libraries = re.findall(r" => (?:/usr)?(/\S+)", output("ldd", PROGRAM))
+        paths = dict(re.findall(r"(\S+) => (?:/usr)?(/\S+)", output("ldd", PROGRAM)))
+        needed = re.findall(r"NEEDED +(\S+)", output("objdump", "-p", PROGRAM))  # apt brings what these need
+        libraries = [paths[name] for name in needed if name in paths]
         owners = {output("dpkg", "-S", "*" + library).split(":")[0] for library in libraries}
         self.assertEqual(set(installed.group(1).split()), owners - PACKAGES_OF_APT)
 

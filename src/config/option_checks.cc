@@ -148,6 +148,15 @@ std::string check_hostname(std::string& text) {
   return "Hostnames may only contain alphanumeric characters, hyphens or dots";
 }
 
+std::string check_hostnames(std::string& text) {
+  std::vector<std::string> names = split_words(text);
+  for (std::string& name : names) {
+    if (std::string wrong = check_hostname(name); !wrong.empty()) return wrong;
+  }
+  text = join(names, " ");
+  return {};
+}
+
 // It has to fit into the header of a message, and into a line of nodes.conf.
 std::string check_announced_ip(std::string& text) {
   const auto fits = [](unsigned char c) {

@@ -36,6 +36,7 @@ std::string check_dbfilename(std::string& text);  // no folder in it
 std::string check_appendfilename(std::string& text);
 std::string check_appenddirname(std::string& text);
 std::string check_hostname(std::string& text);
+std::string check_hostnames(std::string& text);
 std::string check_announced_ip(std::string& text);
 std::string check_nodename(std::string& text);
 std::string check_ip4(std::string& text);

@@ -275,6 +275,7 @@ std::string option_allowed(const Option& option) {
   if (option.is_limit())
     return "'normal', 'replica' or 'pubsub', a hard limit, a soft limit and seconds";
   if (!option.names.empty()) return "one of " + join_names(option.names);
+  if (option.name == "http-hosts") return "names of hosts";
   if (option.is_list()) return "one or more addresses";
   if (option.unit == OptionUnit::kOctal)
     return "octal digits from 0 to " + octal(static_cast<int64_t>(option.max));

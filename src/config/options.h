@@ -187,6 +187,12 @@ struct Options {
   bool latency_tracking = true;
   std::string latency_tracking_info_percentiles = "50 99 99.9";  // each 0 to 100
 
+  // the HTTP port
+  int64_t http_port = 0;  // 0: none
+  std::vector<std::string> http_bind = {"127.0.0.1", "-::1"};
+  Access http_console = Access::kLocal;
+  std::vector<std::string> http_hosts;
+
   // log
   LogLevel loglevel = LogLevel::kNotice;
   std::string logfile;  // empty: stdout

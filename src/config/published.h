@@ -23,6 +23,8 @@ class PublishedOptions {
   // before the loops run.
   const Options& current() const { return *current_.load(std::memory_order_acquire); }
 
+  uint64_t version() const { return version_.load(); }  // rises with each update; any thread
+
   // Reader `index` (a loop has its own number) drops what it read before and may read current()
   // from now on / reads nothing until it announces again.
   void announce(size_t index) {
@@ -37,8 +39,8 @@ class PublishedOptions {
   void quiet(size_t index) { seen_[index].version.store(UINT64_MAX, std::memory_order_release); }
 
   // The readers that are no loops: the last ones. One thread at a time is each of them.
-  enum class Other : uint8_t { kMain, kReplication, kSync };
-  static constexpr size_t kOthers = 3;
+  enum class Other : uint8_t { kMain, kReplication, kSync, kHttp };
+  static constexpr size_t kOthers = 4;
   size_t index_of(Other reader) const {
     return seen_.size() - kOthers + static_cast<size_t>(reader);
   }

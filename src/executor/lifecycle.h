@@ -74,11 +74,26 @@ class Lifecycle {
     aborted_.store(false);
   }
 
+  // Within such a scope a loop may stand still for minutes, as in SAVE (I2). The server is alive
+  // all the same.
+  class LongStep {
+   public:
+    explicit LongStep(Lifecycle& lifecycle) : steps_(lifecycle.long_steps_) { steps_++; }
+    ~LongStep() { steps_--; }
+    LongStep(const LongStep&) = delete;
+    LongStep& operator=(const LongStep&) = delete;
+
+   private:
+    std::atomic<int>& steps_;
+  };
+  bool is_in_long_step() const { return long_steps_.load() > 0; }
+
  private:
   std::atomic<Phase> phase_{Phase::kServing};
   std::atomic<bool> replacing_{false};
   std::atomic<bool> hurries_{false};
   std::atomic<bool> aborted_{false};
+  std::atomic<int> long_steps_{0};
 };
 
 }  // namespace cobnut

@@ -79,6 +79,7 @@ struct KeyspaceStats {
   };
   std::vector<Database> databases;
   Counter pool_used, pool_held;  // bytes, as of the last compact(): blocks, and the spans for them
+  Counter returned;  // new keys that found the tag which they had left (Table::first_age())
 };
 
 class Keyspace {

@@ -36,8 +36,9 @@ Table& Keyspace::table_for_write(int db) {
     const auto free_id = std::find(table_by_id_.begin(), table_by_id_.end(), nullptr);
     const uint32_t id = static_cast<uint32_t>(free_id - table_by_id_.begin());
     if (free_id == table_by_id_.end()) table_by_id_.push_back(nullptr);
-    const TableParts parts{parts_->entries, parts_->segments,    parts_->wheel, parts_->eviction,
-                           last_found_,     parts_->table_bytes, first_slot_,   slot_count_};
+    const TableParts parts{parts_->entries,  parts_->segments, parts_->wheel,
+                           parts_->eviction, last_found_,      parts_->table_bytes,
+                           stats_.returned,  first_slot_,      slot_count_};
     t = std::make_unique<Table>(parts, id, db);
     table_by_id_[id] = t.get();
   }

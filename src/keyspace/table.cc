@@ -260,7 +260,9 @@ uint8_t Table::first_age(SegmentRef ref, Position position) const {
   for (const Line* line = home; line <= home + (home_index + 1 < ref.homes()); line++) {
     for (uint32_t left = line->matches(tag) & line->free(); left != 0; left &= left - 1) {
       const int i = std::countr_zero(left);
-      if (line->handles[i] != 0) return ages.of_returning_key(line->eviction[i]);  // 0: never used
+      if (line->handles[i] == 0) continue;  // never used
+      parts_.returned.add();
+      return ages.of_returning_key(line->eviction[i]);
     }
   }
   return ages.of_new_key();

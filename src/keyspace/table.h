@@ -28,6 +28,7 @@
 #include "keyspace/eviction.h"
 #include "keyspace/segment_store.h"
 #include "keyspace/wheel.h"
+#include "metrics/counters.h"
 
 namespace cobnut {
 
@@ -39,6 +40,7 @@ struct TableParts {
   const Eviction& eviction;
   LastFound& last;
   size_t& table_bytes;  // sum of metadata_bytes() of the shard's tables, kept by them
+  Counter& returned;    // KeyspaceStats::returned
   uint32_t first_slot;  // of the shard; a multiple of slot_count
   uint32_t slot_count;  // a power of two
 };

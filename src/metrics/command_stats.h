@@ -57,6 +57,7 @@ class DurationCounts {
  public:
   void add(const DurationHistogram& histogram);
   uint64_t total() const { return total_; }
+  uint64_t count(size_t bucket) const { return counts_[bucket]; }
   // The shortest duration in nanoseconds that this share of all was not longer than; 0: no counts.
   double percentile(double percent) const;
   // LATENCY HISTOGRAM: pairs of a limit in microseconds and how many took no longer. The limits are

@@ -451,6 +451,8 @@ const Metric kTable[] = {
     {"Stats", "client_output_buffer_limit_disconnections", kCounter,
      field<&Facts::output_buffer_limit_disconnections>,
      "clients closed for client-output-buffer-limit"},
+    {"Stats", "cobnut_returned_keys", kCounter, field<&Facts::returned_keys>,
+     "about how many keys were stored again soon after they had gone, while maxmemory evicts"},
     {"Stats", "cobnut_accepts_failed", kCounter, field<&Facts::accepts_failed>,
      "connections that the system refused to hand over"},
     {"Stats", "cobnut_commands_queued", kCounter, field<&Facts::commands_queued>,

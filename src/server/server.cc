@@ -5,7 +5,7 @@
 //   1  working folder, log, daemon: before there is any thread
 //   2  shards and loops are built, and the sockets listen. So a second server on the same port
 //      fails before it reads or writes any data
-//   3  the loops run, and clients get -LOADING
+//   3  the loops run, and clients get -LOADING. The HTTP port answers
 //   4  the main thread reads the data, and the cluster bus starts. From then on clients are served
 //   5  the main thread waits for signals, and looks after memory, saves and the log
 //
@@ -41,6 +41,7 @@
 #include "executor/eviction.h"
 #include "executor/migrator.h"
 #include "executor/server.h"
+#include "http/http_port.h"
 #include "memory/large.h"
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
@@ -72,7 +73,8 @@ struct Services {
         feed(server),
         keeper(server, feed),
         replicator(server, feed, saver),
-        migrator(server) {}
+        migrator(server),
+        http(server) {}
 
   DumpSaver saver;
   data_log::ChangeFeed feed;
@@ -80,12 +82,14 @@ struct Services {
   replication::Replicator replicator;
   Migrator migrator;
   std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
+  http::HttpPort http;
 };
 
 // Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
 Status fit_descriptors(Options& options, size_t threads) {
   const int64_t links = options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0;
-  const int64_t room = room_for_clients(options.maxclients + links, threads);
+  const int64_t http = options.http_port != 0 ? http::HttpPort::kConnectionsMax : 0;
+  const int64_t room = room_for_clients(options.maxclients + links + http, threads);
   if (room >= options.maxclients) return Ok{};
   if (room == 0)
     return Error{"the limit of open files is too low for " + std::to_string(threads) +
@@ -258,6 +262,7 @@ void await_stopped(Loops loops, int64_t most_ms) {
 // From here there is no way back. A second Ctrl-C ends the process at once.
 void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& services) {
   const OnInterrupt exits(nullptr);
+  services.http.stop();
   loops[0]->begin_stop();
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
@@ -369,6 +374,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   }
   Ending ending(server, services.saver, services.keeper, services.replicator);
   server.apply = [&, threads](const Options& before, const Options& after) {
+    const Lifecycle::LongStep step(server.lifecycle);
     return apply_options(before, after, acceptor, services, threads);
   };
   background.write_pidfile();
@@ -376,6 +382,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
   server.lifecycle.enter(Phase::kReading);
   acceptor.start();
   start_loops(loops, options, background);
+  services.http.start(options);
   Ending::Outcome outcome = Ending::Outcome::kEnds;
   Status loaded = load(signals, background, options, services.keeper, services.saver);
   if (loaded.ok()) loaded = services.replicator.start(services.keeper.bookmark());

@@ -27,6 +27,7 @@ import hits
 import load
 import log_disk
 import log_rows
+import observe
 import replicas
 import report
 import servers
@@ -93,7 +94,7 @@ def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
             [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
-            replicas.ROW_NAMES + cluster.ROW_NAMES)
+            replicas.ROW_NAMES + cluster.ROW_NAMES + observe.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -273,6 +274,7 @@ class Bench:
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.redis, self.options.rounds, self.keys(),
                      self.options.restart_keys or 5 * self.keys(), self.amount)
         cluster.run(self.wanted, self.ours, self.redis, self.options.rounds, self.keys(), self.amount)
+        observe.run(self.wanted, self.ours, self.options.rounds, self.keys(), self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 

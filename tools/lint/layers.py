@@ -34,6 +34,7 @@ LEVEL = {folder: level for level, folders in enumerate(LAYERS) for folder in fol
 TESTS = r"src/.*_(test|fuzz)\.cc|src/.*/(testing|test_\w+)\.(h|cc)|tests/.*"
 LIBRARIES = [
     (r"uv\.h|uv/.*", r"src/loop/.*", "only src/loop wraps libuv"),
+    (r"microhttpd\.h", r"src/http/http_port\.cc", "only http/http_port.cc knows libmicrohttpd"),
     (r"hiredis/.*|hiredis\.h", r"tests/.*", "hiredis is for tests only"),
     (r"jemalloc/.*", r"src/memory/.*", "only src/memory knows jemalloc"),
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),

@@ -32,6 +32,8 @@ BANNED_TEXT = [
     (r".*", r"\bFIXME\b", "FIXME: mend it, or open an issue and write TODO(#n)"),
     (r".*", r"\bXXX\b(?!X)", "XXX: say what is meant"),
     (r".*", r"\bTODO\b(?!\(#\d+\))", "TODO needs an issue: TODO(#n)"),
+    (r"src/http/console/.*", r"\b(innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval)\b",
+     "text of users must stay text: build elements with dom.js"),
     (r".*", r"\t", "tab"),
     (r".*", r"[ \t]+$", "blanks at the end of the line"),
     (r".*", r"\r", "carriage return"),
@@ -141,7 +143,7 @@ def main():
     ourselves = "tools/lint/style.py"  # names what it bans
     for path in files.ours("src/*.h", "src/*.cc", "tests/*.h", "tests/*.cc", "tools/*.py", "tools/*.sh", "tools/setup",
                            "tools/run_tests", "tools/fuzz", "tools/docs", ".ci/run", "redis-compat/*.py", "redis-compat/run",
-                           "redis-compat/fetch", "redis-compat/clients/*.mjs"):
+                           "redis-compat/fetch", "redis-compat/clients/*.mjs", "src/http/console/*"):
         text = files.read(path)
         if path != ourselves:
             problems += check_text(path, text)

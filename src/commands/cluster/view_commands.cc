@@ -153,10 +153,11 @@ void cmd_cluster_count_failure_reports(Context& cx, Args args) {
 }
 
 // The state is the one by which commands are judged. That of the view may be a moment ahead.
-void cmd_cluster_info(Context& cx, Args) {
+std::string cluster_info_text(const Server& server) {
+  Cluster& cluster = *server.cluster.cluster;
   std::string text =
-      cx.server.cluster.is_down.load() ? "cluster_state:fail\r\n" : "cluster_state:ok\r\n";
-  const auto view = cluster_of(cx).newest_view();
+      server.cluster.is_down.load() ? "cluster_state:fail\r\n" : "cluster_state:ok\r\n";
+  const auto view = cluster.newest_view();
   add_line(text, "cluster_slots_assigned", view->slots_assigned);
   add_line(text, "cluster_slots_ok",
            view->slots_assigned - view->slots_suspected - view->slots_failed);
@@ -168,9 +169,11 @@ void cmd_cluster_info(Context& cx, Args) {
   add_line(text, "cluster_my_epoch", view->myself().config_epoch);
   add_message_counts(text, view->sent, "sent");
   add_message_counts(text, view->received, "received");
-  add_line(text, "total_cluster_links_buffer_limit_exceeded", cluster_of(cx).bus_facts().overflows);
-  cx.reply.verbatim(text, "txt");
+  add_line(text, "total_cluster_links_buffer_limit_exceeded", cluster.bus_facts().overflows);
+  return text;
 }
+
+void cmd_cluster_info(Context& cx, Args) { cx.reply.verbatim(cluster_info_text(cx.server), "txt"); }
 
 void cmd_cluster_links(Context& cx, Args) {
   std::vector<BusFacts::Link> links = cluster_of(cx).bus_facts().links;

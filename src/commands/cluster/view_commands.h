@@ -1,9 +1,13 @@
 // The subcommands of CLUSTER that show what this node knows. REQUIRES: cluster mode.
 #pragma once
 
+#include <string>
+
 #include "command/command.h"
 
 namespace cobnut {
+
+std::string cluster_info_text(const Server& server);  // any thread
 
 void cmd_cluster_count_failure_reports(Context& cx, Args args);
 void cmd_cluster_info(Context& cx, Args args);

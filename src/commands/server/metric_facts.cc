@@ -309,6 +309,7 @@ void gather_shards(const Server& server, MetricFacts& facts) {
     facts.keyspace_misses += stats.misses.get();
     facts.expired_keys += stats.expired.get();
     facts.evicted_keys += stats.evicted.get();
+    facts.returned_keys += stats.returned.get();
     const FreedInSlices& values = shard->keyspace.heap().freed_in_slices();
     facts.values_waiting_to_be_freed += values.waiting.get();
     facts.values_freed_in_slices += values.freed.get();
@@ -407,7 +408,8 @@ void reset_metrics(Server& server) {
   server.samples.exceeded_before_ms.store(0, std::memory_order_relaxed);
   for (Shard* shard : server.shards) {
     KeyspaceStats& stats = shard->keyspace.stats();
-    for (Counter* counter : {&stats.hits, &stats.misses, &stats.expired, &stats.evicted})
+    for (Counter* counter :
+         {&stats.hits, &stats.misses, &stats.expired, &stats.evicted, &stats.returned})
       counter->clear();
     shard->keyspace.compaction_counts().moved.clear();
     shard->keyspace.compaction_counts().stayed.clear();

@@ -57,6 +57,7 @@ void DumpSaver::saved(uint64_t changes_before) {
 }
 
 Status DumpSaver::save() {
+  const Lifecycle::LongStep step(server_.lifecycle);
   {  // a BGSAVE that runs has older data
     const MutexLock lock(replacing_);
     cancelled_.store(true);
@@ -76,6 +77,7 @@ Status DumpSaver::save() {
 }
 
 Status DumpSaver::reload(const Reload& how) {
+  const Lifecycle::LongStep step(server_.lifecycle);
   if (how.flush) drop_everything(server_);
   auto loaded = load_dump(server_, dump_path(server_.options.current()), {.replaces = how.merge});
   if (!loaded.ok()) {

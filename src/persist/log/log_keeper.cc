@@ -348,6 +348,7 @@ void LogKeeper::turn_off(const Options& before) {
 // With appendonly no, it reads what there is of an earlier log, as Redis does. While a log does not
 // hold everything yet, the one before it is too old to take the place of the keys in memory.
 Status LogKeeper::reload() {
+  const Lifecycle::LongStep step(server_.lifecycle);
   const Options& options = server_.options.current();
   const bool on = server_.data_log.on.load();
   const std::string folder = on ? path() : folder_of(options);

@@ -1,0 +1,61 @@
+// The biggest keys, and the memory of each prefix. The server walks on only while the page keeps asking.
+
+import {fill, meter, note, subtitle, table} from "./dom.js";
+import * as format from "./format.js";
+import {ask} from "./samples.js";
+
+// The tree as rows. What no child accounts for gets a row of its own at the top level.
+function prefixRows(prefix, path = "", depth = 0) {
+  const rows = prefix.children.flatMap((child) => {
+    const name = `${path}${child.name}:`;
+    return [{...child, name: "  ".repeat(depth) + name}, ...prefixRows(child, name, depth + 1)];
+  });
+  const rest = (field) => prefix.children.reduce((left, child) => left - child[field], prefix[field]);
+  if (depth === 0 && rest("keys") > 0) rows.push({name: "(other keys)", keys: rest("keys"), bytes: rest("bytes")});
+  return rows;
+}
+
+function progressText({state, expected, all}) {
+  const seen = `${format.amount(all.keys, "key")} with ${format.bytes(all.bytes)}`;
+  if (state === "runs") return `${format.count(all.keys)} of about ${format.amount(expected, "key")}`;
+  return {none: "", done: `of ${seen}`, "given up": `of the first ${seen}: the search ended when nobody looked`}[state];
+}
+
+export class KeysPanel {
+  constructor(section) {
+    this.section = section;
+    this.button = section.querySelector("button");
+    this.progress = section.querySelector("progress");
+    this.state = null;
+    // If that fails, the first line of the page soon says why.
+    this.button.addEventListener("click", () => ask("keys.json?start").then((walk) => this.show(walk), () => {}));
+  }
+
+  async refresh() {
+    if (this.state === null || this.state === "runs") this.show(await ask("keys.json"));
+  }
+
+  show(walk) {
+    const {state, expected, largest, all} = walk;
+    this.state = state;
+    this.button.disabled = state === "runs";
+    this.progress.hidden = state !== "runs";
+    this.progress.value = all.keys / Math.max(expected, 1);
+    subtitle(this.section, progressText(walk));
+    if (state === "none")
+      return fill(this.section, note("The search reads all keys with at most 2 % of one core. It counts none as used."));
+    if (largest.length === 0) return fill(this.section, note(state === "runs" ? "Searching." : "There are no keys."));
+    const size = {title: "size", classes: "number", cell: ({bytes}) => format.bytes(bytes)};
+    fill(this.section, table([
+      {title: "key", classes: "text", cell: ({name}) => name},
+      {title: "type", classes: "faint", cell: ({type, db}) => db === 0 ? type : `${type}, db ${db}`},
+      size,
+      {title: "", classes: "extra", cell: ({bytes}) => meter(bytes / largest[0].bytes, "blue")},
+    ], largest), table([
+      {title: "prefix", classes: "text", cell: ({name}) => name},
+      {title: "keys", classes: "number faint", cell: ({keys}) => format.count(keys)},
+      size,
+      {title: "", classes: "extra", cell: ({bytes}) => meter(bytes / all.bytes, "green")},
+    ], prefixRows(all)));
+  }
+}

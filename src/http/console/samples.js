@@ -1,0 +1,50 @@
+// Asks the server, and keeps the samples of the plots.
+
+const TIMEOUT_MS = 5000;
+
+export async function ask(name) {
+  // Without user and password, which the page's address may hold and fetch() refuses.
+  const url = new URL(`console/${name}`, location.origin + location.pathname);
+  const answer = await fetch(url, {signal: AbortSignal.timeout(TIMEOUT_MS)});
+  if (!answer.ok) throw new Error(await answer.text());
+  return answer.json();
+}
+
+// A sample has a field for each series of the server, by its name in INFO. Counters are rates a second.
+export class Samples {
+  constructor(name, most) {
+    this.name = name;
+    this.most = most;
+    this.all = [];
+  }
+
+  async refresh() {
+    const {series, samples} = await ask(`${this.name}.json?after=${this.all.at(-1)?.serial ?? 0}`);
+    for (const {values, commands, ...sample} of samples) {
+      series.forEach((name, i) => sample[name] = values[i]);
+      this.all.push({...sample, commands: new Map(commands)});
+    }
+    this.all = this.all.slice(-this.most);
+  }
+}
+
+export const sum = (items, valueOf) => items.reduce((total, item) => total + valueOf(item), 0);
+export const most = (items, valueOf) => items.reduce((top, item) => Math.max(top, valueOf(item) ?? 0), 0);
+
+// The shortest duration of a row of the heat map, in nanoseconds. It follows DurationHistogram of the server.
+export const rowStart = (row) => (16 + 4 * (row % 4)) * 2 ** Math.floor(row / 4) - 16;
+
+// The duration that this share of the samples' calls did not exceed; null: there were none.
+export function percentile(samples, share) {
+  const rows = samples.flatMap((sample) => sample.durations).sort(([a], [b]) => a - b);
+  let left = share * sum(rows, ([, calls]) => calls);
+  const found = rows.find(([, calls]) => (left -= calls) <= 0);
+  return found ? rowStart(found[0] + 1) : null;
+}
+
+// null: nothing was read.
+export function hitRatio(samples) {
+  const hits = sum(samples, (sample) => sample.keyspace_hits);
+  const reads = hits + sum(samples, (sample) => sample.keyspace_misses);
+  return reads > 0 ? hits / reads : null;
+}

@@ -1,0 +1,32 @@
+// The tables of slow commands and of clients.
+
+import {fill, meter, note, subtitle, table} from "./dom.js";
+import * as format from "./format.js";
+import {most} from "./samples.js";
+
+const nameOf = (client) => client.name || client.address;
+
+export function showSlowCommands(section, {slow, server}) {
+  const limit = format.nanoseconds(server.slowUs * 1000);
+  subtitle(section, server.slowUs < 0 ? "" : `above ${limit}, newest first`);
+  if (slow.length === 0)
+    return fill(section, note(server.slowUs < 0 ? "slowlog-log-slower-than is off." : "No command took so long."));
+  const longest = most(slow, ({us}) => us);
+  fill(section, table([
+    {title: "time", classes: "faint", cell: ({time}) => format.clock(time)},
+    {title: "command", classes: "text", cell: ({words}) => words.join(" ")},
+    {title: "client", classes: "short faint extra", cell: nameOf},
+    {title: "took", classes: "number", cell: ({us}) => format.nanoseconds(us * 1000)},
+    {title: "", classes: "extra", cell: ({us}) => meter(us / longest, "pink")},
+  ], slow));
+}
+
+export function showClients(section, {clients}) {
+  if (clients.length === 0) return fill(section, note("Nobody is connected."));
+  fill(section, table([
+    {title: "largest buffers first", classes: "text", cell: ({name, address}) => `${name} ${address}`.trim()},
+    {title: "last command", classes: "faint", cell: ({command}) => command.toUpperCase().replace("|", " ")},
+    {title: "idle", classes: "number faint extra", cell: ({idle}) => format.span(idle)},
+    {title: "buffers", classes: "number", cell: ({bytes}) => format.bytes(bytes)},
+  ], clients));
+}

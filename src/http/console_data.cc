@@ -1,0 +1,167 @@
+#include "http/console_data.h"
+
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "base/clock.h"
+#include "base/version.h"
+#include "command/table.h"
+#include "executor/cluster.h"
+#include "http/nodes_data.h"
+#include "http/verdict.h"
+
+namespace cobnut::http {
+namespace {
+
+constexpr size_t kSlowCommandsShown = 20, kClientsShown = 20, kPrefixesShown = 8;
+
+Json slow_commands_json(const Server& server) {
+  const auto convert = [](const LoggedCommand& command) {
+    return Json::object({{"time", command.time_s * 1000},
+                         {"us", command.amount},
+                         {"words", Json::array(command.words, std::identity())},
+                         {"address", command.address},
+                         {"name", command.client_name}});
+  };
+  return Json::array(server.command_logs.slow.latest(kSlowCommandsShown), convert);
+}
+
+// Those with the largest buffers, and of equal ones those that were active last.
+Json clients_json(Server& server) {
+  struct Ranked {
+    std::pair<uint64_t, int64_t> rank;  // bytes, and minus the idle seconds
+    std::shared_ptr<ClientInfo> client;
+  };
+  std::vector<Ranked> all;
+  const int64_t now_ms = monotonic_clock_ms();
+  for (std::shared_ptr<ClientInfo>& client : server.clients.all()) {
+    const uint64_t bytes = client->input_bytes.load() + client->output_bytes.load();
+    const int64_t idle_s = std::max<int64_t>(now_ms - client->last_active_ms.load(), 0) / 1000;
+    all.push_back({{bytes, -idle_s}, std::move(client)});
+  }
+  std::ranges::stable_sort(all, std::greater(), &Ranked::rank);
+  all.resize(std::min(all.size(), kClientsShown));
+  return Json::array(all, [&](const Ranked& ranked) {
+    const ClientInfo& client = *ranked.client;
+    const CommandSpec* const command = client.last_command.load();
+    return Json::object({{"address", client.address},
+                         {"name", server.clients.name(client)},
+                         {"command", command != nullptr ? full_name(*command) : ""},
+                         {"bytes", ranked.rank.first},
+                         {"idle", -ranked.rank.second}});
+  });
+}
+
+std::optional<uint64_t> free_disk_bytes(const Options& options) {
+  struct statvfs disk {};
+  if (statvfs(options.dir.c_str(), &disk) != 0) return std::nullopt;
+  return uint64_t{disk.f_bavail} * disk.f_frsize;
+}
+
+Json server_json(const MetricFacts& facts, const Options& options) {
+  uint64_t keys = 0;
+  for (const MetricFacts::Database& database : facts.databases) keys += database.keys;
+  return Json::object({{"run", facts.run_id},
+                       {"version", kCobnutVersion},
+                       {"port", facts.tcp_port},
+                       {"role", facts.replica ? "replica" : "master"},
+                       {"threads", facts.loops},
+                       {"uptime", facts.uptime_s},
+                       {"keys", keys},
+                       {"memory", facts.keyspace_bytes},
+                       {"maxmemory", facts.maxmemory},
+                       {"policy", facts.maxmemory_policy},
+                       {"slowUs", options.slowlog_log_slower_than},
+                       {"tracksLatency", options.latency_tracking}});
+}
+
+Json verdict_json(const Verdict& verdict) {
+  constexpr const char* kLevels[] = {"good", "warning", "bad"};
+  return Json::object({{"level", kLevels[static_cast<size_t>(verdict.level)]},
+                       {"finding", verdict.finding},
+                       {"advice", verdict.advice}});
+}
+
+Json sample_json(const Sample& sample) {
+  const auto command = [](const Sample::Calls::value_type& calls) {
+    return Json::array({full_name(command_table().rows()[calls.first]), calls.second});
+  };
+  const auto row = [](const Sample::Calls::value_type& calls) {
+    return Json::array({calls.first, calls.second});
+  };
+  return Json::object({{"serial", sample.serial},
+                       {"time", sample.time_ms},
+                       {"seconds", sample.seconds},
+                       {"values", Json::array(sample.values, std::identity())},
+                       {"commands", Json::array(sample.commands, command)},
+                       {"durations", Json::array(sample.durations, row)}});
+}
+
+Json prefix_json(const Prefix& prefix) {
+  std::vector<const Prefix*> children;
+  children.reserve(prefix.children.size());
+  for (const Prefix& child : prefix.children) children.push_back(&child);
+  std::ranges::stable_sort(children, std::greater(), &Prefix::bytes);
+  children.resize(std::min(children.size(), kPrefixesShown));
+  const auto convert = [](const Prefix* child) { return prefix_json(*child); };
+  return Json::object({{"name", prefix.name},
+                       {"keys", prefix.keys},
+                       {"bytes", prefix.bytes},
+                       {"children", Json::array(children, convert)}});
+}
+
+}  // namespace
+
+Json now_json(Server& server, const MetricFacts& facts, const History& history,
+              const LoopWatch& watch) {
+  const Options& options = server.options.current();
+  const std::optional<uint64_t> free_disk = free_disk_bytes(options);
+  const auto cluster = server.cluster.enabled() ? server.cluster.cluster->view() : nullptr;
+  const Verdict verdict =
+      verdict_of({.facts = facts,
+                  .history = history,
+                  .cluster = cluster.get(),
+                  .readiness = readiness_of(server),
+                  .is_stalled = watch.stalled_loop().has_value(),
+                  .lacks_disk = free_disk && *free_disk < options.min_free_disk});
+  const auto mark = [](const Mark& each) {
+    return Json::object({{"time", each.time_ms}, {"text", each.text}});
+  };
+  return Json::object(
+      {{"time", wall_clock_ms()},
+       {"server", server_json(facts, options)},
+       {"verdict", verdict_json(verdict)},
+       {"marks", Json::array(history.marks(), mark)},
+       {"slow", slow_commands_json(server)},
+       {"clients", clients_json(server)},
+       {"disk", Json::object({{"hasLog", facts.log_on},
+                              {"free", free_disk ? Json(*free_disk) : Json()},
+                              {"saved", facts.saves > 0 ? Json(facts.last_save_s * 1000) : Json()},
+                              {"unsaved", facts.changes_since_save}})},
+       {"nodes", nodes_json(facts, cluster.get())}});
+}
+
+Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {
+  std::vector<Json> converted;
+  for (const Sample& sample : samples) {
+    if (sample.serial > after_serial) converted.push_back(sample_json(sample));
+  }
+  return Json::object(
+      {{"series", Json::array(kSeries, std::identity())}, {"samples", Json::array(converted)}});
+}
+
+Json keys_json(const KeyWalk& walk) {
+  constexpr const char* kStates[] = {"none", "runs", "done", "given up"};
+  const auto convert = [](const SizedKey& key) {
+    return Json::object(
+        {{"name", key.name}, {"db", key.db}, {"type", key.type}, {"bytes", key.bytes}});
+  };
+  return Json::object({{"state", kStates[static_cast<size_t>(walk.state())]},
+                       {"expected", walk.keys_at_start()},
+                       {"largest", Json::array(walk.found().largest(), convert)},
+                       {"all", prefix_json(walk.found().all())}});
+}
+
+}  // namespace cobnut::http

@@ -1,0 +1,23 @@
+// The JSON that the console asks for. Keys, words and names of users pass through Json, which makes
+// any bytes a text. Owner: the thread of the HTTP port.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "executor/server.h"
+#include "http/health.h"
+#include "http/history.h"
+#include "http/json.h"
+#include "http/key_walk.h"
+#include "metrics/metric_table.h"
+
+namespace cobnut::http {
+
+// All that is no plot. REQUIRES: the thread may read the options.
+Json now_json(Server& server, const MetricFacts& facts, const History& history,
+              const LoopWatch& watch);
+Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
+Json keys_json(const KeyWalk& walk);
+
+}  // namespace cobnut::http

@@ -1,0 +1,17 @@
+// The files of the folder `console`, which embed.cmake puts into the program.
+#pragma once
+
+#include <span>
+
+#include "base/bytes.h"
+
+namespace cobnut::http {
+
+struct ConsoleFile {
+  Bytes name;  // without a folder
+  Bytes content;
+};
+
+std::span<const ConsoleFile> console_files();
+
+}  // namespace cobnut::http

@@ -1,0 +1,43 @@
+// A request to the HTTP port, and its answer. Plain data.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut::http {
+
+struct Credentials {  // of HTTP Basic
+  std::string user, password;
+};
+
+struct HttpRequest {
+  std::string method;
+  std::string path;                                       // decoded, without the query
+  std::map<std::string, std::string, std::less<>> query;  // decoded
+  std::string host;                                       // the header; empty: there is none
+  std::optional<Credentials> credentials;
+  bool is_local = false;  // it comes from this machine
+};
+
+enum class HttpStatus : unsigned {
+  kOk = 200,
+  kUnauthorized = 401,
+  kForbidden = 403,
+  kNotFound = 404,
+  kMethodNotAllowed = 405,
+  kUnavailable = 503,
+};
+
+constexpr const char* kPlainText = "text/plain; charset=utf-8";
+constexpr const char* kJson = "application/json";
+
+struct HttpAnswer {
+  HttpStatus status = HttpStatus::kOk;
+  std::string body;
+  const char* type = kPlainText;
+};
+
+}  // namespace cobnut::http

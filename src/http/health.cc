@@ -1,0 +1,75 @@
+#include "http/health.h"
+
+#include <algorithm>
+
+#include "http/json.h"
+
+namespace cobnut::http {
+namespace {
+
+bool has_any_key(const Server& server) {
+  for (const Shard* shard : server.shards) {
+    if (shard->keyspace.stats().keys.get() > 0) return true;
+  }
+  return false;
+}
+
+// A node of a cluster waits only while the keys arrive. Its master may be a node that Kubernetes
+// starts after it.
+bool awaits_first_sync(const Server& server) {
+  if (!server.replication.is_replica.load() || has_any_key(server)) return false;
+  const ReplicationFacts facts = server.replication.replication->facts();
+  if (facts.link == LinkState::kConnected || facts.down_s >= 0) return false;
+  return !server.cluster.enabled() || facts.link == LinkState::kSync;
+}
+
+uint64_t percent_loaded(const Saving& saving) {
+  const uint64_t all = saving.loading_bytes.load();
+  return all == 0 ? 0 : std::min(saving.loaded_bytes.load(), all) * 100 / all;
+}
+
+HttpAnswer probe_answer(HttpStatus status,
+                        std::initializer_list<std::pair<const char*, Json>> members) {
+  return {status, Json::object(members).text() + "\n", kJson};
+}
+
+}  // namespace
+
+void LoopWatch::look(std::span<const LoopCounters> loops, const Lifecycle& lifecycle,
+                     int64_t now_ms) {
+  const bool may_stand =
+      lifecycle.phase() != Phase::kServing || !lifecycle.has_data() || lifecycle.is_in_long_step();
+  seen_.resize(loops.size(), {0, now_ms});
+  stalled_.reset();
+  for (size_t i = 0; i < loops.size(); i++) {
+    const uint64_t turns = loops[i].turns.get();
+    if (may_stand || turns != seen_[i].turns) seen_[i] = {turns, now_ms};
+    if (now_ms - seen_[i].since_ms >= kStallMs) stalled_ = i;
+  }
+}
+
+Readiness readiness_of(const Server& server) {
+  const Phase phase = server.lifecycle.phase();
+  if (phase != Phase::kReading && phase != Phase::kServing) return Readiness::kStopping;
+  if (!server.lifecycle.has_data()) return Readiness::kLoading;
+  return awaits_first_sync(server) ? Readiness::kSyncing : Readiness::kReady;
+}
+
+HttpAnswer answer_live(const LoopWatch& watch) {
+  const std::optional<size_t> loop = watch.stalled_loop();
+  if (!loop) return probe_answer(HttpStatus::kOk, {{"status", "live"}});
+  return probe_answer(HttpStatus::kUnavailable, {{"status", "stalled"}, {"loop", *loop}});
+}
+
+HttpAnswer answer_ready(const Server& server) {
+  const Readiness readiness = readiness_of(server);
+  if (readiness == Readiness::kReady) return probe_answer(HttpStatus::kOk, {{"status", "ready"}});
+  if (readiness == Readiness::kLoading) {
+    return probe_answer(HttpStatus::kUnavailable,
+                        {{"status", "loading"}, {"percent", percent_loaded(server.saving)}});
+  }
+  return probe_answer(HttpStatus::kUnavailable,
+                      {{"status", readiness == Readiness::kSyncing ? "syncing" : "stopping"}});
+}
+
+}  // namespace cobnut::http

@@ -1,0 +1,48 @@
+// The answers of /health/live and /health/ready. They read only atomics and leaf mutexes, so they
+// come while all loops are busy. Owner: the thread of the HTTP port.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "executor/lifecycle.h"
+#include "executor/server.h"
+#include "http/exchange.h"
+
+namespace cobnut::http {
+
+// Notices a loop that turns no more. The timer of an idle loop turns it ten times a second.
+class LoopWatch {
+ public:
+  static constexpr int64_t kStallMs = 60'000;
+
+  // About once a second. A loop may stand still while the server loads or stops, and in SAVE.
+  void look(std::span<const LoopCounters> loops, const Lifecycle& lifecycle, int64_t now_ms);
+  std::optional<size_t> stalled_loop() const { return stalled_; }
+
+ private:
+  struct Seen {
+    uint64_t turns;
+    int64_t since_ms;  // monotonic
+  };
+  std::vector<Seen> seen_;
+  std::optional<size_t> stalled_;
+};
+
+enum class Readiness : uint8_t {
+  kReady,
+  kLoading,
+  kSyncing,  // a replica that has no data yet
+  kStopping,
+};
+
+// A full disk, a slow script and a cluster that is down leave the server ready: a restart would
+// help nobody, and Kubernetes starts the next node only when this one is ready.
+Readiness readiness_of(const Server& server);
+
+HttpAnswer answer_live(const LoopWatch& watch);
+HttpAnswer answer_ready(const Server& server);
+
+}  // namespace cobnut::http

@@ -1,0 +1,84 @@
+#include "http/key_walk.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "command/arguments.h"
+#include "executor/held_shards.h"
+
+namespace cobnut::http {
+namespace {
+
+constexpr int64_t kSliceUs = 50;
+constexpr size_t kKeysPerStep = 16;
+// Some slices follow each other, because waking the thread costs as much as a part of a slice.
+constexpr int64_t kBurstUs = 200;
+// The rest after a burst is so many times as long as the burst: 1.4 % of a core, and the waking.
+constexpr int64_t kRestFactor = 70;
+constexpr int64_t kRestMaxMs = 100;  // a burst seems longer if the thread was put aside
+
+}  // namespace
+
+void KeyWalk::start() {
+  if (state_ == State::kRuns) return;
+  state_ = State::kRuns;
+  found_ = {};
+  shard_ = 0;
+  db_ = 0;
+  cursor_ = 0;
+  keys_at_start_ = 0;
+  for (const Shard* shard : server_.shards) keys_at_start_ += shard->keyspace.stats().keys.get();
+}
+
+int64_t KeyWalk::work(int64_t now_ms) {
+  if (state_ == State::kRuns && now_ms - looked_ms_ > kUnwatchedMaxMs) state_ = State::kGivenUp;
+  if (state_ != State::kRuns) return INT64_MAX;
+  if (now_ms < due_ms_) return due_ms_;
+  if (!server_.lifecycle.has_data()) return due_ms_ = now_ms + kRestMaxMs;
+  const int64_t began_us = monotonic_clock_us();
+  while (slice() && monotonic_clock_us() - began_us < kBurstUs) {
+  }
+  names_ = std::string();  // a key may have 512 MB
+  const int64_t rest_ms = (monotonic_clock_us() - began_us) * kRestFactor / 1000;
+  return due_ms_ = now_ms + 1 + std::min(rest_ms, kRestMaxMs);
+}
+
+// False: the shard is busy, or the walk is done.
+bool KeyWalk::slice() {
+  bool has_more = true;
+  {
+    const HeldShards held(server_, server_.shards.all().subspan(shard_, 1), nullptr);
+    if (!held.entered()) return false;
+    const int64_t end_us = monotonic_clock_us() + kSliceUs;
+    do {
+      has_more = step(server_.shards[shard_]->keyspace);
+    } while (has_more && monotonic_clock_us() < end_us);
+  }
+  for (const Seen& key : seen_) {
+    if (key.bytes > 0)
+      found_.add(Bytes(names_).substr(key.at, key.size), key.db, key.type, key.bytes);
+  }
+  seen_.clear();
+  names_.clear();
+  if (!has_more && ++shard_ == server_.shards.size()) state_ = State::kDone;
+  return state_ == State::kRuns;
+}
+
+// False: the shard has no more keys. The keys are copied, because peek() may remove one.
+bool KeyWalk::step(Keyspace& keyspace) {
+  const size_t first = seen_.size();
+  cursor_ = keyspace.scan(db_, cursor_, kKeysPerStep, [&](Bytes key, const Entry& entry) {
+    seen_.push_back({names_.size(), key.size(), db_, type_name(entry.type())});
+    names_ += key;
+  });
+  for (size_t i = first; i < seen_.size(); i++) {
+    const Found found = keyspace.peek(db_, Key(Bytes(names_).substr(seen_[i].at, seen_[i].size)));
+    if (found) seen_[i].bytes = keyspace.memory_of(db_, found);
+  }
+  if (cursor_ != scan_cursor_at(keyspace.first_slot() + keyspace.slot_count())) return true;
+  cursor_ = 0;  // a scan goes from there to the first slot of its shard
+  db_ = (db_ + 1) % keyspace.databases();
+  return db_ != 0;
+}
+
+}  // namespace cobnut::http

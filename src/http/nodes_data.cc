@@ -1,0 +1,58 @@
+#include "http/nodes_data.h"
+
+#include <algorithm>
+
+namespace cobnut::http {
+namespace {
+
+std::string endpoint_text(const std::string& host, int64_t port) {
+  const bool is_ip6 = host.find(':') != std::string::npos;
+  return (is_ip6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
+const char* state_of_node(const NodeView& node) {
+  if (node.has(node_flag::kFailed)) return "failed";
+  if (node.has(node_flag::kSuspected)) return "silent";
+  return node.has(node_flag::kHandshake) ? "joining" : "up";
+}
+
+Json node_json(const NodeView& node) {
+  const auto range = [](const SlotRange& each) { return Json::array({each.first, each.last}); };
+  return Json::object(
+      {{"id", node.id},
+       {"address", endpoint_text(node.hostname.empty() ? node.ip : node.hostname, node.port)},
+       {"name", node.name},
+       {"master", node.master_id},
+       {"state", state_of_node(node)},
+       {"offset", node.offset},
+       {"slots", Json::array(node.slots, range)}});
+}
+
+Json cluster_json(const ClusterView& cluster) {
+  const auto slot = [](const OpenSlot& open) { return open.slot; };
+  return Json::object({{"nodes", Json::array(cluster.nodes, node_json)},
+                       {"moving", Json::array(cluster.open_slots, slot)}});
+}
+
+Json master_json(const MetricFacts::Replica& link, int64_t applied) {
+  const char* const state = link.syncs ? "sends all keys" : link.link_is_up ? "up" : "no link";
+  return Json::object({{"address", endpoint_text(link.master_host, link.master_port)},
+                       {"state", state},
+                       {"behind", std::max<int64_t>(link.read_offset - applied, 0)}});
+}
+
+}  // namespace
+
+Json nodes_json(const MetricFacts& facts, const ClusterView* cluster) {
+  const auto replica = [&](const MetricFacts::OwnReplica& each) {
+    return Json::object({{"address", endpoint_text(each.address, each.port)},
+                         {"state", each.state == "online" ? "up" : "gets all keys"},
+                         {"behind", std::max<int64_t>(facts.replication_offset - each.offset, 0)}});
+  };
+  return Json::object(
+      {{"cluster", cluster != nullptr ? cluster_json(*cluster) : Json()},
+       {"master", facts.replica ? master_json(*facts.replica, facts.replication_offset) : Json()},
+       {"replicas", Json::array(facts.replicas, replica)}});
+}
+
+}  // namespace cobnut::http

@@ -1,0 +1,13 @@
+// The JSON of the console's panel of nodes: the cluster, and the copies of this server. Any thread,
+// no state.
+#pragma once
+
+#include "executor/cluster_view.h"
+#include "http/json.h"
+#include "metrics/metric_table.h"
+
+namespace cobnut::http {
+
+Json nodes_json(const MetricFacts& facts, const ClusterView* cluster);  // nullptr: no cluster
+
+}  // namespace cobnut::http

@@ -1,0 +1,37 @@
+#include "http/scrape.h"
+
+#include "base/numbers.h"
+#include "command/table.h"
+#include "commands/cluster/view_commands.h"
+#include "commands/server/metric_facts.h"
+#include "config/option_table.h"
+#include "metrics/prometheus.h"
+
+namespace cobnut::http {
+namespace {
+
+ScrapeFacts gather_scrape_facts(Server& server) {
+  ScrapeFacts facts;
+  if (server.cluster.enabled()) facts.cluster_info = cluster_info_text(server);
+  facts.io_threads =
+      parse_int(option_text(server.options.current(), *find_option("io-threads"))).value_or(1);
+  facts.slow_commands = server.command_logs.slow.size();
+  for (LoggedCommand& last : server.command_logs.slow.latest(1))
+    facts.last_slow_command = std::move(last);
+  facts.latency_events = server.latency.events();
+  for (const CommandSpec& spec : command_table().rows()) {
+    DurationCounts counts;
+    if (gather_durations(server, spec, counts))
+      facts.durations.emplace(full_name(spec), DurationSteps(counts));
+  }
+  return facts;
+}
+
+}  // namespace
+
+HttpAnswer answer_metrics(Server& server) {
+  return {.body = prometheus_text(gather_metric_facts(server), gather_scrape_facts(server)),
+          .type = "text/plain; version=0.0.4; charset=utf-8"};
+}
+
+}  // namespace cobnut::http

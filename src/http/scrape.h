@@ -1,0 +1,12 @@
+// The answer of /metrics.
+#pragma once
+
+#include "executor/server.h"
+#include "http/exchange.h"
+
+namespace cobnut::http {
+
+// It enters no shard. Any thread that may read server.options.
+HttpAnswer answer_metrics(Server& server);
+
+}  // namespace cobnut::http

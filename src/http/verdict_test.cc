@@ -1,0 +1,53 @@
+#include "http/verdict.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <map>
+
+namespace cobnut::http {
+namespace {
+
+History history_with(const std::map<std::string_view, float>& rates) {
+  Sample sample{.seconds = 1};
+  for (const auto& [series, rate] : rates)
+    sample.values.at(static_cast<size_t>(std::ranges::find(kSeries, series) - kSeries.begin())) =
+        rate;
+  History history;
+  history.add(sample);
+  return history;
+}
+
+TEST_CASE("verdict: the worst problem is named") {
+  MetricFacts facts;
+  const History history = history_with({{"rejected_connections", 1}});
+  CHECK(verdict_of({facts, History()}).finding == "Healthy.");
+  CHECK(verdict_of({facts, history}).level == Verdict::Level::kWarning);
+  facts.maxmemory = facts.keyspace_bytes = 1000;
+  facts.maxmemory_policy = "allkeys-lru";
+  CHECK(verdict_of({facts, History()}).finding == "Healthy.");
+  facts.maxmemory_policy = "noeviction";
+  CHECK(verdict_of({facts, history}).finding == "The memory is full.");
+  facts.replica.emplace();
+  CHECK(verdict_of({facts, history}).finding == "This replica has no link to its master.");
+  ClusterView cluster;
+  cluster.slots_assigned = kSlots - 1;
+  CHECK(verdict_of({facts, history, &cluster}).finding ==
+        "The cluster is down: 1 slot has no owner.");
+  CHECK(verdict_of({facts, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
+}
+
+TEST_CASE("verdict: more memory is advised only if evicted keys come back") {
+  const MetricFacts facts;
+  const auto advice = [&](float evicted, float returned) {
+    const History history = history_with(
+        {{"keyspace_misses", 900}, {"evicted_keys", evicted}, {"cobnut_returned_keys", returned}});
+    return verdict_of({facts, history}).advice;
+  };
+  CHECK(advice(900, 10).empty());
+  CHECK(advice(0, 900).empty());  // they had expired
+  CHECK(advice(900, 300).starts_with("At least 33 % of the misses"));
+}
+
+}  // namespace
+}  // namespace cobnut::http

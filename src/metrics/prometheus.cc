@@ -1,0 +1,273 @@
+#include "metrics/prometheus.h"
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "base/version.h"
+#include "metrics/prometheus_names.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kErrorCodesMax = 128;  // the others count as `other`
+constexpr size_t kDatabasesShown = 16;  // also without keys; the others only with keys
+
+// `name="value",name="value"`. A value may be any bytes.
+std::string labels_of(std::initializer_list<std::pair<Bytes, Bytes>> labels) {
+  std::string text;
+  for (const auto& [name, value] : labels) {
+    text.append(text.empty() ? "" : ",").append(name).append("=\"");
+    for (const char c : printable(value)) {
+      if (c == '\\' || c == '"') text += '\\';
+      text += c;
+    }
+    text += '"';
+  }
+  return text;
+}
+
+class Exposition {
+ public:
+  // The samples that follow belong to this metric. One without samples leaves no line.
+  void begin(std::string name, Bytes type, Bytes help) {
+    name_ = std::move(name);
+    heading_ = "# HELP " + name_ + " ";
+    for (const char c : help) heading_.append(c == '\\' ? 2 : 1, c);
+    heading_.append("\n# TYPE ").append(name_).append(" ").append(type).append("\n");
+  }
+
+  template <typename Number>
+  void sample(Number value, Bytes labels = {}, Bytes suffix = {}) {
+    text_.append(std::exchange(heading_, {})).append(name_).append(suffix);
+    if (!labels.empty()) text_.append("{").append(labels).append("}");
+    char digits[kDoubleTextMax];
+    text_.append(" ").append(digits, format_double(static_cast<double>(value), digits));
+    text_ += '\n';
+  }
+
+  template <typename Number>
+  void gauge(std::string name, Bytes help, Number value, Bytes labels = {}) {
+    begin(std::move(name), "gauge", help);
+    sample(value, labels);
+  }
+
+  std::string take() { return std::move(text_); }
+
+ private:
+  std::string text_, name_, heading_;
+};
+
+// INFO rounds a double, and redis_exporter shows what INFO says.
+double rounded(double value, int digits) {
+  const double scale = std::pow(10, digits);
+  return std::nearbyint(value * scale) / scale;
+}
+
+std::optional<double> number_of_value(const MetricValue& value, int digits) {
+  if (const auto* number = std::get_if<uint64_t>(&value)) return static_cast<double>(*number);
+  if (const auto* number = std::get_if<int64_t>(&value)) return static_cast<double>(*number);
+  if (const auto* number = std::get_if<double>(&value)) return rounded(*number, digits);
+  const auto* text = std::get_if<std::string>(&value);
+  if (text == nullptr) return std::nullopt;
+  if (*text == "ok" || *text == "up") return 1;
+  if (*text == "err" || *text == "fail" || *text == "down") return 0;
+  const std::optional<int64_t> number = parse_int(*text);
+  return number ? std::optional(static_cast<double>(*number)) : std::nullopt;
+}
+
+std::string master_labels(const MetricFacts& facts) {
+  if (!facts.replica) return {};
+  return labels_of({{"master_host", facts.replica->master_host},
+                    {"master_port", to_text(facts.replica->master_port)}});
+}
+
+void add_field(Exposition& out, const MetricFacts& facts, const Metric& metric,
+               const MetricValue& value) {
+  const std::optional<PrometheusName> name = prometheus_name(metric.name, metric.kind);
+  const std::optional<double> number = number_of_value(value, metric.digits);
+  if (!name || !number) return;
+  out.begin(name->name, name->is_counter ? "counter" : "gauge",
+            std::string(metric.name) + ": " + std::string(metric.doc));
+  out.sample(*number / name->divisor, name->names_master ? master_labels(facts) : "");
+  if (metric.name == "mem_fragmentation_ratio")
+    out.gauge("redis_memory_fragmentation_ratio", "the same, as some dashboards call it", *number);
+}
+
+// A field that INFO has too is there already.
+void add_cluster_info(Exposition& out, const MetricFacts& facts, Bytes text) {
+  for (size_t end = 0; (end = text.find("\r\n")) != Bytes::npos; text.remove_prefix(end + 2)) {
+    const Bytes line = text.substr(0, end);
+    const Bytes field = line.substr(0, line.find(':'));
+    if (std::ranges::count(metric_table(), field, &Metric::name) > 0) continue;
+    const MetricKind kind = field.starts_with("total_") ? MetricKind::kCounter : MetricKind::kGauge;
+    add_field(out, facts, {.name = field, .kind = kind, .doc = "as in CLUSTER INFO"},
+              std::string(line.substr(line.find(':') + 1)));
+  }
+}
+
+void add_instance(Exposition& out, const MetricFacts& facts, const ScrapeFacts& more) {
+  out.gauge("redis_up", "1, since the server answers", 1);
+  out.gauge("redis_start_time_seconds", "Unix time of the start", facts.started_s);
+  out.gauge("redis_instance_info", "what this server is", 1,
+            labels_of({{"maxmemory_policy", facts.maxmemory_policy},
+                       {"os", facts.os},
+                       {"process_id", to_text(facts.process_id)},
+                       {"redis_build_id", facts.build_id},
+                       {"redis_mode", facts.cluster_enabled ? "cluster" : "standalone"},
+                       {"redis_version", kRedisVersion},
+                       {"role", facts.replica ? "slave" : "master"},
+                       {"run_id", facts.run_id},
+                       {"tcp_port", to_text(facts.tcp_port)}}));
+  out.gauge("cobnut_build_info", "this program's own version", 1,
+            labels_of({{"version", kCobnutVersion}}));
+  out.gauge("redis_config_io_threads", "option io-threads, which has no effect", more.io_threads);
+  out.gauge("redis_config_maxclients", "option maxclients", facts.clients_max);
+  out.gauge("redis_config_maxmemory", "option maxmemory", facts.maxmemory);
+}
+
+void add_replicas(Exposition& out, const MetricFacts& facts) {
+  if (facts.replica) {
+    out.gauge("redis_slave_info", "whose replica this server is", 1,
+              master_labels(facts) + "," +
+                  labels_of({{"read_only", facts.replica->read_only ? "1" : "0"}}));
+  }
+  // Two replicas may announce the same address, and Prometheus takes a series only once.
+  std::map<std::string, const MetricFacts::OwnReplica*> replicas;
+  for (const MetricFacts::OwnReplica& replica : facts.replicas) {
+    replicas[labels_of({{"slave_ip", replica.address},
+                        {"slave_port", to_text(replica.port)},
+                        {"slave_state", replica.state}})] = &replica;
+  }
+  out.begin("redis_connected_slave_lag_seconds", "gauge", "since the replica has acknowledged");
+  for (const auto& [labels, replica] : replicas) out.sample(replica->lag_s, labels);
+  out.begin("redis_connected_slave_offset_bytes", "gauge", "what the replica has acknowledged");
+  for (const auto& [labels, replica] : replicas) out.sample(replica->offset, labels);
+}
+
+void add_databases(Exposition& out, const MetricFacts& facts) {
+  const auto add = [&](const char* name, Bytes help, size_t always, auto value_of) {
+    out.begin(name, "gauge", help);
+    for (size_t db = 0; db < facts.databases.size(); db++) {
+      if (db >= always && facts.databases[db].keys == 0) continue;
+      out.sample(value_of(facts.databases[db]), labels_of({{"db", "db" + std::to_string(db)}}));
+    }
+  };
+  const size_t always = facts.cluster_enabled ? 1 : kDatabasesShown;
+  add("redis_db_keys", "keys of the database", always, [](const auto& db) { return db.keys; });
+  add("redis_db_keys_expiring", "of these, keys with an expiry", always,
+      [](const auto& db) { return db.expiring; });
+  add("redis_db_avg_ttl_seconds", "0: not known", 0, [](const auto&) { return 0; });
+}
+
+// Scripts choose their own codes, so a code may be any bytes.
+void add_errors(Exposition& out, const MetricFacts& facts) {
+  std::map<std::string, uint64_t> counts;
+  for (const auto& [code, count] : facts.errors_by_code)
+    counts[labels_of({{"err", counts.size() < kErrorCodesMax ? Bytes(code) : "other"}})] += count;
+  out.begin("redis_errors_total", "counter", "error replies by their code");
+  for (const auto& [labels, count] : counts) out.sample(count, labels);
+}
+
+void add_slow_events(Exposition& out, const ScrapeFacts& more) {
+  const LoggedCommand last = more.last_slow_command.value_or(LoggedCommand{});
+  out.gauge("redis_slowlog_length", "commands in SLOWLOG", more.slow_commands);
+  out.gauge("redis_slowlog_last_id", "of the latest one", last.id);
+  out.gauge("redis_last_slow_execution_duration_seconds", "what it took",
+            static_cast<double>(last.amount) / 1e6);
+  const auto add = [&](const char* name, Bytes help, auto value_of) {
+    out.begin(name, "gauge", help);
+    for (const auto& [event_name, event] : more.latency_events) {
+      if (event.spikes.empty()) continue;
+      out.sample(value_of(event.spikes.back()), labels_of({{"event_name", event_name}}));
+    }
+  };
+  add("redis_latency_spike_last", "Unix time of the latest spike in LATENCY LATEST",
+      [](const LatencySpike& spike) { return spike.time_s; });
+  add("redis_latency_spike_duration_seconds", "what it took",
+      [](const LatencySpike& spike) { return static_cast<double>(spike.took_ms) / 1e3; });
+}
+
+using CommandRun = MetricFacts::Command;
+
+uint64_t microseconds_of(const CommandRun& command) { return command.nanoseconds / 1000; }
+double seconds_of(const CommandRun& command) {
+  return static_cast<double>(microseconds_of(command)) / 1e6;
+}
+
+void add_commands(Exposition& out, const MetricFacts& facts) {
+  const auto add = [&](const char* name, Bytes help, auto value_of) {
+    out.begin(name, "counter", help);
+    for (const CommandRun& command : facts.commands_run)
+      out.sample(std::invoke(value_of, command), labels_of({{"cmd", command.name}}));
+  };
+  add("redis_commands_total", "calls of the command", &CommandRun::calls);
+  add("redis_commands_duration_seconds_total", "what they took", seconds_of);
+  add("redis_commands_failed_calls_total", "calls that ran and failed", &CommandRun::failed);
+  add("redis_commands_rejected_calls_total", "calls that were refused", &CommandRun::rejected);
+
+  out.begin("redis_latency_percentiles_usec", "summary", "as in INFO latencystats");
+  for (const CommandRun& command : facts.commands_run) {
+    if (command.percentiles_ns.empty()) continue;
+    std::map<double, double> percentiles;  // the option may name one twice
+    for (size_t i = 0; i < facts.percentiles.size(); i++)
+      percentiles[facts.percentiles[i]] = command.percentiles_ns[i];
+    const std::string labels = labels_of({{"cmd", command.name}});
+    for (const auto& [percent, ns] : percentiles)
+      out.sample(ns / 1000, labels + ",quantile=\"" + format_double(percent) + "\"");
+    out.sample(microseconds_of(command), labels, "_sum");
+    out.sample(command.calls, labels, "_count");
+  }
+}
+
+void add_histograms(Exposition& out, const MetricFacts& facts, const ScrapeFacts& more) {
+  std::vector<std::string> limits;
+  limits.reserve(DurationSteps::kLimitsUs.size());
+  for (const uint64_t us : DurationSteps::kLimitsUs)
+    limits.push_back(",le=\"" + format_double(static_cast<double>(us) / 1e6) + "\"");
+  out.begin("cobnut_command_seconds", "histogram", "how long calls of the command took");
+  for (const CommandRun& command : facts.commands_run) {
+    const auto found = more.durations.find(command.name);
+    if (found == more.durations.end()) continue;
+    const DurationSteps& steps = found->second;
+    const std::string labels = labels_of({{"cmd", command.name}});
+    for (size_t i = 0; i < limits.size(); i++)
+      out.sample(steps.within[i], labels + limits[i], "_bucket");
+    out.sample(steps.total, labels + ",le=\"+Inf\"", "_bucket");
+    out.sample(seconds_of(command), labels, "_sum");
+    out.sample(steps.total, labels, "_count");
+  }
+}
+
+}  // namespace
+
+// A bucket that lies on both sides of a limit counts as above it.
+DurationSteps::DurationSteps(const DurationCounts& counts) : total(counts.total()) {
+  uint64_t seen = 0;
+  size_t bucket = 0;
+  for (size_t i = 0; i < kLimitsUs.size(); i++) {
+    for (; DurationHistogram::bucket_end(bucket) <= kLimitsUs[i] * 1000; bucket++)
+      seen += counts.count(bucket);
+    within[i] = seen;
+  }
+}
+
+std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
+  Exposition out;
+  add_instance(out, facts, more);
+  for (const Metric& metric : metric_table()) add_field(out, facts, metric, metric.get(facts));
+  add_cluster_info(out, facts, more.cluster_info);
+  add_replicas(out, facts);
+  add_databases(out, facts);
+  add_errors(out, facts);
+  add_slow_events(out, more);
+  add_commands(out, facts);
+  add_histograms(out, facts, more);
+  return out.take();
+}
+
+}  // namespace cobnut

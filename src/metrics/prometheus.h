@@ -1,0 +1,44 @@
+// The text of /metrics, in version 0.0.4 of Prometheus's text format. It is made from the table of
+// metrics, so a new row needs nothing here. Names and labels are those of redis_exporter 1.45,
+// because dashboards ask for these.
+//
+// No label holds a key, a channel or the name of a client. Any thread, no state.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "metrics/command_log.h"
+#include "metrics/command_stats.h"
+#include "metrics/latency_monitor.h"
+#include "metrics/metric_table.h"
+
+namespace cobnut {
+
+// How many calls of a command took no longer than each limit.
+struct DurationSteps {
+  static constexpr std::array<uint64_t, 12> kLimitsUs = {
+      10, 25, 50, 100, 250, 500, 1000, 5000, 25'000, 100'000, 250'000, 1'000'000};
+
+  explicit DurationSteps(const DurationCounts& counts);
+
+  std::array<uint64_t, kLimitsUs.size()> within{};
+  uint64_t total = 0;
+};
+
+// What redis_exporter reads by other commands than INFO, and our histograms.
+struct ScrapeFacts {
+  std::string cluster_info;  // the text of CLUSTER INFO; empty: this is no cluster
+  int64_t io_threads = 1;    // the option
+  uint64_t slow_commands = 0;
+  std::optional<LoggedCommand> last_slow_command;
+  std::map<std::string, LatencyEvent, std::less<>> latency_events;
+  std::map<std::string, DurationSteps> durations;  // by the name of the command
+};
+
+std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more);
+
+}  // namespace cobnut

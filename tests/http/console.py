@@ -1,0 +1,142 @@
+"""The console in a real browser, while clients use the server."""
+import contextlib
+import itertools
+import os
+import random
+import threading
+from collections.abc import Iterator
+
+import resp
+from chromium import Chromium
+from nodes import tag_of, until
+from observed import Observed, Stage
+from port import HTML_KEY, ODD_KEYS
+
+PASSWORD = "a long random text"
+HTML_NAME = "<i>shop</i>"
+PLOTS = ["operations", "latency", "memory", "hits", "removals", "log", "clients"]
+WIDTHS = {"phone": 390, "desk": 1360}
+SECONDS_SHOWN = 12  # at least
+# How many pixels of a canvas have a colour. Axes and labels are grey.
+COLOURED = """((canvas) => {
+  const {data} = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+  let count = 0;
+  for (let i = 0; i < data.length; i += 4) {
+    const [r, g, b, alpha] = data.subarray(i, i + 4);
+    count += alpha > 100 && Math.max(r, g, b) - Math.min(r, g, b) > 60;
+  }
+  return count;
+})(document.querySelector("#%s canvas"))"""
+
+
+def shop(client: resp.Client, stopped: threading.Event) -> None:
+    """Reads products through a cache that is too small for them, and keeps carts and short sessions."""
+    choose = random.Random(1)
+    client.call("CLIENT", "SETNAME", HTML_NAME)
+    while not stopped.wait(0.01):
+        keys = [f"product:{int(20000 * choose.random() ** 3)}:page" for _ in range(choose.randrange(50, 150))]
+        values = client.call_all([("GET", key) for key in keys])
+        client.call_all([("SET", key, "x" * 1500, "EX", 3600) for key, value in zip(keys, values) if value is None] +
+                        [("SET", f"session:{choose.getrandbits(64):x}", "x", "PX", 500) for _ in range(8)] +
+                        [("HINCRBY", f"user:{choose.randrange(300)}:cart", key, 1) for key in keys[:12]] +
+                        [("ZINCRBY", "shop:ranking", 1, key) for key in keys[:6]])
+
+
+@contextlib.contextmanager
+def under_load(server: Observed) -> Iterator[None]:
+    stopped = threading.Event()
+    with contextlib.closing(server.connect()) as client:
+        thread = threading.Thread(target=shop, args=(client, stopped))
+        thread.start()
+        try:
+            yield
+        finally:
+            stopped.set()
+            thread.join()
+
+
+def text_of(tab: Chromium, selector: str) -> str:
+    return str(tab.evaluate(f"document.querySelector('{selector}')?.textContent ?? ''"))
+
+
+def look_at(stage: Stage, tab: Chromium, name: str, canvases: list[str]) -> None:
+    for (device, width), scheme in itertools.product(WIDTHS.items(), ("light", "dark")):
+        tab.emulate(width, 800, scheme)
+        tab.emulate(width, tab.evaluate("document.body.scrollHeight"), scheme)
+        if stage.screenshots:
+            tab.screenshot(os.path.join(stage.screenshots, f"{name}-{device}-{scheme}.png"))
+        for canvas in canvases:
+            assert tab.evaluate(COLOURED % canvas) > 20, f"{canvas} is empty: {device}, {scheme}"
+        assert tab.evaluate("""[document.documentElement, ...document.querySelectorAll("section, .scrolls")]
+                               .every((each) => each.scrollWidth <= each.clientWidth)"""), f"too wide for a {device}"
+        is_dark = int(tab.evaluate("getComputedStyle(document.body).backgroundColor.match(/\\d+/)[0]")) < 128
+        assert is_dark == (scheme == "dark")
+
+
+def check_events(tab: Chromium, server: Observed) -> None:
+    assert not tab.told("Runtime.exceptionThrown"), tab.told("Runtime.exceptionThrown")
+    errors = [told["entry"] for told in tab.told("Log.entryAdded") if told["entry"]["level"] == "error"]
+    assert not errors, errors
+    asked = {told["request"]["url"].split("/")[2].split("@")[-1] for told in tab.told("Network.requestWillBeSent")}
+    assert asked == {f"127.0.0.1:{server.http_port}"}, asked
+    tab.events.clear()
+
+
+def one_server(stage: Stage, tab: Chromium) -> None:
+    server = stage.server("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru", "--appendonly", "yes",
+                          "--slowlog-log-slower-than", "20000")
+    replica = stage.server("--replicaof", f"127.0.0.1 {server.port}")
+    for i, key in enumerate(ODD_KEYS):
+        server.order("SET", key, "x" * 30000 * (i + 1))
+    with under_load(server):
+        tab.call("Page.navigate", url=f"http://127.0.0.1:{server.http_port}/")
+        until("the page has its first line", lambda: "operations a second" in text_of(tab, "h1"))
+        until("keys are evicted", lambda: int(server.info("stats")["evicted_keys"]) > 1000)
+        server.ask("BGREWRITEAOF")
+        server.order("CONFIG", "SET", "slowlog-log-slower-than", 1000)
+        server.ask("EVAL", "for i = 1, 1e6 do end", 1, HTML_KEY)
+        server.order("CONFIG", "SET", "slowlog-log-slower-than", 500000)
+        tab.evaluate("document.querySelector('#keys button').click()")
+        until("the search is done", lambda: text_of(tab, "#keys small").startswith("of "))
+        until("there is some history", lambda: len(server.json("/console/seconds.json")["samples"]) >= SECONDS_SHOWN)
+        look_at(stage, tab, "server", PLOTS)
+        shown = tab.evaluate("[...document.querySelectorAll('#keys td.text')].map((cell) => cell.textContent)")
+        assert set(ODD_KEYS.values()) < set(shown) and "product:" in shown, shown
+        assert HTML_KEY.decode() in text_of(tab, "#slow") and HTML_NAME in text_of(tab, "#clients")
+        assert tab.evaluate("document.querySelectorAll('main img, main i, main script').length") == 0
+        assert replica.address in text_of(tab, "#nodes")
+
+        x, y = tab.evaluate("(({right, top}) => [right - 20, top + 40])"
+                            "(document.querySelector('#hits canvas').getBoundingClientRect())")
+        tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+        until("all plots show one moment", lambda: tab.evaluate("""((times) => times.size === 1 && !times.has(""))
+            (new Set([...document.querySelectorAll("h2 time")].map((time) => time.textContent)))"""))
+        tab.evaluate("document.querySelector('[data-minutes=\"1440\"]').click()")
+        until("the page asks for minutes", lambda: text_of(tab, "h1") and
+              any("minutes.json" in told["request"]["url"] for told in tab.told("Network.requestWillBeSent")))
+    check_events(tab, server)
+    server.stop()
+    until("the page misses the server", lambda: "does not answer" in text_of(tab, "h1"))
+    server.start()
+    until("the page has it again", lambda: "does not answer" not in text_of(tab, "h1"))
+
+
+def cluster_node(stage: Stage, tab: Chromium) -> None:
+    first, second, *_, replica = stage.cluster(3)
+    first.order("SET", tag_of(100), "x")
+    first.order("CLUSTER", "SETSLOT", 2000, "MIGRATING", second.id)
+    first.order("CONFIG", "SET", "requirepass", PASSWORD)
+    tab.call("Page.navigate", url="about:blank")
+    tab.events.clear()
+    tab.call("Page.navigate", url=f"http://default:{PASSWORD.replace(' ', '%20')}@127.0.0.1:{first.http_port}/")
+    until("the page has the nodes", lambda: "4 nodes, 1 slot on the move" in text_of(tab, "#nodes"))
+    assert second.address in text_of(tab, "#nodes") and replica.address in text_of(tab, "#nodes")
+    look_at(stage, tab, "cluster", ["nodes"])
+    check_events(tab, first)
+
+
+def browser(stage: Stage) -> None:
+    """the console in Chromium, light and dark, for a phone and a desk"""
+    with contextlib.closing(Chromium(stage.folder)) as tab:
+        one_server(stage, tab)
+        cluster_node(stage, tab)

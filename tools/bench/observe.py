@@ -1,0 +1,116 @@
+"""What the HTTP port costs: rows of `make bench`. Ours is compared with itself.
+
+http_cpu     processor time of a GET, 16 at a time: with the port on, and with the console open and its search for big
+             keys running, each as a ratio to a server without the port
+http_scrape  the time of an answer to /metrics, after every command has been called
+"""
+import contextlib
+import http.client
+import json
+import re
+import statistics
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import load
+import report
+import servers
+
+CPU, SCRAPE = ROW_NAMES = ["http_cpu", "http_scrape"]
+GET = ["GET", f"key:{load.R}"]
+PORT_MUST, CONSOLE_MUST = 1.01, 1.03
+SCRAPES = 50
+# These would stop the server or the connection, or make it wait.
+NOT_CALLED = re.compile(rb"shutdown|quit|reset|monitor|p?sync|failover|replicaof|slaveof|debug|.*subscribe|wait.*|"
+                        rb"client\|(pause|reply|kill)|multi")
+
+
+def fetch(port: int, path: str) -> bytes:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+        connection.request("GET", path)
+        answer = connection.getresponse()
+        if answer.status != 200:
+            raise RuntimeError(f"{path}: status {answer.status}")
+        return answer.read()
+
+
+@contextlib.contextmanager
+def console_open(port: int) -> Iterator[None]:
+    """Asks what the page asks, once a second. A search that has ended begins again."""
+    closed = threading.Event()
+
+    def ask(name: str) -> Any:
+        return json.loads(fetch(port, f"/console/{name}"))
+
+    def keep_asking() -> None:
+        serial = 0
+        while not closed.is_set():
+            ask("now.json")
+            serial = max((sample["serial"] for sample in ask(f"seconds.json?after={serial}")["samples"]), default=serial)
+            ask("keys.json?start")
+            closed.wait(1)
+
+    thread = threading.Thread(target=keep_asking)
+    thread.start()
+    try:
+        yield
+    finally:
+        closed.set()
+        thread.join()
+
+
+def cpu_rows(ours: servers.Kind, rounds: int, keys: int, operations: int) -> None:
+    """A run takes a second or more, so that it has some samples and requests in it."""
+    with contextlib.ExitStack() as stack:
+        ports = [0, servers.free_port(), servers.free_port()]
+        setups = [stack.enter_context(ours.start(core=load.SERVER_CORE, options=["--http-port", str(port)]))
+                  for port in ports]
+        for server in setups:
+            server.load_strings(keys, 64)
+        stack.enter_context(console_open(ports[-1]))
+        off, on, watched = load.medians(setups, load.turns_of(rounds, 16), lambda server: load.cpu_us(
+            server, load.benchmark(server, GET, 16, operations, keys), operations))
+    report.row(f"{CPU}, port off: µs/op", f"{off:.3f}", "", "", "", "")
+    for label, figure, must in (("port on", on, PORT_MUST), ("console and search", watched, CONSOLE_MUST)):
+        report.row(f"{CPU}, {label}: µs/op", f"{figure:.3f} ({figure / off:.3f}x)", "", f"{must}x", "",
+                   report.verdict(figure / off, must, None))
+
+
+def call_every_command(server: servers.Server) -> None:
+    """With the least number of words, so that it runs, though most then reply an error."""
+    with server.connect() as connection:
+        connection.sendall(servers.encode("COMMAND") + servers.encode("QUIT"))
+        with connection.makefile("rb") as file:
+            rows = re.findall(rb"\*10\r\n\$\d+\r\n(\S+)\r\n:-?(\d+)\r\n", file.read())
+    for name, arity in rows:
+        if not NOT_CALLED.fullmatch(name):
+            words = name.split(b"|")
+            server.ask(*words, *["x"] * (int(arity) - len(words)))
+
+
+def scrape_row(ours: servers.Kind) -> None:
+    port = servers.free_port()
+    with ours.start(core=load.SERVER_CORE, options=["--http-port", str(port)]) as server:
+        server.load_strings(1, 1)
+        call_every_command(server)
+        times = []
+        for _ in range(SCRAPES):
+            began = time.perf_counter()
+            text = fetch(port, "/metrics")
+            times.append((time.perf_counter() - began) * 1000)
+    commands = text.count(b"\ncobnut_command_seconds_count")
+    report.row(f"{SCRAPE}, {commands} commands, {len(text) >> 10} KB: ms", report.shown(statistics.median(times)), "",
+               "", "", "")
+
+
+def run(wanted: Callable[[str], bool], ours: servers.Kind, rounds: int, keys: int,
+        amount: Callable[[int], int]) -> None:
+    if ours.redis or not any(map(wanted, ROW_NAMES)):
+        return
+    report.header("the HTTP port")
+    if wanted(CPU):
+        cpu_rows(ours, rounds, keys, load.whole_rounds(amount(2_000_000), 16))
+    if wanted(SCRAPE):
+        scrape_row(ours)
