@@ -30,6 +30,7 @@ Json slow_commands_json(const Server& server) {
 
 // Those with the largest buffers, and of equal ones those that were active last.
 Json clients_json(Server& server) {
+  static constexpr const char* kPeers[] = {"", "replica", "master"};
   struct Ranked {
     std::pair<uint64_t, int64_t> rank;  // bytes, and minus the idle seconds
     std::shared_ptr<ClientInfo> client;
@@ -48,6 +49,7 @@ Json clients_json(Server& server) {
     const CommandSpec* const command = client.last_command.load();
     return Json::object({{"address", client.address},
                          {"name", server.clients.name(client)},
+                         {"peer", kPeers[static_cast<size_t>(client.peer)]},
                          {"command", command != nullptr ? full_name(*command) : ""},
                          {"bytes", ranked.rank.first},
                          {"idle", -ranked.rank.second}});

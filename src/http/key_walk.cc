@@ -15,6 +15,7 @@ constexpr size_t kKeysPerStep = 16;
 constexpr int64_t kBurstUs = 200;
 // The rest after a burst is so many times as long as the burst: 1.4 % of a core, and the waking.
 constexpr int64_t kRestFactor = 70;
+constexpr int64_t kRestLeastMs = 5;  // after the shard was busy
 constexpr int64_t kRestMaxMs = 100;  // a burst seems longer if the thread was put aside
 
 }  // namespace
@@ -40,7 +41,7 @@ int64_t KeyWalk::work(int64_t now_ms) {
   }
   names_ = std::string();  // a key may have 512 MB
   const int64_t rest_ms = (monotonic_clock_us() - began_us) * kRestFactor / 1000;
-  return due_ms_ = now_ms + 1 + std::min(rest_ms, kRestMaxMs);
+  return due_ms_ = now_ms + 1 + std::clamp(rest_ms, kRestLeastMs, kRestMaxMs);
 }
 
 // False: the shard is busy, or the walk is done.

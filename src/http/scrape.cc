@@ -1,10 +1,8 @@
 #include "http/scrape.h"
 
-#include "base/numbers.h"
 #include "command/table.h"
 #include "commands/cluster/view_commands.h"
 #include "commands/server/metric_facts.h"
-#include "config/option_table.h"
 #include "metrics/prometheus.h"
 
 namespace cobnut::http {
@@ -13,8 +11,6 @@ namespace {
 ScrapeFacts gather_scrape_facts(Server& server) {
   ScrapeFacts facts;
   if (server.cluster.enabled()) facts.cluster_info = cluster_info_text(server);
-  facts.io_threads =
-      parse_int(option_text(server.options.current(), *find_option("io-threads"))).value_or(1);
   facts.slow_commands = server.command_logs.slow.size();
   for (LoggedCommand& last : server.command_logs.slow.latest(1))
     facts.last_slow_command = std::move(last);

@@ -110,7 +110,7 @@ void add_cluster_info(Exposition& out, const MetricFacts& facts, Bytes text) {
   }
 }
 
-void add_instance(Exposition& out, const MetricFacts& facts, const ScrapeFacts& more) {
+void add_instance(Exposition& out, const MetricFacts& facts) {
   out.gauge("redis_up", "1, since the server answers", 1);
   out.gauge("redis_start_time_seconds", "Unix time of the start", facts.started_s);
   out.gauge("redis_instance_info", "what this server is", 1,
@@ -125,7 +125,7 @@ void add_instance(Exposition& out, const MetricFacts& facts, const ScrapeFacts& 
                        {"tcp_port", to_text(facts.tcp_port)}}));
   out.gauge("cobnut_build_info", "this program's own version", 1,
             labels_of({{"version", kCobnutVersion}}));
-  out.gauge("redis_config_io_threads", "option io-threads, which has no effect", more.io_threads);
+  out.gauge("redis_config_io_threads", "threads that serve connections", facts.loops);
   out.gauge("redis_config_maxclients", "option maxclients", facts.clients_max);
   out.gauge("redis_config_maxmemory", "option maxmemory", facts.maxmemory);
 }
@@ -258,7 +258,7 @@ DurationSteps::DurationSteps(const DurationCounts& counts) : total(counts.total(
 
 std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
   Exposition out;
-  add_instance(out, facts, more);
+  add_instance(out, facts);
   for (const Metric& metric : metric_table()) add_field(out, facts, metric, metric.get(facts));
   add_cluster_info(out, facts, more.cluster_info);
   add_replicas(out, facts);

@@ -32,7 +32,6 @@ struct DurationSteps {
 // What redis_exporter reads by other commands than INFO, and our histograms.
 struct ScrapeFacts {
   std::string cluster_info;  // the text of CLUSTER INFO; empty: this is no cluster
-  int64_t io_threads = 1;    // the option
   uint64_t slow_commands = 0;
   std::optional<LoggedCommand> last_slow_command;
   std::map<std::string, LatencyEvent, std::less<>> latency_events;

@@ -23,8 +23,7 @@ TEST_CASE("prometheus: a new row gets its name by the rule") {
 }
 
 TEST_CASE("prometheus: every number of the table is there, and no series twice") {
-  MetricFacts facts;
-  facts.replica = {.master_host = "master", .master_port = 1, .syncs = true};
+  MetricFacts facts{.replica = {{.master_host = "master", .master_port = 1, .syncs = true}}};
   facts.replicas.assign(2, {.address = "10.0.0.1", .state = "online"});
   facts.percentiles = {99, 99};
   facts.commands_run.push_back({.name = "get", .calls = 1, .percentiles_ns = {1500, 1500}});

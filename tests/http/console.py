@@ -101,7 +101,7 @@ def one_server(stage: Stage, tab: Chromium) -> None:
         until("there is some history", lambda: len(server.json("/console/seconds.json")["samples"]) >= SECONDS_SHOWN)
         look_at(stage, tab, "server", PLOTS)
         shown = tab.evaluate("[...document.querySelectorAll('#keys td.text')].map((cell) => cell.textContent)")
-        assert set(ODD_KEYS.values()) < set(shown) and "product:" in shown, shown
+        assert set(ODD_KEYS.values()) < set(shown) and "product:*:" in shown, shown
         assert HTML_KEY.decode() in text_of(tab, "#slow") and HTML_NAME in text_of(tab, "#clients")
         assert tab.evaluate("document.querySelectorAll('main img, main i, main script').length") == 0
         assert replica.address in text_of(tab, "#nodes")

@@ -74,7 +74,8 @@ def compare(stage: Stage, server: Observed) -> int:
     assert not found, "\n".join(found)
     assert "\nredis_up 1\n" in theirs
     ours = types_of(after)
-    assert not [name for name, kind in types_of(theirs).items() if ours.get(name, kind) != kind]
+    of_other_type = [(name, kind) for name, kind in types_of(theirs).items() if ours.get(name, kind) != kind]
+    assert not of_other_type, of_other_type
     check_form(after, theirs)
     return sum(not OF_THE_EXPORTER.match(name) for name, _ in parse(theirs))
 

@@ -48,7 +48,8 @@ def console_open(port: int) -> Iterator[None]:
         serial = 0
         while not closed.is_set():
             ask("now.json")
-            serial = max((sample["serial"] for sample in ask(f"seconds.json?after={serial}")["samples"]), default=serial)
+            for sample in ask(f"seconds.json?after={serial}")["samples"]:
+                serial = sample["serial"]
             ask("keys.json?start")
             closed.wait(1)
 

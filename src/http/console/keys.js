@@ -8,10 +8,11 @@ import {ask} from "./samples.js";
 function prefixRows(prefix, path = "", depth = 0) {
   const rows = prefix.children.flatMap((child) => {
     const name = `${path}${child.name}:`;
+    if (child.children[0]?.keys === child.keys) return prefixRows(child, name, depth);  // its child says it all
     return [{...child, name: "  ".repeat(depth) + name}, ...prefixRows(child, name, depth + 1)];
   });
   const rest = (field) => prefix.children.reduce((left, child) => left - child[field], prefix[field]);
-  if (depth === 0 && rest("keys") > 0) rows.push({name: "(other keys)", keys: rest("keys"), bytes: rest("bytes")});
+  if (path === "" && rest("keys") > 0) rows.push({name: "(other keys)", keys: rest("keys"), bytes: rest("bytes")});
   return rows;
 }
 
@@ -43,7 +44,7 @@ export class KeysPanel {
     this.progress.value = all.keys / Math.max(expected, 1);
     subtitle(this.section, progressText(walk));
     if (state === "none")
-      return fill(this.section, note("The search reads all keys with at most 2 % of one core. It counts none as used."));
+      return fill(this.section, note("The search takes at most 2 % of one core, and counts no key as used."));
     if (largest.length === 0) return fill(this.section, note(state === "runs" ? "Searching." : "There are no keys."));
     const size = {title: "size", classes: "number", cell: ({bytes}) => format.bytes(bytes)};
     fill(this.section, table([

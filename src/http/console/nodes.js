@@ -64,6 +64,7 @@ function copiesTable(copies) {
 
 export function showNodes(section, {nodes}) {
   const {cluster, master, replicas} = nodes;
+  section.classList.toggle("first", Boolean(cluster));
   if (!cluster) {
     const copies = [...master ? [{...master, role: "master"}] : [],
                     ...replicas.map((replica) => ({...replica, role: "replica"}))];
@@ -78,6 +79,6 @@ export function showNodes(section, {nodes}) {
                     ].filter(Boolean).join(", "));
   const strip = element("canvas");
   const ends = element("p", "ends", element("span", "", "slot 0"), element("span", "", format.count(SLOTS - 1)));
-  fill(section, element("div", "", strip, ends), clusterTable(rows, nodes));
+  fill(section, element("div", "slots", strip, ends), clusterTable(rows, nodes));
   paintSlots(strip, rows, cluster.moving);
 }

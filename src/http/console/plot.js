@@ -165,7 +165,9 @@ export class Plot {
 
   // In place of data.
   say(text) {
-    this.text(text, (this.left + this.right) / 2, (this.top + this.bottom) / 2 - 12, "center");
+    this.scale(0, 1, [0], () => "");
+    this.pen.font = "13px system-ui, sans-serif";
+    this.text(text, (this.left + this.right) / 2, (this.top + this.bottom) / 2, "center");
   }
 
   withColour(colour, alpha, draw) {

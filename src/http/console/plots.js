@@ -19,7 +19,7 @@ function busiestCommands(samples) {
   const names = [...calls.keys()].sort((a, b) => calls.get(b) - calls.get(a)).slice(0, COMMAND_COLOURS.length);
   const newcomers = names.filter((name) => !coloured.includes(name));
   coloured = COMMAND_COLOURS.map((_, i) => names.includes(coloured[i]) ? coloured[i] : newcomers.shift());
-  return names.map((name) => entry(name.toUpperCase().replace("|", " "), COMMAND_COLOURS[coloured.indexOf(name)],
+  return names.map((name) => entry(format.command(name), COMMAND_COLOURS[coloured.indexOf(name)],
                                    format.rate, (sample) => sample.commands.get(name) ?? 0));
 }
 
@@ -36,10 +36,15 @@ export function operations(plot, {samples}) {
 
 export function latency(plot, {samples, now}) {
   const cells = samples.flatMap((sample) => sample.durations);
-  const lowest = cells.reduce((row, [each]) => Math.min(row, each), 28);
+  if (cells.length === 0) {
+    plot.say(now.server.tracksLatency ? "No command has run." : "latency-tracking is off.");
+    return [];
+  }
+  const lowest = cells.reduce((row, [each]) => Math.min(row, each), Infinity);
   const low = Math.max(Math.floor(Math.log10(rowStart(lowest) + 1)), 1);
   const high = Math.max(Math.ceil(Math.log10(rowStart(most(cells, ([row]) => row) + 1))), low + 2);
-  const powers = Array.from({length: high - low + 1}, (_, i) => low + i).filter((_, i) => high - low < 7 || i % 2 === 0);
+  const step = high - low < 7 ? 1 : 2;
+  const powers = Array.from({length: (high - low) / step + 1}, (_, i) => low + i * step);
   const scale = plot.scale(low, high, powers, (power) => format.nanoseconds(10 ** power));
   const y = (ns) => scale(Math.max(Math.log10(ns), low));
   // The shade is logarithmic too, so that one slow call among millions can be seen.
@@ -58,7 +63,6 @@ export function latency(plot, {samples, now}) {
   const lines = [lineEntry("99 %", "orange", format.nanoseconds, below(0.99)),
                  lineEntry("99.9 %", "pink", format.nanoseconds, below(0.999))];
   for (const line of lines) plot.line(y, line);
-  if (!now.server.tracksLatency) plot.say("latency-tracking is off");
   const slowest = ({durations}) => durations.length > 0 ? rowStart(durations.at(-1)[0] + 1) : null;
   return [entry("median", "blue", format.nanoseconds, below(0.5)), ...lines,
           entry("slowest", null, format.nanoseconds, slowest)];
@@ -68,7 +72,8 @@ export function memory(plot, {samples}) {
   const parts = [
     entry("keys and values", "blue", format.bytes, (s) => s.used_memory_dataset),
     entry("tables", "green", format.bytes, (s) => s.used_memory_overhead),
-    entry("buffers", "orange", format.bytes, (s) => s.mem_clients_normal + s.mem_replication_backlog + s.mem_aof_buffer),
+    entry("buffers", "orange", format.bytes,
+          (s) => s.mem_clients_normal + s.mem_replication_backlog + s.mem_aof_buffer),
     entry("free pages", "grey", format.bytes, (s) => s.allocator_frag_bytes + s.allocator_rss_bytes),
   ];
   const limit = lineEntry("maxmemory", "ink", format.bytes, (s) => s.maxmemory || null);
@@ -78,23 +83,32 @@ export function memory(plot, {samples}) {
   const y = plot.scaleFromZero(high, format.bytes);
   plot.areas(y, parts);
   plot.line(y, {...limit, value: (s) => s.maxmemory > 0 && s.maxmemory <= high * 1.001 ? s.maxmemory : null}, [5, 4]);
-  return [...parts, limit];
+  return most(samples, limit.value) > 0 ? [...parts, limit] : parts;
 }
 
 export function hits(plot, {samples}) {
   const ratio = lineEntry("hit ratio", "green", format.percent, (sample) => hitRatio([sample]));
   const misses = entry("misses a second", "pink", format.rate, (sample) => sample.keyspace_misses);
-  const split = plot.top + (plot.bottom - plot.top) * 0.62;
+  if (hitRatio(samples) === null) {
+    plot.say("No key was read.");
+    return [];
+  }
+  const split = plot.top + (plot.bottom - plot.top) * 0.56;
   plot.line(plot.scale(0, 1, [0, 0.5, 1], format.percent, [plot.top, split]), ratio);
   const high = roundUp(most(samples, misses.value));
-  plot.bars(plot.scale(0, high, [0, high], format.short, [split + 16, plot.bottom]), misses);
+  plot.bars(plot.scale(0, high, [0, high], format.short, [split + 24, plot.bottom]), misses);
   return [ratio, entry("hits a second", null, format.rate, (sample) => sample.keyspace_hits), misses];
 }
 
 export function removals(plot, {samples}) {
   const evicted = entry("evicted", "orange", format.rate, (sample) => sample.evicted_keys);
   const expired = entry("expired", "purple", format.rate, (sample) => sample.expired_keys);
-  const high = roundUp(Math.max(most(samples, evicted.value), most(samples, expired.value)));
+  const highest = Math.max(most(samples, evicted.value), most(samples, expired.value));
+  if (highest === 0) {
+    plot.say("No key was evicted, and none has expired.");
+    return [];
+  }
+  const high = roundUp(highest);
   const y = plot.scale(-high, high, [-high, 0, high], (tick) => format.short(Math.abs(tick)));
   plot.bars(y, evicted);
   plot.bars((value) => y(-value), expired);
@@ -107,7 +121,6 @@ export function log(plot, {samples, now: {disk}}) {
   const free = entry("free disk", null, format.bytes, () => disk.free);
   const size = highestStack(samples, parts);
   if (!disk.hasLog && size === 0) {
-    plot.scale(0, 1, [0], () => "");
     plot.say("There is no log: appendonly is off.");
     return [entry("last save", null, format.clock, () => disk.saved),
             entry("changes since", null, format.count, () => disk.unsaved), free];

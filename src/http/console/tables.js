@@ -1,10 +1,10 @@
 // The tables of slow commands and of clients.
 
-import {fill, meter, note, subtitle, table} from "./dom.js";
+import {element, fill, meter, note, subtitle, table} from "./dom.js";
 import * as format from "./format.js";
 import {most} from "./samples.js";
 
-const nameOf = (client) => client.name || client.address;
+const nameOf = ({address, name, peer}) => [address, name, peer && `(${peer})`].filter(Boolean).join(" ");
 
 export function showSlowCommands(section, {slow, server}) {
   const limit = format.nanoseconds(server.slowUs * 1000);
@@ -14,8 +14,8 @@ export function showSlowCommands(section, {slow, server}) {
   const longest = most(slow, ({us}) => us);
   fill(section, table([
     {title: "time", classes: "faint", cell: ({time}) => format.clock(time)},
-    {title: "command", classes: "text", cell: ({words}) => words.join(" ")},
-    {title: "client", classes: "short faint extra", cell: nameOf},
+    {title: "command and client", classes: "text",
+     cell: (command) => element("span", "", `${command.words.join(" ")} `, element("small", "", nameOf(command)))},
     {title: "took", classes: "number", cell: ({us}) => format.nanoseconds(us * 1000)},
     {title: "", classes: "extra", cell: ({us}) => meter(us / longest, "pink")},
   ], slow));
@@ -24,8 +24,8 @@ export function showSlowCommands(section, {slow, server}) {
 export function showClients(section, {clients}) {
   if (clients.length === 0) return fill(section, note("Nobody is connected."));
   fill(section, table([
-    {title: "largest buffers first", classes: "text", cell: ({name, address}) => `${name} ${address}`.trim()},
-    {title: "last command", classes: "faint", cell: ({command}) => command.toUpperCase().replace("|", " ")},
+    {title: "largest buffers first", classes: "text", cell: nameOf},
+    {title: "last command", classes: "faint", cell: ({command}) => format.command(command)},
     {title: "idle", classes: "number faint extra", cell: ({idle}) => format.span(idle)},
     {title: "buffers", classes: "number", cell: ({bytes}) => format.bytes(bytes)},
   ], clients));
