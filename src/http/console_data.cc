@@ -142,7 +142,8 @@ Json now_json(Server& server, const MetricFacts& facts, const History& history,
                               {"free", free_disk ? Json(*free_disk) : Json()},
                               {"saved", facts.saves > 0 ? Json(facts.last_save_s * 1000) : Json()},
                               {"unsaved", facts.changes_since_save}})},
-       {"nodes", nodes_json(facts, cluster.get())}});
+       {"nodes", nodes_json(facts, cluster.get())},
+       {"backups", backups_json(facts, server.backups.facts(), options)}});
 }
 
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {

@@ -36,6 +36,7 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "cobnut_log_dead_bytes",
     "aof_rewrite_in_progress",
     "aof_delayed_fsync",
+    "cluster_replies_without_backup",
 });
 
 // A row of the heat map is so many buckets of DurationHistogram: four rows for a power of two.

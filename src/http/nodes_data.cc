@@ -1,6 +1,7 @@
 #include "http/nodes_data.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace cobnut::http {
 namespace {
@@ -53,6 +54,19 @@ Json nodes_json(const MetricFacts& facts, const ClusterView* cluster) {
       {{"cluster", cluster != nullptr ? cluster_json(*cluster) : Json()},
        {"master", facts.replica ? master_json(*facts.replica, facts.replication_offset) : Json()},
        {"replicas", Json::array(facts.replicas, replica)}});
+}
+
+Json backups_json(const MetricFacts& facts, const BackupFacts& backups, const Options& options) {
+  const auto copy = [](const BackupFacts::Copy& each) {
+    return Json::object({{"id", each.id}, {"behind", each.behind_bytes}});
+  };
+  return Json::object({{"wanted", options.backup_count},
+                       {"wantedAsync", options.async_backup_count},
+                       {"missing", backups.backups_missing},
+                       {"unbacked", facts.cluster.replies_without_backup},
+                       {"isWhole", backups.is_whole},
+                       {"copies", Json::array(backups.copies, copy)},
+                       {"waitsFor", Json::array(backups.waits_for, std::identity())}});
 }
 
 }  // namespace cobnut::http

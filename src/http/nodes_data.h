@@ -2,6 +2,8 @@
 // no state.
 #pragma once
 
+#include "config/options.h"
+#include "executor/backup_state.h"
 #include "executor/cluster_view.h"
 #include "http/json.h"
 #include "metrics/metric_table.h"
@@ -9,5 +11,6 @@
 namespace cobnut::http {
 
 Json nodes_json(const MetricFacts& facts, const ClusterView* cluster);  // nullptr: no cluster
+Json backups_json(const MetricFacts& facts, const BackupFacts& backups, const Options& options);
 
 }  // namespace cobnut::http

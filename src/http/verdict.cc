@@ -31,7 +31,18 @@ Finding check_process(const Symptoms& now) {
 }
 
 Finding check_cluster(const Symptoms& now) {
-  if (now.cluster == nullptr || !now.cluster->is_down) return std::nullopt;
+  if (now.cluster == nullptr) return std::nullopt;
+  if (!now.facts.cluster.waits_for.empty()) {
+    return bad(
+        "This node waits for others before it takes over.",
+        "They may have writes that it lacks. Start them again: the list of nodes names them.");
+  }
+  if (!now.cluster->is_down) {
+    if (now.facts.cluster.serves) return std::nullopt;
+    return bad(
+        "Commands with keys wait.",
+        "This node cannot be sure that it still is a master. See whether it reaches the others.");
+  }
   const size_t ownerless = kSlots - now.cluster->slots_assigned;
   if (ownerless > 0) {
     return bad(
@@ -85,6 +96,17 @@ Finding check_limits(const Symptoms& now) {
   return std::nullopt;
 }
 
+Finding check_backups(const Symptoms& now) {
+  if (now.history.last_minute("cluster_replies_without_backup") > 0) {
+    return warning("Writes were answered without a backup in the last minute.",
+                   "They are lost if this node fails before a backup has them. Bring one back.");
+  }
+  const uint64_t missing = now.facts.cluster.backups_missing;
+  if (missing == 0) return std::nullopt;
+  return warning(count_of(missing, "backup is", "backups are") + " missing.",
+                 "Give this master another replica, or lower backup-count and async-backup-count.");
+}
+
 Finding check_nodes(const Symptoms& now) {
   if (now.cluster == nullptr) return std::nullopt;
   const auto silent = std::ranges::count_if(now.cluster->nodes, [](const NodeView& node) {
@@ -116,8 +138,8 @@ Finding check_cache_size(const Symptoms& now) {
 Verdict verdict_of(const Symptoms& symptoms) {
   if (Finding finding = check_process(symptoms)) return *finding;
   Finding worst;
-  for (const auto check : {check_cluster, check_disk, check_replication, check_limits, check_nodes,
-                           check_cache_size}) {
+  for (const auto check : {check_cluster, check_disk, check_replication, check_backups,
+                           check_limits, check_nodes, check_cache_size}) {
     Finding finding = check(symptoms);
     if (finding && (!worst || finding->level > worst->level)) worst = std::move(finding);
   }

@@ -37,6 +37,24 @@ TEST_CASE("verdict: the worst problem is named") {
   CHECK(verdict_of({facts, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
+TEST_CASE("verdict: a node tells of its backups") {
+  MetricFacts facts;
+  ClusterView cluster;
+  cluster.is_down = false;
+  const auto finding = [&](float unbacked) {
+    const History history = history_with({{"cluster_replies_without_backup", unbacked}});
+    return verdict_of({facts, history, &cluster}).finding;
+  };
+  CHECK(finding(0) == "Commands with keys wait.");
+  facts.cluster.serves = true;
+  CHECK(finding(0) == "Healthy.");
+  facts.cluster.backups_missing = 2;
+  CHECK(finding(0) == "2 backups are missing.");
+  CHECK(finding(1).starts_with("Writes were answered without a backup"));
+  facts.cluster.waits_for = "an id";
+  CHECK(finding(1) == "This node waits for others before it takes over.");
+}
+
 TEST_CASE("verdict: more memory is advised only if evicted keys come back") {
   const MetricFacts facts;
   const auto advice = [&](float evicted, float returned) {

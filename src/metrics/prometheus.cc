@@ -149,6 +149,11 @@ void add_replicas(Exposition& out, const MetricFacts& facts) {
   for (const auto& [labels, replica] : replicas) out.sample(replica->offset, labels);
 }
 
+void add_copies(Exposition& out, const ScrapeFacts& more) {
+  out.begin("cobnut_copy_behind_bytes", "gauge", "what a copy of this master has not acknowledged");
+  for (const auto& [id, bytes] : more.copies_behind) out.sample(bytes, labels_of({{"node", id}}));
+}
+
 void add_databases(Exposition& out, const MetricFacts& facts) {
   const auto add = [&](const char* name, Bytes help, size_t always, auto value_of) {
     out.begin(name, "gauge", help);
@@ -262,6 +267,7 @@ std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
   for (const Metric& metric : metric_table()) add_field(out, facts, metric, metric.get(facts));
   add_cluster_info(out, facts, more.cluster_info);
   add_replicas(out, facts);
+  add_copies(out, more);
   add_databases(out, facts);
   add_errors(out, facts);
   add_slow_events(out, more);

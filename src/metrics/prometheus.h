@@ -32,6 +32,7 @@ struct DurationSteps {
 // What redis_exporter reads by other commands than INFO, and our histograms.
 struct ScrapeFacts {
   std::string cluster_info;  // the text of CLUSTER INFO; empty: this is no cluster
+  std::map<std::string, uint64_t> copies_behind;  // bytes, by the id of the node
   uint64_t slow_commands = 0;
   std::optional<LoggedCommand> last_slow_command;
   std::map<std::string, LatencyEvent, std::less<>> latency_events;

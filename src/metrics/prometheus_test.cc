@@ -23,12 +23,14 @@ TEST_CASE("prometheus: a new row gets its name by the rule") {
 }
 
 TEST_CASE("prometheus: every number of the table is there, and no series twice") {
-  MetricFacts facts{.replica = {{.master_host = "master", .master_port = 1, .syncs = true}}};
+  MetricFacts facts{.cluster_enabled = true,
+                    .replica = {{.master_host = "master", .master_port = 1, .syncs = true}}};
   facts.replicas.assign(2, {.address = "10.0.0.1", .state = "online"});
   facts.percentiles = {99, 99};
   facts.commands_run.push_back({.name = "get", .calls = 1, .percentiles_ns = {1500, 1500}});
-  const std::string text =
-      prometheus_text(facts, {.cluster_info = "cluster_state:ok\r\ncluster_enabled:1\r\n"});
+  const std::string text = prometheus_text(
+      facts,
+      {.cluster_info = "cluster_state:ok\r\ncluster_enabled:1\r\n", .copies_behind = {{"ab", 7}}});
   std::set<std::string> seen;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);)
@@ -41,6 +43,7 @@ TEST_CASE("prometheus: every number of the table is there, and no series twice")
   CHECK(exposes(text, R"(redis_master_link_up{master_host="master",master_port="1"} 0)"));
   CHECK(exposes(text, R"(redis_latency_percentiles_usec{cmd="get",quantile="99"} 1.5)"));
   CHECK(exposes(text, "redis_cluster_state 1"));
+  CHECK(exposes(text, R"(cobnut_copy_behind_bytes{node="ab"} 7)"));
 }
 
 TEST_CASE("prometheus: a label may hold any bytes") {

@@ -36,10 +36,11 @@ function paintSlots(canvas, rows, moving) {
   for (const slot of moving) paint("ink", slot, slot, 0, 2);
 }
 
-function clusterTable(rows, {cluster, replicas}) {
+function clusterTable(rows, {cluster, replicas}, {copies}) {
   const byId = new Map(rows.map((node) => [node.id, node]));
   // This node knows exactly how far its own replicas are. Of others it knows what gossip has told.
-  const behind = (node) => replicas.find(({address}) => address === node.address)?.behind ??
+  const behind = (node) => copies.find(({id}) => id === node.id)?.behind ??
+                           replicas.find(({address}) => address === node.address)?.behind ??
                            Math.max((byId.get(node.master)?.offset ?? 0) - node.offset, 0);
   const nameOf = (node) => [node.address, node.name, node.id === cluster.nodes[0].id ? "(this one)" : ""].join(" ");
   return table([
@@ -53,16 +54,31 @@ function clusterTable(rows, {cluster, replicas}) {
   ], rows);
 }
 
+function backupsTable(backups, nodes) {
+  const alarm = (text, isBad) => element("span", isBad ? "bad" : "", text);
+  const addressOf = (id) => nodes.find((node) => node.id === id)?.address ?? id.slice(0, 8);
+  const rows = [
+    ["backups that a write waits for", format.count(backups.wanted)],
+    ["backups that follow later", format.count(backups.wantedAsync)],
+    ["backups that are missing", alarm(format.count(backups.missing), backups.missing > 0)],
+    ["replies without a backup", alarm(format.count(backups.unbacked), backups.unbacked > 0)],
+    ["has all that it acknowledged", alarm(backups.isWhole ? "yes" : "no", !backups.isWhole)],
+    ...backups.waitsFor.map((id) => ["to take over, it waits for", alarm(addressOf(id), true)]),
+  ];
+  return table([{title: "this node", cell: ([label]) => label},
+                {title: "", classes: "number", cell: ([, value]) => value}], rows);
+}
+
 function copiesTable(copies) {
   return table([
     {title: "server", classes: "text", cell: ({address}) => address},
     {title: "role", classes: "faint", cell: ({role}) => role},
-    {title: "behind", classes: "number", cell: ({behind}) => behind === null ? "" : format.bytes(behind)},
+    {title: "behind", classes: "number", cell: ({behind}) => format.bytes(behind)},
     {title: "state", cell: ({state}) => stateText(state)},
   ], copies);
 }
 
-export function showNodes(section, {nodes}) {
+export function showNodes(section, {nodes, backups}) {
   const {cluster, master, replicas} = nodes;
   section.classList.toggle("first", Boolean(cluster));
   if (!cluster) {
@@ -79,6 +95,8 @@ export function showNodes(section, {nodes}) {
                     ].filter(Boolean).join(", "));
   const strip = element("canvas");
   const ends = element("p", "ends", element("span", "", "slot 0"), element("span", "", format.count(SLOTS - 1)));
-  fill(section, element("div", "slots", strip, ends), clusterTable(rows, nodes));
+  const hasBackups = backups.wanted + backups.wantedAsync + backups.waitsFor.length > 0;
+  fill(section, element("div", "slots", strip, ends), clusterTable(rows, nodes, backups),
+       ...hasBackups ? [backupsTable(backups, cluster.nodes)] : []);
   paintSlots(strip, rows, cluster.moving);
 }
