@@ -13,8 +13,9 @@ constexpr int64_t kSliceUs = 50;
 constexpr size_t kKeysPerStep = 16;
 // Some slices follow each other, because waking the thread costs as much as a part of a slice.
 constexpr int64_t kBurstUs = 200;
-// The rest after a burst is so many times as long as the burst: 1.4 % of a core, and the waking.
-constexpr int64_t kRestFactor = 70;
+// The rest after a burst is so many times as long as the burst: 0.8 % of a core, and the waking.
+// A server that uses half of a core then needs less than 3 % more.
+constexpr int64_t kRestFactor = 125;
 constexpr int64_t kRestLeastMs = 5;  // after the shard was busy
 constexpr int64_t kRestMaxMs = 100;  // a burst seems longer if the thread was put aside
 

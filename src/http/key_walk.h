@@ -1,5 +1,5 @@
 // The walk over all keys that finds the largest ones. It holds a shard for about 50 us at a time,
-// never waits for one, and takes less than 2 % of a core. It counts no key as used.
+// never waits for one, and takes about 1 % of a core. It counts no key as used.
 // Owner: the thread of the HTTP port.
 #pragma once
 

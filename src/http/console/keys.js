@@ -44,7 +44,7 @@ export class KeysPanel {
     this.progress.value = all.keys / Math.max(expected, 1);
     subtitle(this.section, progressText(walk));
     if (state === "none")
-      return fill(this.section, note("The search takes at most 2 % of one core, and counts no key as used."));
+      return fill(this.section, note("The search takes about 1 % of one core, and counts no key as used."));
     if (largest.length === 0) return fill(this.section, note(state === "runs" ? "Searching." : "There are no keys."));
     const size = {title: "size", classes: "number", cell: ({bytes}) => format.bytes(bytes)};
     fill(this.section, table([
