@@ -40,7 +40,7 @@ int64_t KeyWalk::work(int64_t now_ms) {
   const int64_t began_us = monotonic_clock_us();
   while (slice() && monotonic_clock_us() - began_us < kBurstUs) {
   }
-  names_ = std::string();  // a key may have 512 MB
+  names_.shrink_to_fit();  // a key may have 512 MB
   const int64_t rest_ms = (monotonic_clock_us() - began_us) * kRestFactor / 1000;
   return due_ms_ = now_ms + 1 + std::clamp(rest_ms, kRestLeastMs, kRestMaxMs);
 }
