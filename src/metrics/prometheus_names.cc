@@ -13,7 +13,7 @@ struct Exception {
   Form form = Form::kGauge;
 };
 
-// redis_exporter calls some counters gauges. They stay gauges, since their names lack `_total`.
+// redis_exporter calls some counters gauges. They are gauges here too.
 constexpr Exception kExceptions[] = {
     {"active_defrag_hits", "defrag_hits"},
     {"active_defrag_key_hits", "defrag_key_hits"},
@@ -31,8 +31,9 @@ constexpr Exception kExceptions[] = {
     {"aof_last_write_status", "aof_last_write_status"},
     {"client_recent_max_input_buffer", "client_recent_max_input_buffer_bytes"},
     {"client_recent_max_output_buffer", "client_recent_max_output_buffer_bytes"},
-    {"cluster_stats_messages_received", "cluster_messages_received_total", Form::kCounter},
-    {"cluster_stats_messages_sent", "cluster_messages_sent_total", Form::kCounter},
+    {"cluster_stats_messages_received", "cluster_messages_received_total"},
+    {"cluster_stats_messages_sent", "cluster_messages_sent_total"},
+    {"instantaneous_ops_per_sec", "instantaneous_ops_per_second"},  // ours: promtool wants it so
     {"latest_fork_usec", "latest_fork_seconds", Form::kSecondsOfUs},
     {"loading", "loading_dump_file"},
     {"master_last_io_seconds_ago", "master_last_io_seconds_ago", Form::kOfMaster},

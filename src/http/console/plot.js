@@ -38,12 +38,12 @@ export class Plot {
   draw(view) {
     const {pen, width, height} = penOf(this.canvas);
     Object.assign(this, {view, pen, left: MARGIN.left, right: width - MARGIN.right});
-    Object.assign(this, {top: MARGIN.top, bottom: height - MARGIN.bottom});
+    Object.assign(this, {top: MARGIN.top, bottom: height - MARGIN.bottom, isEmpty: false});
     pen.font = "11px system-ui, sans-serif";
     pen.lineJoin = "round";
     this.timeAxis();
     const entries = this.paint(this, view);
-    for (const mark of view.marks) this.upright(mark.time, "faint", [2, 3]);
+    for (const mark of this.isEmpty ? [] : view.marks) this.upright(mark.time, "faint", [2, 3]);
     const pointed = view.pointer === null ? null : view.samples.find((sample) => sample.time >= view.pointer);
     if (pointed) this.upright(this.middleOf(pointed), "ink", []);
     this.writeMoment(pointed);
@@ -165,6 +165,7 @@ export class Plot {
 
   // In place of data.
   say(text) {
+    this.isEmpty = true;
     this.scale(0, 1, [0], () => "");
     this.pen.font = "13px system-ui, sans-serif";
     this.text(text, (this.left + this.right) / 2, (this.top + this.bottom) / 2, "center");
