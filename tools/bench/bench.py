@@ -29,6 +29,7 @@ import hits
 import load
 import log_disk
 import log_rows
+import observe
 import replicas
 import report
 import servers
@@ -96,7 +97,7 @@ def row_names():
     tables = (CPU_ROWS, TWO_LOOP_ROWS, ONE_LOOP_ROWS, MEMORY_ROWS, ELEMENT_ROWS, hits.ROWS)
     return ([row[0] for rows in tables for row in rows] + exchanges.ROW_NAMES +
             [row.name for row in upkeep.ROWS + log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] +
-            replicas.ROW_NAMES + cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES)
+            replicas.ROW_NAMES + cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES)
 
 
 def verdict_of(figure, must, aim):
@@ -280,6 +281,7 @@ class Bench:
         if any(map(self.wanted, tls.ROW_NAMES)):
             tls.run(self.wanted, self.ours, self.third_kind() or self.redis, self.options.rounds, self.keys(),
                     self.amount)
+        observe.run(self.wanted, self.ours, self.options.rounds, self.keys(), self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
