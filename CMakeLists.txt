@@ -347,6 +347,14 @@ add_test(NAME docs_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/docs --check $<TARGET
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(docs_fresh PROPERTIES LABELS integration)
 
+# The Helm chart, and its pod as a process; with clusters and schemas: `make chart`. The pods get a preloaded library,
+# which sanitizers do not allow.
+add_test(NAME kubernetes_yaml_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/kubernetes_yaml --check)
+if(NOT SANITIZE)
+  add_test(NAME chart COMMAND ${CMAKE_SOURCE_DIR}/tests/chart/run --quick --binary $<TARGET_FILE:cobnut>)
+  set_tests_properties(chart PROPERTIES TIMEOUT 900 LABELS install)
+endif()
+
 # Installs and packages the built server, and starts what came out. Sanitized servers are not for installing.
 if(NOT SANITIZE)
   add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/tests/install_test.py $<TARGET_FILE:cobnut>)

@@ -10,6 +10,7 @@ FUZZ_SECONDS ?= 60
 TARGETS ?= all
 TESTS ?=
 BENCH ?=
+CHART ?=
 CLUSTER ?=
 COMPAT ?=
 CRASH ?=
@@ -38,7 +39,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  cluster simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  chart cluster simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -140,6 +141,11 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 	@$(MAKE) --no-print-directory program
 	@tests/cluster/run $(CLUSTER)
 
+chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
+	@tools/setup run test npm
+	@$(MAKE) --no-print-directory program
+	@tests/chart/run $(CHART)
+
 simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with random faults, and one of 1,000 nodes
 	@tools/setup run
 	@test -f build/build.ninja || $(CMAKE) -B build
@@ -158,6 +164,7 @@ format:         ## clang-format over all C++ files, in place
 
 docs: build     ## write the generated text again: conf/, the table of redis-compat/COMMANDS.md
 	@tools/docs build/cobnut
+	@tools/kubernetes_yaml
 
 program:
 	@tools/setup run

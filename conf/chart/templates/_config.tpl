@@ -1,0 +1,49 @@
+{{/* The options that the chart sets, as YAML. values.schema.json refuses them in `config`. */}}
+{{- define "cobnut.ownOptions" -}}
+network:
+  bind: ["*", "-::*"]
+  port: {{ .Values.tls.secret | empty | ternary 6379 0 }}
+monitoring:
+  http-bind: ["*", "-::*"]
+  http-port: 9121
+process:
+  dir: /var/lib/cobnut
+persistence:
+  appendonly: {{ .Values.persistence.enabled }}
+security:
+  protected-mode: {{ .Values.password.enabled }}
+redis:
+  cluster-enabled: {{ .Values.cluster.enabled }}
+{{- if .Values.users.secret }}
+  aclfile: /run/secrets/cobnut/users.acl
+{{- end }}
+{{- if .Values.tls.secret }}
+  tls-port: 6379
+  tls-cert-file: /run/secrets/cobnut/tls.crt
+  tls-key-file: /run/secrets/cobnut/tls.key
+  tls-ca-cert-file: /run/secrets/cobnut/ca.crt
+  tls-auth-clients: {{ .Values.tls.clientCertificates | ternary "yes" "no" | quote }}
+  tls-cluster: {{ .Values.cluster.enabled }}
+  tls-replication: {{ .Values.cluster.enabled }}
+{{- end }}
+{{- if .Values.cluster.enabled }}
+  cluster-port: 16379
+  cluster-seeds: {{ include "cobnut.podsDomain" . }}:6379@16379
+  backup-count: {{ .Values.cluster.backupCount }}
+  async-backup-count: {{ .Values.cluster.asyncBackupCount }}
+  {{- if and .Values.tls.secret (not (dig "redis" "cluster-preferred-endpoint-type" "" .Values.config)) }}
+  cluster-preferred-endpoint-type: hostname  # certificates name hosts, not the changing addresses of pods
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* cobnut.toml. The number of masters is not in it, so scaling restarts no pod. */}}
+{{- define "cobnut.toml" -}}
+{{- $tables := mustMergeOverwrite (deepCopy .Values.config) (include "cobnut.ownOptions" . | fromYaml) -}}
+{{- range $table, $options := $tables -}}
+[{{ $table }}]
+{{ range $name, $value := $options -}}
+{{ include "cobnut.key" $name }} = {{ include "cobnut.literal" $value }}
+{{ end -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,33 @@
+{{/* The name of the StatefulSet and of the clients' Service. Pods and Jobs add to it, and must stay within 63 letters. */}}
+{{- define "cobnut.name" -}}
+{{- $name := contains "cobnut" .Release.Name | ternary .Release.Name (print .Release.Name "-cobnut") -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" $name) -}}
+{{- fail (printf "%q cannot name a Service: choose a release name that begins with a letter, has no dot, and is at most 43 long" $name) -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
+{{/* The DNS name of the headless Service. It gives the addresses of all pods, and POD.NAME gives that of one. */}}
+{{- define "cobnut.podsDomain" -}}
+{{- if not (regexMatch "^[a-z0-9-]+$" .Release.Namespace) -}}
+{{- fail (printf "%q is not the name of a namespace" .Release.Namespace) -}}
+{{- end -}}
+{{- printf "%s-pods.%s.svc.%s" (include "cobnut.name" .) .Release.Namespace .Values.cluster.domain -}}
+{{- end -}}
+
+{{- define "cobnut.podCount" -}}
+{{- with .Values.cluster -}}
+{{- .enabled | ternary (mul .masters (add 1 .backupCount .asyncBackupCount)) 1 -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "cobnut.labels" -}}
+app.kubernetes.io/name: cobnut
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end -}}
+
+{{/* Selects the servers, and not the pods of Jobs. */}}
+{{- define "cobnut.serverLabels" -}}
+{{ include "cobnut.labels" . }}
+app.kubernetes.io/component: server
+{{- end -}}

@@ -1,0 +1,62 @@
+{{- if .Values.cluster.enabled -}}
+{{- range $job, $hooks := dict "shrink" "pre-upgrade,pre-rollback" "settle" "post-install,post-upgrade,post-rollback" }}
+{{- with $ }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "cobnut.name" . }}-{{ $job }}
+  labels:
+    {{- include "cobnut.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ $hooks }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  activeDeadlineSeconds: {{ int .Values.cluster.jobSeconds }}
+  template:
+    metadata:
+      labels:
+        {{- include "cobnut.labels" . | nindent 8 }}
+        app.kubernetes.io/component: job
+    spec:
+      {{- include "cobnut.podSettings" . | nindent 6 }}
+      restartPolicy: OnFailure
+      containers:
+        - name: {{ $job }}
+          {{- include "cobnut.containerSettings" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              {{- .Files.Get "scripts/nodes.sh" | trim | nindent 14 }}
+              {{- .Files.Get (printf "scripts/%s.sh" $job) | trim | nindent 14 }}
+            - {{ $job }}
+          args:
+            - -p
+            - "6379"
+            {{- if .Values.tls.secret }}
+            - --tls
+            - --cacert
+            - /run/secrets/cobnut/ca.crt
+            - --cert
+            - /run/secrets/cobnut/tls.crt
+            - --key
+            - /run/secrets/cobnut/tls.key
+            {{- end }}
+          env:
+            - {name: NAME, value: {{ include "cobnut.name" . }}}
+            - {name: DOMAIN, value: {{ include "cobnut.podsDomain" . }}}
+            - {name: PODS, value: {{ include "cobnut.podCount" . | quote }}}
+            - {name: MASTERS, value: {{ quote .Values.cluster.masters }}}
+            - {name: BACKUPS, value: {{ quote .Values.cluster.backupCount }}}
+            - {name: ASYNC_BACKUPS, value: {{ quote .Values.cluster.asyncBackupCount }}}
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+            limits: {memory: 64Mi}
+          volumeMounts:
+            - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
+      volumes:
+        {{- include "cobnut.secretsVolume" . | nindent 8 }}
+{{- end }}
+{{- end }}
+{{- end }}

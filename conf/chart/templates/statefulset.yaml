@@ -1,0 +1,123 @@
+{{- $name := include "cobnut.name" . -}}
+{{- $cluster := .Values.cluster.enabled -}}
+{{- $annotations := dict "checksum/config" (include "cobnut.toml" . | sha256sum) -}}
+{{- if not .Values.serviceMonitor.enabled -}}
+{{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "cobnut.labels" . | nindent 4 }}
+spec:
+  replicas: {{ include "cobnut.podCount" . }}
+  serviceName: {{ $name }}-pods
+  # No pod waits for another: a replica is not ready without its master, which may have a higher number.
+  podManagementPolicy: Parallel
+  {{- if $cluster }}
+  # An update gives a restarted pod the time to count as a backup again, before it stops the next.
+  minReadySeconds: 10
+  {{- end }}
+  selector:
+    matchLabels:
+      {{- include "cobnut.serverLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "cobnut.entries" (mergeOverwrite (deepCopy .Values.podLabels) (include "cobnut.serverLabels" . | fromYaml)) | nindent 8 }}
+      annotations:
+        {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
+    spec:
+      {{- include "cobnut.podSettings" . | nindent 6 }}
+      terminationGracePeriodSeconds: 120  # a stop waits for the disk
+      {{- if $cluster }}
+      # The server does not know which pods share a machine, so a master must not share one with any.
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.cluster.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "cobnut.serverLabels" . | nindent 18 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "cobnut.serverLabels" . | nindent 20 }}
+          {{- end }}
+      {{- end }}
+      containers:
+        - name: cobnut
+          {{- include "cobnut.containerSettings" . | nindent 10 }}
+          command:
+            {{- if .Values.password.enabled }}
+            - sh
+            - -ec
+            - |
+              {{- .Files.Get "scripts/start.sh" | trim | nindent 14 }}
+            {{- end }}
+            - cobnut
+          args:
+            - /etc/cobnut/cobnut.toml
+            {{- if $cluster }}
+            - --cluster-announce-ip=$(POD_IP)
+            - --cluster-announce-hostname=$(POD_NAME).{{ include "cobnut.podsDomain" . }}
+          env:
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: http, containerPort: 9121}
+            {{- if $cluster }}
+            - {name: bus, containerPort: 16379}
+            {{- end }}
+          # /health/live answers 200 while the server loads its data, so no probe ends a long start.
+          startupProbe:
+            httpGet: {path: /health/live, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: {path: /health/live, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 3
+          readinessProbe:
+            httpGet: {path: /health/ready, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          resources:
+            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
+            limits: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/cobnut, readOnly: true}
+            - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
+            - {name: data, mountPath: /var/lib/cobnut}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        {{- include "cobnut.secretsVolume" . | nindent 8 }}
+  {{- if not .Values.persistence.enabled }}
+        - name: data
+          emptyDir: {}
+  {{- else }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.persistence.size }}}
+  {{- end }}

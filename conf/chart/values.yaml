@@ -1,0 +1,61 @@
+# conf/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
+
+# The image that conf/Containerfile builds.
+image:
+  repository: cobnut
+  tag: ""  # empty: appVersion of Chart.yaml
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # names of Secrets
+
+# What each pod requests, and also its limit. The server starts a thread for each processor.
+cpu: 1
+memory: 1Gi
+
+# Options of the server, by the tables of conf/reference.toml.
+config:
+  memory:
+    maxmemory: 75%  # of `memory`
+    maxmemory-policy: noeviction  # allkeys-lru makes a cache
+
+# A volume for each pod, with the data log. The log takes up to five times the size of the data.
+persistence:
+  enabled: true
+  size: 8Gi
+  storageClass: ""  # empty: the default class
+
+# You create the Secrets. So no password stands in the values, which Helm keeps with each release.
+password:
+  enabled: true  # false lets in everybody who reaches a pod
+  secret: cobnut-password
+  key: password
+users:
+  secret: ""  # its key holds an ACL file; empty: no further users
+  key: users.acl
+tls:
+  secret: ""  # has tls.crt, tls.key and ca.crt; empty: no TLS
+  clientCertificates: false  # whether clients must show a certificate
+
+# A cluster has masters * (1 + backupCount + asyncBackupCount) pods.
+cluster:
+  enabled: false
+  masters: 3
+  backupCount: 1  # replicas of each master that have a write before it is answered
+  asyncBackupCount: 0  # further replicas, for which no reply waits
+  antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
+  networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy
+  domain: cluster.local  # the DNS domain of Kubernetes
+  jobSeconds: 3600  # how long a Job may take to give out or to move slots
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+serviceMonitor:
+  enabled: false  # needs the Prometheus Operator
+  labels: {}
+  interval: 30s
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []

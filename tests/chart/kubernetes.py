@@ -1,0 +1,171 @@
+"""Plays Helm's hooks, the controllers of StatefulSets and Jobs, and DNS, for one release."""
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import ssl
+import subprocess
+import time
+from collections.abc import Callable
+
+import resp
+from manifests import NAMESPACE, Manifest, of_kind, parse, selects
+from nodes import BUS_PORT_ABOVE, reserved_ports
+from pod import Pod, Surroundings
+
+DOMAIN = f"cobnut-pods.{NAMESPACE}.svc.cluster.local"
+WAIT_SECONDS = 300.0  # for anything that has to come
+# Every sign in it means something to a shell, to redis.conf, to TOML or to Kubernetes.
+PASSWORD = "a \"b\" 'c' \\x41 $(POD_IP) `id` $HOME #\nport 1\nEND\n[é] %s"
+
+
+def until(what: str, holds: Callable[[], object]) -> None:
+    end = time.monotonic() + WAIT_SECONDS
+    while not holds():
+        assert time.monotonic() < end, f"waited in vain until {what}"
+        time.sleep(0.1)  # between two looks
+
+
+class Kubernetes:
+    def __init__(self, binary: str, folder: pathlib.Path, pace: float) -> None:
+        self.endings = contextlib.ExitStack()
+        self.port = self.endings.enter_context(reserved_ports(2))
+        self.addresses = (f"127.1.{number // 250}.{number % 250 + 1}" for number in itertools.count())
+        self.hosts = folder / "hosts"
+        self.hosts.touch()
+        (folder / "bin").mkdir()
+        (folder / "bin/cobnut").symlink_to(os.path.abspath(binary))
+        # nss_wrapper passes names that the file lacks to the C library. Without attempts, that asks no name server.
+        environment = {"PATH": f"{folder}/bin:/usr/bin:/bin", "LD_PRELOAD": "libnss_wrapper.so",
+                       "NSS_WRAPPER_HOSTS": str(self.hosts), "RES_OPTIONS": "attempts:0"}
+        # A line break ends the file, as when an editor has written it.
+        secrets = {"cobnut-password": {"password": PASSWORD.encode() + b"\n"}}
+        self.around = Surroundings(folder, {}, secrets, environment, pace)
+        self.manifests: list[Manifest] = []
+        self.pods: dict[int, Pod] = {}  # of the StatefulSet, by their numbers
+        self.tls: ssl.SSLContext | None = None  # for clients
+
+    def create_certificate(self, secret: str) -> None:
+        """A Secret as cert-manager makes it, for the names of all pods. Clients use TLS from now on."""
+        key, certificate = self.around.folder / "tls.key", self.around.folder / "tls.crt"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                        "-subj", "/CN=cobnut", "-addext", f"subjectAltName=DNS:*.{DOMAIN}", "-keyout", str(key),
+                        "-out", str(certificate)], check=True, capture_output=True)
+        self.around.secrets[secret] = {"tls.key": key.read_bytes(), "tls.crt": certificate.read_bytes(),
+                                       "ca.crt": certificate.read_bytes()}
+        self.tls = ssl.create_default_context(cafile=certificate)
+        self.tls.load_cert_chain(certificate, key)
+
+    def on_free_ports(self, text: str) -> list[Manifest]:
+        """Other programs of this machine may listen on the chart's ports, at every address."""
+        ports = {"6379": self.port, "9121": self.port + 1, "16379": self.port + BUS_PORT_ABOVE}
+        return parse(re.sub(r"\b(6379|9121|16379)\b", lambda found: str(ports[found[0]]), text))
+
+    def apply(self, manifests: list[Manifest]) -> None:
+        """As `kubectl apply` and `kubectl rollout status`, except that it does not wait for new pods."""
+        self.manifests = manifests
+        self.around.config_maps.update({one["metadata"]["name"]: one["data"] for one in of_kind(manifests, "ConfigMap")})
+        spec = self.stateful_set()["spec"]
+        assert spec["podManagementPolicy"] == "Parallel"
+        surplus = [number for number in self.pods if number >= spec["replicas"]]
+        self.delete_pods(surplus)
+        self.create_missing_pods()
+        for number in sorted(self.pods, reverse=True):
+            if self.pods[number].template != spec["template"]:
+                self.await_ready(spec.get("minReadySeconds", 0))
+                self.delete_pods([number])
+                self.create_missing_pods()
+
+    def release(self, text: str) -> None:
+        """As `helm upgrade --install --wait`."""
+        manifests = self.on_free_ports(text)
+        action = "upgrade" if self.manifests else "install"
+        self.run_hooks(manifests, f"pre-{action}")
+        self.apply(manifests)
+        self.await_ready()
+        self.run_hooks(manifests, f"post-{action}")
+        self.await_ready()
+
+    def run_hooks(self, manifests: list[Manifest], hook: str) -> None:
+        for job in of_kind(manifests, "Job"):
+            if hook in job["metadata"]["annotations"]["helm.sh/hook"].split(","):
+                pod = self.start_pod(job["metadata"]["name"], job["spec"]["template"], {})
+                until(f"the Job {pod.name} is complete", lambda: not pod.is_alive() or pod.starts > 1)
+                assert pod.starts == 1 and pod.process and pod.process.returncode == 0, f"the Job {pod.name} has failed"
+
+    def stateful_set(self) -> Manifest:
+        (found,) = of_kind(self.manifests, "StatefulSet")
+        return found
+
+    def start_pod(self, name: str, template: Manifest, claims: dict[str, pathlib.Path]) -> Pod:
+        """Each pod gets a new address, as in Kubernetes."""
+        pod = Pod(name, next(self.addresses), template, claims, self.around)
+        self.endings.callback(pod.delete, grace=False)
+        pod.start()
+        return pod
+
+    def create_missing_pods(self) -> None:
+        spec = self.stateful_set()["spec"]
+        for number in set(range(spec["replicas"])) - set(self.pods):
+            name = f"{self.stateful_set()['metadata']['name']}-{number}"
+            claims = [claim["metadata"]["name"] for claim in spec.get("volumeClaimTemplates", [])]
+            self.pods[number] = self.start_pod(name, spec["template"],
+                                               {claim: self.around.folder / f"{claim}-{name}" for claim in claims})
+        self.publish_names()
+
+    def delete_pods(self, numbers: list[int], grace: bool = True) -> None:
+        """All of them at once. Their claims stay."""
+        for number in numbers:
+            self.pods[number].deleted.set()
+            if not grace:
+                self.pods[number].kill()
+        for number in numbers:
+            self.pods[number].delete()
+        self.pods = {number: pod for number, pod in self.pods.items() if number not in numbers}
+        self.publish_names()
+
+    def publish_names(self) -> None:
+        """The records of the StatefulSet's headless Service."""
+        name = self.stateful_set()["spec"]["serviceName"]
+        (service,) = [one["spec"] for one in of_kind(self.manifests, "Service") if one["metadata"]["name"] == name]
+        assert service["clusterIP"] == "None" and service["publishNotReadyAddresses"]
+        domain = f"{name}.{NAMESPACE}.svc.cluster.local"
+        fresh = self.hosts.with_suffix(".new")
+        fresh.write_text("".join(f"{pod.address} {pod.name}.{domain}\n{pod.address} {domain}\n"
+                                 for pod in self.pods.values()
+                                 if selects(service["selector"], pod.template["metadata"]["labels"])))
+        # nss_wrapper reads the file again when its time has changed by a whole second.
+        changed = self.hosts.stat().st_mtime + 1
+        os.utime(fresh, (changed, changed))
+        fresh.replace(self.hosts)
+
+    def await_ready(self, for_seconds: float = 0) -> None:
+        until("all pods are ready", lambda: all(pod.is_ready(for_seconds) for pod in self.pods.values()))
+
+    def connect(self, host: str) -> resp.Client:
+        """A client that has given the password. The host is the address or the name of a pod."""
+        pods = [pod for pod in list(self.pods.values()) if host in (pod.address, f"{pod.name}.{DOMAIN}")]
+        if not pods:
+            raise ConnectionError(f"no pod is at {host}")
+        client = resp.Client(self.port, pods[0].address)
+        try:
+            if self.tls:
+                client.file.close()
+                client.socket = self.tls.wrap_socket(client.socket, server_hostname=f"{pods[0].name}.{DOMAIN}")
+                client.file = client.socket.makefile("rb")
+            reply = client.call("AUTH", PASSWORD)
+            assert reply == b"OK", f"AUTH at {host}: {reply!r}"
+        except BaseException:
+            client.close()
+            raise
+        return client
+
+    def ask(self, number: int, *words: object) -> object:
+        with contextlib.closing(self.connect(self.pods[number].address)) as client:
+            return client.call(*words)
+
+    def describe(self) -> str:
+        """The end of each log, for the report of a failure."""
+        return "\n".join(line for log in sorted(self.around.folder.glob("*.log"))
+                         for line in [f"--- {log.stem}", *log.read_text(errors="replace").splitlines()[-8:]])

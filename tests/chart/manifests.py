@@ -1,0 +1,42 @@
+"""The manifests that helm renders from the chart, and those of conf/kubernetes.yaml."""
+import json
+import pathlib
+import subprocess
+from typing import Any
+
+import yaml
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+CHART = ROOT / "conf/chart"
+NAMESPACE = "shop"
+
+Manifest = dict[str, Any]
+Values = dict[str, Any]
+
+
+def helm(*words: object, values: Values | None = None) -> subprocess.CompletedProcess[str]:
+    # Helm reads values as YAML, which has no pairs of surrogates. So PyYAML writes them, and not json.
+    return subprocess.run([ROOT / "tools/helm", *map(str, words), *([] if values is None else ["--values", "-"])],
+                          input=yaml.safe_dump(values, default_style='"'), capture_output=True, text=True, check=False)
+
+
+def render(values: Values, release: str = "cobnut") -> str:
+    run = helm("template", release, CHART, "--namespace", NAMESPACE, values=values)
+    assert run.returncode == 0, f"helm refuses {json.dumps(values)}: {run.stderr}"
+    return run.stdout
+
+
+def without_helm() -> str:
+    return (ROOT / "conf/kubernetes.yaml").read_text(encoding="utf-8")
+
+
+def parse(text: str) -> list[Manifest]:
+    return [manifest for manifest in yaml.safe_load_all(text) if manifest]
+
+
+def of_kind(manifests: list[Manifest], kind: str) -> list[Manifest]:
+    return [manifest for manifest in manifests if manifest["kind"] == kind]
+
+
+def selects(selector: dict[str, str], labels: dict[str, str]) -> bool:
+    return selector.items() <= labels.items()

@@ -1,0 +1,174 @@
+"""What a kubelet does for one pod: it lays out volumes, starts the container, asks its probes, and starts it again.
+
+A container is a process of this machine. It differs from a real one in three ways:
+- Each mount is a folder, whose path replaces that of the mount in the command and in the files of ConfigMaps.
+- The pod has a loopback address of its own. It replaces "every address" in these files, and connections leave from it.
+- Users, rights and limits of memory are not applied.
+"""
+import collections
+import http.client
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import threading
+import time
+from typing import NamedTuple
+
+from manifests import Manifest
+
+EVERY_ADDRESS = '["*","-::*"]'
+BACK_OFF_SECONDS = 10  # before a container starts again
+
+
+class Surroundings(NamedTuple):
+    """What all pods get."""
+
+    folder: pathlib.Path
+    config_maps: dict[str, dict[str, str]]
+    secrets: dict[str, dict[str, bytes]]
+    environment: dict[str, str]
+    pace: float  # periods of probes and pauses are multiplied by it; timeouts are not
+
+
+class Probe:
+    """One probe during one life of the container."""
+
+    def __init__(self, spec: Manifest, address: str, ports: dict[str, int], pace: float) -> None:
+        self.spec = spec
+        self.target = (address, ports[spec["httpGet"]["port"]])
+        self.period = spec["periodSeconds"] * pace
+        self.due = time.monotonic() + spec.get("initialDelaySeconds", 0) * pace
+        self.failures = 0
+
+    def ask(self) -> bool | None:
+        """Whether the probe passes. None if it is not due."""
+        if time.monotonic() < self.due:
+            return None
+        self.due = time.monotonic() + self.period
+        connection = http.client.HTTPConnection(*self.target, timeout=self.spec["timeoutSeconds"])
+        try:
+            connection.request("GET", self.spec["httpGet"]["path"],
+                               headers={"User-Agent": "kube-probe/1.33", "Accept": "*/*", "Connection": "close"})
+            passed = 200 <= connection.getresponse().status < 400
+        except (OSError, http.client.HTTPException):
+            passed = False
+        finally:
+            connection.close()
+        self.failures = 0 if passed else self.failures + 1
+        return passed
+
+    def has_failed(self) -> bool:
+        return self.failures >= self.spec["failureThreshold"]
+
+
+class Pod(threading.Thread):
+    def __init__(self, name: str, address: str, template: Manifest, claims: dict[str, pathlib.Path],
+                 around: Surroundings) -> None:
+        super().__init__(name=name, daemon=True)
+        self.address = address
+        self.template = template
+        self.spec = template["spec"]
+        (self.container,) = self.spec["containers"]
+        self.ports = {port["name"]: port["containerPort"] for port in self.container.get("ports", [])}
+        self.around = around
+        self.log = around.folder / f"{name}.log"
+        self.mounts = {mount["mountPath"]: claims.get(mount["name"], around.folder / address / mount["name"])
+                       for mount in self.container["volumeMounts"]}
+        self.process: subprocess.Popen[bytes] | None = None
+        self.ready_since: float | None = None
+        self.starts = 0
+        self.ended_by_probes = 0
+        self.answers: collections.Counter[tuple[str, bool]] = collections.Counter()  # by probe and outcome
+        self.deleted = threading.Event()
+        self.lay_out_volumes()
+
+    def localized(self, text: str) -> str:
+        text = re.sub("|".join(map(re.escape, self.mounts)), lambda found: str(self.mounts[found[0]]), text)
+        return text.replace(EVERY_ADDRESS, f'["{self.address}"]')
+
+    def files_of(self, volume: Manifest) -> dict[str, bytes]:
+        if "configMap" in volume:
+            data = self.around.config_maps[volume["configMap"]["name"]]
+            return {name: self.localized(text).encode() for name, text in data.items()}
+        if "projected" in volume:
+            secrets = [source["secret"] for source in volume["projected"]["sources"]]
+            return {item["path"]: self.around.secrets[secret["name"]][item["key"]]
+                    for secret in secrets for item in secret["items"]}
+        assert "emptyDir" in volume, f"no such kind of volume: {volume}"
+        return {}
+
+    def lay_out_volumes(self) -> None:
+        for folder in self.mounts.values():
+            folder.mkdir(parents=True, exist_ok=True)
+        for volume in self.spec["volumes"]:
+            for name, content in self.files_of(volume).items():
+                (self.around.folder / self.address / volume["name"] / name).write_bytes(content)
+
+    def start_container(self) -> subprocess.Popen[bytes]:
+        fields = {"status.podIP": self.address, "metadata.name": self.name}
+        variables = {row["name"]: row["value"] if "value" in row else fields[row["valueFrom"]["fieldRef"]["fieldPath"]]
+                     for row in self.container.get("env", [])}
+
+        def expanded(word: str) -> str:  # as Kubernetes does: $$ is a dollar, and an unknown $(NAME) stays
+            return re.sub(r"\$\$|\$\(([^)]*)\)", lambda found: "$" if found[1] is None else
+                          variables.get(found[1], found[0]), word)
+
+        words = [self.localized(expanded(word)) for word in self.container["command"] + self.container["args"]]
+        if self.ports:
+            words.append(f"--bind-source-addr={self.address}")
+        with open(self.log, "ab") as log:
+            return subprocess.Popen(words, env=self.around.environment | variables, cwd=self.around.folder / self.address,
+                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def watch(self, process: subprocess.Popen[bytes]) -> None:
+        """Returns when the container has ended, or has to."""
+        probes = {kind: Probe(self.container[kind + "Probe"], self.address, self.ports, self.around.pace)
+                  for kind in ("startup", "liveness", "readiness") if kind + "Probe" in self.container}
+        while process.poll() is None and not self.deleted.wait(0.02):
+            for kind in ["startup"] if "startup" in probes else list(probes):
+                passed = probes[kind].ask()
+                if passed is None:
+                    continue
+                self.answers[kind, passed] += 1
+                if kind == "startup" and passed:
+                    del probes[kind]
+                elif kind == "readiness" and passed:
+                    self.ready_since = self.ready_since or time.monotonic()
+                elif kind == "readiness" and probes[kind].has_failed():
+                    self.ready_since = None
+                elif probes[kind].has_failed():
+                    self.ended_by_probes += 1
+                    return
+
+    def run(self) -> None:
+        while not self.deleted.is_set():
+            self.process = process = self.start_container()
+            self.starts += 1
+            self.watch(process)
+            self.ready_since = None
+            process.terminate()
+            try:
+                process.wait(self.spec.get("terminationGracePeriodSeconds", 30))
+            except subprocess.TimeoutExpired:
+                self.kill()
+            if process.wait() == 0 and self.spec.get("restartPolicy") == "OnFailure":
+                return
+            self.deleted.wait(BACK_OFF_SECONDS * self.around.pace)
+
+    def is_ready(self, for_seconds: float = 0) -> bool:
+        since = self.ready_since
+        return since is not None and time.monotonic() - since >= for_seconds
+
+    def kill(self) -> None:
+        """Ends all processes of the container at once, as the kernel does when memory runs out."""
+        if self.process and self.process.poll() is None:
+            os.killpg(self.process.pid, signal.SIGKILL)
+            self.process.wait()
+
+    def delete(self, grace: bool = True) -> None:
+        self.deleted.set()
+        if not grace:
+            self.kill()
+        self.join()

@@ -1,0 +1,123 @@
+"""Checks of the rendered text. They start no pod."""
+import json
+import re
+import shutil
+import subprocess
+import tomllib
+
+from kubernetes import Kubernetes
+from manifests import CHART, ROOT, Manifest, Values, helm, of_kind, parse, render, selects, without_helm
+
+EVERYTHING: Values = {
+    "image": {"repository": "registry.example:5000/shop/cobnut", "tag": "1", "pullSecrets": ["registry"]},
+    "cpu": 0.5, "persistence": {"storageClass": "fast"}, "users": {"secret": "users"},
+    "tls": {"secret": "certificate", "clientCertificates": True},
+    "cluster": {"enabled": True, "masters": 4, "backupCount": 2, "asyncBackupCount": 1, "antiAffinity": "preferred"},
+    "service": {"annotations": {"a": "b"}}, "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
+    "podAnnotations": {"a": "b"}, "podLabels": {"a": "b"}, "nodeSelector": {"disk": "ssd"},
+    "tolerations": [{"key": "cache", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 1000000}]}
+FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
+                       {"cluster": {"enabled": True}}, EVERYTHING]
+# Values, and what the error must say.
+REFUSED: list[tuple[Values, str]] = [
+    ({"replicas": 2}, "replicas"),
+    ({"cluster": {"enabled": True, "masters": 2}}, "most masters must be left"),
+    ({"cluster": {"enabled": True}, "persistence": {"enabled": False}}, "keeps its id"),
+    ({"cluster": {"enabled": True}, "service": {"type": "LoadBalancer"}}, "redirect clients"),
+    ({"cluster": {"enabled": True}, "config": {"rename-command": {"config": ""}}}, "Jobs need the commands"),
+    ({"config": {"security": {"requirepass": "x"}}}, "no password belongs in a ConfigMap"),
+    ({"config": {"user": {"alice": "on >x"}}}, "users.secret"),
+    ({"config": {"network": {"port": 7000}}}, "the chart sets it"),
+    ({"config": {"network]\n[log": {}}}, "pattern"),
+    ({"config": {"memory": {"maxmemory": 2 ** 60}}}, "rounds larger numbers"),
+    ({"config": {"memory": {"maxmemory": {"a": 1}}}}, "maxmemory"),
+    ({"memory": "1Gi}\n"}, "memory"),
+    ({"password": {"secret": "a\nb: c"}}, "secret")]
+TEXTS = ["", "yes", "null", "1e3", "a: b", "- a", "# a", "'\"\\", "\n---\nkind: Secret\n", "\n[log]\nlogfile = 'x'",
+         "{{ fail 1 }}", "<no value>", "*a &b !c %d", "\0\a\t\r\x1b\x7f", "\x85\x9f\u2028\ufeff\uffff", "é\U0001f330"]
+NPM_FOLDER = ROOT / ".cache/chart"
+
+
+def lint(_: Kubernetes) -> None:
+    """helm lint accepts each form, and the parts of each find each other"""
+    for values in FORMS:
+        run = helm("lint", "--strict", CHART, values=values)
+        assert run.returncode == 0, run.stdout + run.stderr
+        check_selectors(parse(render(values, release="shop")))
+    assert of_kind(parse(render(EVERYTHING)), "StatefulSet")[0]["spec"]["replicas"] == 16
+    version = re.findall(r'kCobnutVersion\[\] = (".*")', (ROOT / "src/base/version.h").read_text())[0]
+    assert f"appVersion: {version}" in (CHART / "Chart.yaml").read_text(), f"Chart.yaml must name {version}"
+
+
+def check_selectors(manifests: list[Manifest]) -> None:
+    """Each selects the servers, and no pod of a Job."""
+    servers = of_kind(manifests, "StatefulSet")[0]["spec"]["template"]["metadata"]["labels"]
+    jobs = [job["spec"]["template"]["metadata"]["labels"] for job in of_kind(manifests, "Job")]
+    for manifest in manifests:
+        spec = manifest.get("spec", {})
+        if selector := spec.get("selector") or spec.get("podSelector"):
+            labels = selector.get("matchLabels", selector)
+            assert selects(labels, servers) and not any(selects(labels, job) for job in jobs), manifest
+    for monitor in of_kind(manifests, "ServiceMonitor"):
+        (service,) = [one for one in of_kind(manifests, "Service")
+                      if selects(monitor["spec"]["selector"]["matchLabels"], one["metadata"]["labels"])]
+        assert monitor["spec"]["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
+
+
+def refusals(_: Kubernetes) -> None:
+    """wrong values and names are refused, with the reason"""
+    for values, reason in REFUSED:
+        run = helm("template", "cobnut", CHART, values=values)
+        assert run.returncode != 0 and reason in run.stderr, f"{values}: {run.stderr}"
+    for name in ("7up", "a.b", "a" * 44):
+        assert "cannot name a Service" in helm("template", name, CHART).stderr, name
+
+
+def literals(_: Kubernetes) -> None:
+    """no text of a user is taken for syntax of YAML or TOML"""
+    texts = {text: text for text in TEXTS}
+    table = texts | {"list": TEXTS, "large": 2 ** 53 - 1, "million": 1000000, "real": 12.5, "off": False}
+    manifests = parse(render({"config": {"trial": table}, "podAnnotations": texts, "podLabels": texts,
+                              "nodeSelector": texts, "tolerations": [texts], "service": {"annotations": texts},
+                              "serviceMonitor": {"enabled": True, "labels": texts}}))
+    assert len(manifests) == 5
+    read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])["trial"]
+    assert json.dumps(read, sort_keys=True) == json.dumps(table, sort_keys=True), read
+    pod = of_kind(manifests, "StatefulSet")[0]["spec"]["template"]
+    for found in (pod["metadata"]["annotations"], pod["metadata"]["labels"], pod["spec"]["nodeSelector"],
+                  pod["spec"]["tolerations"][0], of_kind(manifests, "Service")[0]["metadata"]["annotations"],
+                  of_kind(manifests, "ServiceMonitor")[0]["metadata"]["labels"]):
+        assert selects(texts, found), found
+
+
+def typed_program(manifests: list[Manifest]) -> str:
+    """TypeScript with each manifest as a typed constant. tsc finds unknown fields, and validate() wrong values."""
+    imports, lines = set(), []
+    for manifest in manifests:
+        kind, version = manifest["kind"], manifest["apiVersion"]
+        package = "@kubernetes-models/prometheus-operator" if kind == "ServiceMonitor" else "kubernetes-models"
+        imports.add(f'import {{ {kind}, I{kind} }} from "{package}/{version}/{kind}";')
+        lines.append(f"{{ const data: I{kind} = {json.dumps(manifest, indent=1)}; new {kind}(data).validate(); }}")
+    return "\n".join([*sorted(imports), *lines])
+
+
+def schemas(_: Kubernetes) -> str:
+    """the manifests of each form pass the schemas of npm's kubernetes-models; a wrong one does not"""
+    def run(*words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(words, cwd=NPM_FOLDER, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              check=False)
+
+    NPM_FOLDER.mkdir(parents=True, exist_ok=True)
+    shutil.copy(ROOT / "tests/chart/package.json", NPM_FOLDER)
+    installed = run("npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts")
+    assert installed.returncode == 0, installed.stdout
+    good = [manifest for text in (without_helm(), *map(render, FORMS)) for manifest in parse(text)]
+    wrong = parse(without_helm().replace("fsGroup:", "fsGrup:").replace("replicas: 1", "replicas: 1.5"))
+    (NPM_FOLDER / "good.ts").write_text(typed_program(good))
+    (NPM_FOLDER / "wrong.ts").write_text(typed_program(wrong))
+    compiled = run("node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "good.ts", "wrong.ts")
+    assert "good.ts" not in compiled.stdout and "fsGrup" in compiled.stdout, compiled.stdout
+    validated = run("node", "good.js")
+    assert validated.returncode == 0, validated.stdout
+    assert "replicas must be integer" in run("node", "wrong.js").stdout
+    return f"{len(good)} manifests"
