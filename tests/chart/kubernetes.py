@@ -65,7 +65,8 @@ class Kubernetes:
     def apply(self, manifests: list[Manifest]) -> None:
         """As `kubectl apply` and `kubectl rollout status`, except that it does not wait for new pods."""
         self.manifests = manifests
-        self.around.config_maps.update({one["metadata"]["name"]: one["data"] for one in of_kind(manifests, "ConfigMap")})
+        for config_map in of_kind(manifests, "ConfigMap"):
+            self.around.config_maps[config_map["metadata"]["name"]] = config_map["data"]
         spec = self.stateful_set()["spec"]
         assert spec["podManagementPolicy"] == "Parallel"
         surplus = [number for number in self.pods if number >= spec["replicas"]]

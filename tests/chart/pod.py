@@ -119,8 +119,8 @@ class Pod(threading.Thread):
         if self.ports:
             words.append(f"--bind-source-addr={self.address}")
         with open(self.log, "ab") as log:
-            return subprocess.Popen(words, env=self.around.environment | variables, cwd=self.around.folder / self.address,
-                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+            return subprocess.Popen(words, env=self.around.environment | variables, start_new_session=True,
+                                    cwd=self.around.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def watch(self, process: subprocess.Popen[bytes]) -> None:
         """Returns when the container has ended, or has to."""
