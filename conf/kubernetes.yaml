@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 1f01b483874667a1
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: c4ee8cf678eb3ce6
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -29,11 +29,12 @@ redis:
 {{- if .Values.cluster.enabled }}
   cluster-port: 16379
   cluster-seeds: {{ include "cobnut.podsDomain" . }}:6379@16379
-  backup-count: {{ .Values.cluster.backupCount }}
-  async-backup-count: {{ .Values.cluster.asyncBackupCount }}
   {{- if and .Values.tls.secret (not (dig "redis" "cluster-preferred-endpoint-type" "" .Values.config)) }}
   cluster-preferred-endpoint-type: hostname  # certificates name hosts, not the changing addresses of pods
   {{- end }}
+backups:
+  backup-count: {{ .Values.cluster.backupCount }}
+  async-backup-count: {{ .Values.cluster.asyncBackupCount }}
 {{- end }}
 {{- end -}}
 
