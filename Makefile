@@ -11,6 +11,7 @@ TARGETS ?= all
 TESTS ?=
 BACKUPS ?=
 BENCH ?=
+CHART ?=
 CLUSTER ?=
 TLS ?=
 COMPAT ?=
@@ -40,7 +41,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  backups chart cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -148,11 +149,15 @@ tls:            ## TLS with clients, replicas and clusters, also beside Redis an
 	@$(MAKE) --no-print-directory program
 	@tests/tls/run $(TLS)
 
-.PHONY: backups
 backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/backups/run $(BACKUPS)
+
+chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
+	@tools/setup run test npm
+	@$(MAKE) --no-print-directory program
+	@tests/chart/run $(CHART)
 
 simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with faults, one of 1,000 nodes, a million walks of backups
 	@tools/setup run
@@ -172,6 +177,7 @@ format:         ## clang-format over all C++ files, in place
 
 docs: build     ## write the generated text again: conf/, the table of redis-compat/COMMANDS.md
 	@tools/docs build/cobnut
+	@tools/kubernetes_yaml
 
 program:
 	@tools/setup run
