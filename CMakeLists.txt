@@ -334,7 +334,7 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
-         move_slots move_granted --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
+         move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.

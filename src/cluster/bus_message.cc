@@ -72,7 +72,7 @@ void write_header(const BusMessage& message, size_t bytes, Writer& out) {
   out.text(message.ip, kAddressBytes);
   out.number(static_cast<uint16_t>(message.extensions.size()));
   out.bytes(kOwnMark);
-  out.number(message.lacks_data ? kLacksData : uint8_t{0});
+  out.number(static_cast<uint8_t>((message.lacks_data ? kLacksData : 0) | message.scaling_flags));
   out.text({}, kReservedBytes - kOwnMark.size() - 1);
   out.number(message.other_port);
   out.number(message.bus_port);
@@ -162,6 +162,7 @@ ReadError read_message(Bytes raw, BusMessage* message) {
   message->ip = text_at(raw, 2168, kAddressBytes);
   message->is_cobnut = raw.substr(2216).starts_with(kOwnMark);
   message->lacks_data = message->is_cobnut && (raw[2221] & kLacksData) != 0;
+  message->scaling_flags = message->is_cobnut ? raw[2221] & scaling_flag::kAll : 0;
   message->other_port = number_at<uint16_t>(raw, 2246);
   message->bus_port = number_at<uint16_t>(raw, 2248);
   message->flags = number_at<uint16_t>(raw, 2250);

@@ -41,6 +41,15 @@ constexpr uint8_t kForced = 2;  // vote although the master lives
 constexpr uint8_t kExtensions = 4;
 }  // namespace message_flag
 
+// What a node of Cobnut shows of its part in state/scaling.h.
+namespace scaling_flag {
+constexpr uint8_t kBalances = 4;
+constexpr uint8_t kMoves = 32;  // slots move from or to it
+constexpr uint8_t kLeaves = 64;
+constexpr uint8_t kHasLeft = 128;  // the others shall forget it
+constexpr uint8_t kAll = kBalances | kMoves | kLeaves | kHasLeft;
+}  // namespace scaling_flag
+
 // Type 4 is never sent or read: it is a secret to Redis 8, and an address to Valkey.
 enum class ExtensionType : uint16_t {
   kHostname = 0,   // text, ended by a zero
@@ -80,6 +89,7 @@ struct BusMessage {
   bool is_down = false;     // the cluster, as the sender sees it
   bool is_cobnut = false;   // write_message() always says so, in bytes that the others ignore
   bool lacks_data = false;  // only Cobnut says this
+  uint8_t scaling_flags = 0;
 
   std::vector<Gossip> gossip;         // in heartbeats
   std::vector<Extension> extensions;  // the same

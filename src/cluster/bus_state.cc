@@ -12,6 +12,7 @@
 #include "cluster/state/outbox.h"
 #include "cluster/state/replica_migration.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/scaling.h"
 #include "cluster/state/serving.h"
 #include "cluster/state/slot_owners.h"
 #include "cluster/state/views.h"
@@ -25,6 +26,8 @@ class BusState::Parts {
 
   void step(const Input& input) {
     std::visit([this](const auto& what) { take(what); }, input);
+    if (std::optional<ClusterOrder> own = scaling_.take(bus, input))
+      carry_out(bus, election_, manual_, {0, std::move(*own)});
     if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
   }
   void configure(const BusSettings& settings);
@@ -53,6 +56,8 @@ class BusState::Parts {
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
   void take(const input::Saved& saved);
   void take(const BusSettings& settings);
+  void take(const input::LookedUp&) {}  // only for scaling_
+  void take(const input::Stop&) {}
 
   void take_header(Node& sender, const BusMessage& message);
   void take_body(Node& sender, LinkId link, const BusMessage& message);
@@ -64,6 +69,7 @@ class BusState::Parts {
   Serving serving_;
   Duties duties_;
   Backups backups_;
+  Scaling scaling_;
   std::optional<action::Serve> serve_;  // as it was last told
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
@@ -178,6 +184,7 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.heard_ms = bus.now_ms;
   sender.offset = message.offset;
   sender.make = message.is_cobnut ? Node::Make::kCobnut : Node::Make::kOther;
+  sender.scaling_flags = message.scaling_flags;
   // The flag means more for a master, so it does not count in a message from its time as a replica.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {

@@ -12,8 +12,10 @@
 #include "base/log.h"
 #include "cluster/backups/gate.h"
 #include "cluster/bus_message.h"
+#include "config/seeds.h"
 #include "executor/backup_state.h"
 #include "executor/cluster_view.h"
+#include "executor/slot_mover.h"
 #include "shard/slot_states.h"
 
 namespace cobnut::cluster {
@@ -27,6 +29,7 @@ struct BusSettings {
 
   std::string announced_ip;  // empty: the node learns its IP from its links
   std::string hostname, name;
+  std::vector<Seed> seeds;
   uint16_t port = 0, bus_port = 0;  // as they are announced
   int64_t node_timeout_ms = 15'000;
   int64_t ping_interval_ms = 0;  // 0: half of the node timeout
@@ -61,6 +64,7 @@ struct Tick {
   bool has_keys = false;
   bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
   CopyFacts copy;
+  size_t moves_active = 0;  // atomic moves of slots, from or to this node
 };
 // A link of Actions::connects is open now.
 struct Connected {
@@ -92,6 +96,13 @@ struct Publish {
 struct WritesPaused {
   uint64_t offset;
 };
+// The addresses of one of Actions::look_ups. A look-up that fails needs no input.
+struct LookedUp {
+  Seed seed;
+  std::vector<std::string> ips;
+};
+// The process is about to end, and waits for Actions::may_stop.
+struct Stop {};
 // The outcome of Actions::saves. After a failure the node neither votes nor asks for votes, and
 // tries to save once a second.
 struct Saved {
@@ -99,9 +110,10 @@ struct Saved {
 };
 }  // namespace input
 
-using Input = std::variant<input::Start, input::End, input::Tick, input::Connected, input::Accepted,
-                           input::Closed, input::Received, input::Order, input::Publish,
-                           input::WritesPaused, input::Saved, BusSettings>;
+using Input =
+    std::variant<input::Start, input::End, input::Tick, input::Connected, input::Accepted,
+                 input::Closed, input::Received, input::Order, input::Publish, input::WritesPaused,
+                 input::LookedUp, input::Stop, input::Saved, BusSettings>;
 
 namespace action {
 struct Log {
@@ -161,6 +173,7 @@ struct Actions {
   std::vector<action::Connect> connects;
   std::vector<LinkId> closes;
   std::vector<action::Deliver> deliveries;
+  std::vector<Seed> look_ups;
   std::optional<BackupFacts> backups;  // for INFO
   bool changes_view = false;           // in more than times, offsets and counters
 
@@ -179,6 +192,8 @@ struct Actions {
   std::optional<int64_t> pause_writes_until_ms;  // 0: the pause ends
   std::vector<action::Send> sends;
   std::vector<action::Answer> answers;
+  std::optional<MoveOrder> gift;  // these slots begin to move
+  bool may_stop = false;
 };
 
 }  // namespace cobnut::cluster

@@ -4,6 +4,7 @@
 
 #include "config/enum_field.h"
 #include "config/option_checks.h"
+#include "config/seeds.h"
 
 namespace cobnut {
 namespace {
@@ -20,6 +21,15 @@ const Option kTable[] = {
      .field = &Options::cluster_config_file,
      .doc = "File in dir in which the node keeps its id and what it knows of the cluster. Each "
             "node needs its own."},
+    {.table = "redis",
+     .name = "cluster-seeds",
+     .field = &Options::cluster_seeds,
+     .runtime = true,
+     .ours = true,
+     .words = true,
+     .check = check_seeds,
+     .doc = "Other nodes, each as host:port or host:port@bus-port. With them a node joins, finds "
+            "lost nodes and balances slots by itself."},
     {.table = "redis",
      .name = "cluster-port",
      .field = &Options::cluster_port,

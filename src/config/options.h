@@ -137,6 +137,7 @@ struct Options {
   // cluster
   bool cluster_enabled = false;
   std::string cluster_config_file = "nodes.conf";
+  std::string cluster_seeds;                       // config/seeds.h reads it
   int64_t cluster_port = 0;                        // 0: `port` + 10,000
   int64_t cluster_node_timeout = 15000;            // milliseconds
   int64_t cluster_ping_interval = 0;               // milliseconds; 0: half of the node timeout

@@ -6,6 +6,7 @@
 #include "config/maxmemory_doubts.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
+#include "config/seeds.h"
 #include "config/toml.h"
 
 namespace cobnut {
@@ -139,6 +140,8 @@ void ConfigReading::finish() {
   if (options.cluster_enabled) check_cluster_mode(*this);
   if (const Bytes name = backups_without_cluster(options); !name.empty())
     refuse(name, kBackupsNeedCluster);
+  if (!options.cluster_seeds.empty() && !options.cluster_enabled)
+    refuse("cluster-seeds", kSeedsNeedCluster);
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

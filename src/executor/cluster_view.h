@@ -120,6 +120,7 @@ struct Replicate {
 struct Failover {
   enum class How : uint8_t { kAgreed, kForce, kTakeover } how;
 };
+struct Leave {};
 struct Reset {
   bool is_hard;
   bool has_keys;
@@ -150,7 +151,7 @@ struct SetConfigEpoch {
 };
 struct SaveConfig {};
 
-using Any = std::variant<Meet, Forget, Replicate, Failover, Reset, AddSlots, DeleteSlots,
+using Any = std::variant<Meet, Forget, Replicate, Failover, Leave, Reset, AddSlots, DeleteSlots,
                          FlushSlots, SetSlot, TakeSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
 }  // namespace cluster_order
 using ClusterOrder = cluster_order::Any;

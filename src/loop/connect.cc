@@ -99,4 +99,17 @@ Result<int> begin_connecting(const ConnectTo& to) {
 
 bool is_address(const std::string& host) { return look_up(host, "0", AI_NUMERICHOST).ok(); }
 
+Result<std::vector<std::string>> addresses_of(const std::string& host) {
+  auto addresses = look_up(host, "0", 0);
+  if (!addresses.ok()) return Error{addresses.error()};
+  std::vector<std::string> texts;
+  for (const addrinfo* at = addresses->get(); at != nullptr; at = at->ai_next) {
+    char text[NI_MAXHOST];
+    if (getnameinfo(at->ai_addr, at->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST) ==
+        0)
+      texts.emplace_back(text);
+  }
+  return texts;
+}
+
 }  // namespace cobnut

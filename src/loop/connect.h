@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 
@@ -22,5 +23,7 @@ Result<int> connect_tcp(const ConnectTo& to);
 // host must be an address, and the timeout is left to the caller.
 Result<int> begin_connecting(const ConnectTo& to);
 bool is_address(const std::string& host);  // false: it is a name
+// The addresses of a name, as text. This may take long.
+Result<std::vector<std::string>> addresses_of(const std::string& host);
 
 }  // namespace cobnut

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "cluster/runtime/bus_thread.h"
 #include "executor/shards_hold.h"
 #include "server/signals.h"
 
@@ -34,8 +35,8 @@ void forget_stops() {
 }  // namespace
 
 Ending::Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
-               replication::Replicator& replicator)
-    : server_(server), saver_(saver), keeper_(keeper), replicator_(replicator) {
+               replication::Replicator& replicator, cluster::BusThread* bus)
+    : server_(server), saver_(saver), keeper_(keeper), replicator_(replicator), bus_(bus) {
   server.shutdown = [this](const StopWish& wish, Done done) { ask(wish, std::move(done)); };
   server.abort_shutdown = [this] { return abort(); };
 }
@@ -69,11 +70,22 @@ Ending::Outcome Ending::attempt() {
     const MutexLock lock(mutex_);
     runs_ = true;
   }
+  hand_over();
   replicator_.stop_loading();
   if (server_.data_log.failed.load()) keeper_.begin_cycle();  // tries the disk at once
   const Outcome outcome = try_to_end();
   if (outcome == Outcome::kGoesOn) go_on();
   return outcome;
+}
+
+// A master of a cluster may let a replica take over first. Clients are served meanwhile.
+void Ending::hand_over() {
+  {
+    const MutexLock lock(mutex_);
+    if (bus_ == nullptr || wish_.now || wish_.nosave) return;
+  }
+  const OnInterrupt hurries(&server_.lifecycle);
+  bus_->hand_over();
 }
 
 Ending::Outcome Ending::try_to_end() {

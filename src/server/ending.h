@@ -15,11 +15,14 @@
 namespace cobnut {
 
 class ShardsHold;
+namespace cluster {
+class BusThread;
+}
 
 class Ending {
  public:
   Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
-         replication::Replicator& replicator);
+         replication::Replicator& replicator, cluster::BusThread* bus);
 
   // -- any thread
   using Done = std::function<void(bool ends)>;
@@ -43,6 +46,7 @@ class Ending {
 
  private:
   Outcome try_to_end();
+  void hand_over();
   Status await_log();
   void await_replicas();
   Outcome await_shards();
@@ -57,7 +61,8 @@ class Ending {
   DumpSaver& saver_;
   data_log::LogKeeper& keeper_;
   replication::Replicator& replicator_;
-  ShardsHold* hold_ = nullptr;  // deletes itself after it was let go
+  cluster::BusThread* const bus_;  // nullptr: cluster-enabled no
+  ShardsHold* hold_ = nullptr;     // deletes itself after it was let go
 
   Mutex mutex_;
   StopWish wish_ GUARDED_BY(mutex_);  // of all who have asked

@@ -38,6 +38,7 @@
 #include "command/table.h"
 #include "config/config_command.h"
 #include "config/option_checks.h"
+#include "config/seeds.h"
 #include "executor/eviction.h"
 #include "executor/migrator.h"
 #include "executor/server.h"
@@ -112,6 +113,8 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   DataLog& data_log = services.keeper;
   if (const Bytes name = backups_without_cluster(after); !name.empty())
     return config_set_failed(name, kBackupsNeedCluster);
+  if (!after.cluster_seeds.empty() && !after.cluster_enabled)
+    return config_set_failed("cluster-seeds", kSeedsNeedCluster);
   if (after.maxclients > before.maxclients) {
     const int64_t room = room_for_clients(after.maxclients, threads);
     if (room < after.maxclients) {
@@ -368,7 +371,7 @@ int run_server(const CommandLine& line, const CommandTable& commands) {
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
     return fail_start(options, taken.error());
   }
-  Ending ending(server, services.saver, services.keeper, services.replicator);
+  Ending ending(server, services.saver, services.keeper, services.replicator, services.bus.get());
   server.apply = [&, threads](const Options& before, const Options& after) {
     return apply_options(before, after, acceptor, services, threads);
   };

@@ -133,12 +133,13 @@ class Cluster:
                       "--repl-diskless-sync-delay", "0", "--shutdown-timeout", "0"]
         self.endings = contextlib.ExitStack()
 
-    def start_node(self, program: str = "") -> Node:
+    def start_node(self, program: str = "", port: int = 0) -> Node:
         """It knows no other node yet."""
         number = len(self.nodes)
         program = program or self.programs[number % len(self.programs)]
         flags = self.flags + (["--threads", "2"] if peers.is_cobnut(program) else [])
-        node = Node(chr(ord("a") + number), program, self.folder, flags, self.endings.enter_context(reserved_ports(1)))
+        port = port or self.endings.enter_context(reserved_ports(1))
+        node = Node(chr(ord("a") + number), program, self.folder, flags, port)
         self.endings.callback(node.kill)
         self.nodes.append(node)
         assert len(node.id) == 40

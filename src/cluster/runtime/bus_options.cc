@@ -23,9 +23,11 @@ int64_t bus_port_of(const Options& options) {
 }
 
 BusSettings settings_of(const Options& options, int64_t bus_port) {
+  Result<std::vector<Seed>> seeds = read_seeds(options.cluster_seeds);  // it was checked
   return {.announced_ip = options.cluster_announce_ip,
           .hostname = options.cluster_announce_hostname,
           .name = options.cluster_announce_human_nodename,
+          .seeds = std::move(*seeds),
           .port = announced(options.cluster_announce_port, options.port),
           .bus_port = announced(options.cluster_announce_bus_port, bus_port),
           .node_timeout_ms = std::min(options.cluster_node_timeout, kTimeMax),

@@ -13,6 +13,7 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{1};
+constexpr int64_t kHandoverSlackMs = 1000;  // the bus gives up first, unless it waits for a script
 
 void write_log(const action::Log& line) {
   const auto write = line.level == log::Level::kDebug     ? log::debug
@@ -86,6 +87,21 @@ Status BusThread::start() {
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   return mover_.start_thread();
+}
+
+void BusThread::hand_over() {
+  int64_t until_ms = monotonic_clock_ms() + kHandoverSlackMs;
+  {
+    const ReadsOptions reads(server_.options);
+    const Options& options = server_.options.current();
+    if (options.cluster_seeds.empty() && options.backup_count == 0) return;
+    until_ms += options.cluster_manual_failover_timeout;
+  }
+  may_stop_.store(false);
+  state_.step(input::Stop{});
+  nudge();
+  while (!may_stop_.load() && server_.lifecycle.is_patient() && monotonic_clock_ms() < until_ms)
+    std::this_thread::sleep_for(kPoll);
 }
 
 void BusThread::stop(bool is_stored) {
@@ -230,10 +246,12 @@ void BusThread::after_poll() {
 
 void BusThread::tick(int64_t now_ms) {
   input::Tick facts = local_.facts(now_ms);
+  facts.moves_active = mover_.active();
   facts.copy = copy_.facts(now_ms);
   state_.tick(std::move(facts));
   if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();
+  for (input::LookedUp& found : lookups_.take_results()) state_.step(std::move(found));
   if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
 }
 
@@ -252,6 +270,7 @@ void BusThread::perform_at_once(const Actions& actions) {
   if (actions.backups) server_.backups.set_facts(*actions.backups);
   for (const action::Connect& to : actions.connects) sockets_.connect(to);
   for (const LinkId link : actions.closes) sockets_.close(link);
+  for (const Seed& seed : actions.look_ups) lookups_.begin(seed);
   for (const action::Deliver& each : actions.deliveries) {
     const ChannelKind kind = each.is_sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
     server_.channels.publish(kind, each.channel, each.message);
@@ -273,6 +292,9 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
   }
   if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
+  if (const Status begun = actions.gift ? mover_.start({*actions.gift}) : Ok{}; !begun.ok())
+    log::warning("cluster", "the slots cannot move: %s", begun.error().c_str());
+  if (actions.may_stop) may_stop_.store(true);
   if (saved.ok()) {
     sockets_.send(actions.sends);
   } else {

@@ -14,6 +14,7 @@
 #include "cluster/runtime/bus_sockets.h"
 #include "cluster/runtime/local_copy.h"
 #include "cluster/runtime/local_node.h"
+#include "cluster/runtime/name_lookups.h"
 #include "cluster/runtime/nodes_file.h"
 #include "shard/port.h"
 
@@ -33,6 +34,9 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
                                                  const Options& options);
   // When the data are loaded. It returns when the shards know their slots.
   Status start();
+  // Before a stop: lets a replica take over, if the options ask for that. It returns when that has
+  // succeeded or failed, or when the server's patience ends.
+  void hand_over();
   // The thread ends, and neither slots nor the role change any more. The shards may be held.
   // `is_stored`: the disk has all data, so the next start may trust them.
   void stop(bool is_stored);
@@ -94,12 +98,14 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // -- any thread
   std::atomic<bool> refuses_replicas_{false};
   std::atomic<bool> is_nudged_{false};
+  std::atomic<bool> may_stop_{false};
   std::atomic<size_t> jobs_{0};  // that were posted and have not ended
 
   // -- the bus thread
   std::unique_ptr<NodesFile> file_;
   Loop loop_;
   BusSockets sockets_;
+  NameLookups lookups_;
   bool ends_ = false;
   bool save_failed_ = false;
   int64_t paused_until_ms_ = 0;  // 0: writes are not paused

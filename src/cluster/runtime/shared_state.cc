@@ -188,6 +188,7 @@ BusWork SharedState::take_work() {
     work.actions.connects.swap(actions_.connects);
     work.actions.closes.swap(actions_.closes);
     work.actions.deliveries.swap(actions_.deliveries);
+    work.actions.look_ups.swap(actions_.look_ups);
     return work;
   }
   work.actions = std::exchange(actions_, {});

@@ -131,6 +131,10 @@ Actions Network::step(size_t machine, const Input& input) {
       std::printf("%ld #%zu %.6s %s\n", now_ms_, machine, self.id.c_str(), line.text.c_str());
   for (const action::Connect& wanted : actions.connects) connect(machine, wanted);
   for (const LinkId link : actions.closes) close(machine, link);
+  for (const Seed& seed : actions.look_ups)
+    at(now_ms_ + 1, machine, [=, this] { step(machine, input::LookedUp{seed, names[seed.host]}); });
+  if (actions.gift) process.gift = actions.gift;
+  process.may_stop |= actions.may_stop;
   if (actions.role) {
     process.role = *actions.role;
     process.synced_ms = 0;
@@ -193,6 +197,7 @@ void Network::tick(size_t machine) {
   }
   facts.offset = facts.link_down_ms == kForever ? 0 : self.offset;
   facts.has_keys = self.offset > 0;
+  facts.moves_active = process.moves_active + (process.gift ? 1 : 0);
   step(machine, facts);
 }
 

@@ -38,6 +38,9 @@ struct Machine {
     int64_t synced_ms = 0;  // 0: never, with this master
     int64_t paused_until_ms = 0;
     std::vector<std::function<void()>> held;  // the events that came during the pause
+    std::optional<MoveOrder> gift;            // the test carries it out
+    size_t moves_active = 0;
+    bool may_stop = false;
 
     bool is_writable(int64_t now_ms) const {
       return !serve.is_down && now_ms < serve.until_ms && now_ms >= writes_paused_until_ms;
@@ -88,6 +91,7 @@ class Network {
   int64_t delay_ms_max = 2, save_ms = 2;
   std::map<uint64_t, size_t> winners;  // by epoch
   uint64_t messages = 0;
+  std::map<std::string, std::vector<std::string>> names;  // DNS
 
  private:
   using Arrival = std::function<void(size_t peer, LinkId peer_link)>;

@@ -87,6 +87,12 @@ struct BusContext {
     changed_view();
     actions->saves = true;
   }
+  // Sets a scaling_flag of this node, and tells the others.
+  void show(uint8_t flag, bool on) {
+    if (myself().shows(flag) == on) return;
+    myself().scaling_flags ^= flag;
+    has_changed = announces = true;
+  }
   void note(std::string text, log::Level level = log::Level::kNotice) const {
     action::Log& line = actions->logs.emplace_back();
     line.level = level;

@@ -25,15 +25,6 @@ NodeAddress address_of(const BusMessage& message, Bytes socket_ip) {
   return {std::string(message.ip.empty() ? socket_ip : message.ip), message.port, message.bus_port};
 }
 
-void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
-  if (address == node.address || !is_usable(address)) return;
-  bus.note("Node " + node.label() + " has the new address " + text_of(address));
-  node.address = address;
-  node.set(node_flag::kNoAddress, false);
-  close_link(bus, node.outbound);
-  bus.changed();
-}
-
 // nullptr: the node is in the table already, under its real id.
 Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
@@ -138,6 +129,15 @@ void take_ban(BusContext& bus, const Node& sender, Bytes data) {
 }
 
 }  // namespace
+
+void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
+  if (address == node.address || !is_usable(address)) return;
+  bus.note("Node " + node.label() + " has the new address " + text_of(address));
+  node.address = address;
+  node.set(node_flag::kNoAddress, false);
+  close_link(bus, node.outbound);
+  bus.changed();
+}
 
 bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet) {
   for (const auto& node : bus.members.others())

@@ -9,6 +9,7 @@ namespace cobnut::cluster {
 // False: the table of nodes is full.
 bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet);
 void drop_old_handshakes(BusContext& bus);
+void move_node(BusContext& bus, Node& node, const NodeAddress& address);
 void remove_node(BusContext& bus, Node& node);
 // Also bans it, and so tells the other nodes to forget it.
 void forget_node(BusContext& bus, Node& node, uint64_t seconds);

@@ -30,6 +30,7 @@ struct Node {
   bool takes_extensions = false;  // also those that Redis 7.0 warns of
   bool lacks_data = false;
   enum class Make : uint8_t { kUnknown, kCobnut, kOther } make = Make::kUnknown;  // until heard
+  uint8_t scaling_flags = 0;
   Node* master = nullptr;  // nullptr: it is a master, or its master is not known
 
   LinkId outbound = 0, inbound = 0;   // 0: none
@@ -51,6 +52,7 @@ struct Node {
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }
+  bool shows(uint8_t any_of) const { return (scaling_flags & any_of) != 0; }
   bool is_master() const { return has(node_flag::kMaster); }
   bool is_voter() const { return slot_count > 0; }  // only masters have slots
   bool is_failed() const { return has(node_flag::kFailed); }

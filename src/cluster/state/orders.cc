@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cluster/state/leaving.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/roles.h"
 
@@ -172,6 +173,11 @@ struct Clerk {
       manual.begin(bus, failover.how == How::kAgreed);
     }
     return done();
+  }
+
+  Outcome operator()(const order::Leave&) const {
+    const Status begun = begin_leaving(bus);
+    return begun.ok() ? done() : Error{begun.error()};
   }
 
   Outcome operator()(const order::Reset& reset) const {

@@ -134,6 +134,8 @@ void cmd_cluster_failover(Context& cx, Args args) {
   cx.reply.error(err::kSyntax);
 }
 
+void cmd_cluster_leave(Context& cx, Args) { give(cx, cluster_order::Leave{}); }
+
 void cmd_cluster_reset(Context& cx, Args args) {
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
   const Bytes how = args.size() == 3 ? args[2] : "soft";

@@ -16,6 +16,7 @@ void cmd_cluster_flushslots(Context& cx, Args args);
 void cmd_cluster_forget(Context& cx, Args args);
 void cmd_cluster_meet(Context& cx, Args args);
 void cmd_cluster_replicate(Context& cx, Args args);
+void cmd_cluster_leave(Context& cx, Args args);
 void cmd_cluster_reset(Context& cx, Args args);
 void cmd_cluster_saveconfig(Context& cx, Args args);
 void cmd_cluster_set_config_epoch(Context& cx, Args args);

@@ -1,0 +1,130 @@
+#include "cluster/state/balance.h"
+
+#include "base/numbers.h"
+#include "cluster/state/groups.h"
+#include "cluster/state/joining.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kSlackPercent = 2;
+constexpr int64_t kMoveShowsMs = 300;  // a tick tells of a new move by then
+constexpr int64_t kMovePauseMsMin = 1000, kMovePauseMsMax = 30'000;
+constexpr size_t kMovedRangesMax = 256;  // of one move; the rest follows in the next
+
+struct Gift {
+  const Node* taker = nullptr;  // nullptr: this node gives nothing now
+  int64_t slots = 0;
+};
+
+int64_t slots_in_all(const std::vector<const Node*>& masters) {
+  int64_t sum = 0;
+  for (const Node* master : masters) sum += master->slot_count;
+  return sum;
+}
+
+// Of the masters that leave, that with the smallest id goes first. nullptr: none has slots.
+const Node* first_leaver(const BusContext& bus) {
+  const Node* first = nullptr;
+  for (const auto& node : bus.members.all())
+    if (node->is_voter() && node->shows(scaling_flag::kLeaves) &&
+        (first == nullptr || node->id < first->id))
+      first = node.get();
+  return first;
+}
+
+// The poorest taker is filled up to the mean that the takers will have.
+Gift gift_of_leaver(const Node& myself, const std::vector<const Node*>& takers) {
+  const Node* poorest = *std::ranges::min_element(takers, {}, &Node::slot_count);
+  const int64_t count = std::ssize(takers);
+  const int64_t mean = (slots_in_all(takers) + myself.slot_count + count - 1) / count;
+  return {poorest, std::min<int64_t>(myself.slot_count, mean - poorest->slot_count)};
+}
+
+// Neither of the two passes the mean, so a slot seldom moves twice. Each move brings them closer,
+// so the moves end.
+Gift gift_of_richest(const Node& myself, const std::vector<const Node*>& masters) {
+  if (*std::ranges::max_element(masters, {}, &Node::slot_count) != &myself) return {};
+  const Node* poorest = *std::ranges::min_element(masters, {}, &Node::slot_count);
+  const int64_t mean = slots_in_all(masters) / std::ssize(masters);
+  const int64_t above = myself.slot_count - mean, below = mean - poorest->slot_count;
+  if (above + below < 2 || std::max(above, below) * 100 <= mean * kSlackPercent) return {};
+  return {poorest, std::max<int64_t>(std::min(above, below), 1)};
+}
+
+Gift next_gift(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  const Node* leaver = first_leaver(bus);
+  if (leaver != nullptr ? leaver != &myself : bus.slots.assigned() < kSlots) return {};
+  const std::vector<const Node*> takers = takers_of_slots(bus);
+  if (takers.empty()) return {};
+  return leaver != nullptr ? gift_of_leaver(myself, takers) : gift_of_richest(myself, takers);
+}
+
+// A node without a link may be about to fail.
+bool is_calm(const BusContext& bus) {
+  const auto is_idle = [](const auto& node) {
+    return node->is_connected && !node->shows(scaling_flag::kMoves);
+  };
+  return !bus.is_down && bus.can_save && !bus.paused_offset && knows_all_roles(bus) &&
+         std::ranges::all_of(bus.members.others(), is_idle) && !has_node_to_place(bus);
+}
+
+void begin_gift(BusContext& bus, const Gift& gift) {
+  std::vector<SlotRange> ranges;
+  int64_t count = 0;
+  for (const uint16_t slot : bus.slots.slots_of(bus.myself())) {
+    const bool extends = !ranges.empty() && ranges.back().last + 1 == slot;
+    if (count == gift.slots || (!extends && ranges.size() == kMovedRangesMax)) break;
+    if (!extends) ranges.push_back({slot, slot});
+    ranges.back().last = slot;
+    count++;
+  }
+  bus.note("Giving " + to_text(count) + " slots to " + gift.taker->label());
+  bus.actions->gift = MoveOrder{std::move(ranges), gift.taker->id.text()};
+}
+
+}  // namespace
+
+std::vector<const Node*> takers_of_slots(const BusContext& bus) {
+  std::vector<const Node*> balancers, others;
+  for (const GroupCount& group : staying_groups(bus)) {
+    const Node* master = group.master;
+    if (master->shows(scaling_flag::kBalances)) balancers.push_back(master);
+    if (master->make == Node::Make::kCobnut && master->is_voter()) others.push_back(master);
+  }
+  return balancers.empty() ? others : balancers;
+}
+
+bool Balance::is_moving(const BusContext& bus) const {
+  return bus.replication.moves_active > 0 || bus.since(began_ms_) < kMoveShowsMs ||
+         !bus.slots.moves().empty();
+}
+
+void Balance::review_move(BusContext& bus) {
+  began_ms_ = kNever;
+  const bool has_failed = bus.myself().slot_count == slots_before_;
+  pause_ms_ = has_failed ? std::clamp(2 * pause_ms_, kMovePauseMsMin, kMovePauseMsMax) : 0;
+  resumes_ms_ = bus.now_ms + pause_ms_;
+  if (has_failed)
+    bus.warn("The slots have not moved, so the next attempt waits for " + to_text(pause_ms_) +
+             " ms. CLUSTER GETSLOTMIGRATIONS tells why");
+}
+
+void Balance::tick(BusContext& bus) {
+  if (is_moving(bus)) return;
+  if (began_ms_ != kNever) return review_move(bus);
+  const Node& myself = bus.myself();
+  if (!myself.is_voter() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) return;
+  const Gift gift = next_gift(bus);
+  const bool waits = gift.taker != nullptr && !bus.members.failing().empty();
+  if (!std::exchange(waits_for_failing_node_, waits) && waits)
+    bus.warn("No slots move while node " + bus.members.failing().front()->label() +
+             " is failing. If it is gone for good, remove it with CLUSTER FORGET");
+  if (gift.taker == nullptr || waits || bus.now_ms < resumes_ms_ || !is_calm(bus)) return;
+  began_ms_ = bus.now_ms;
+  slots_before_ = myself.slot_count;
+  begin_gift(bus, gift);
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,32 @@
+// Decides when this master gives slots away, and to whom: because it has the most, or because it
+// leaves. The bus thread.
+//
+// Each master works out the same next move from its table, and only the giver acts. A node shows in
+// its header that it takes part in a move, and then no other move begins.
+#pragma once
+
+#include <vector>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+// The masters that get the slots of a leaving one.
+std::vector<const Node*> takers_of_slots(const BusContext& bus);
+
+class Balance {
+ public:
+  void tick(BusContext& bus);
+  // Slots move to or from this node, for whatever reason.
+  bool is_moving(const BusContext& bus) const;
+
+ private:
+  void review_move(BusContext& bus);
+
+  int64_t began_ms_ = kNever;  // of the move that this rule has begun; kNever: it is over
+  uint16_t slots_before_ = 0;
+  int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after moves that have failed
+  bool waits_for_failing_node_ = false;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,25 @@
+// Counts the nodes of each group, for the rules by which nodes join, balance and leave. The bus
+// thread.
+#pragma once
+
+#include <vector>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+struct GroupCount {
+  Node* master;
+  int64_t copies;  // the master, and its replicas that neither fail nor leave
+};
+
+// The groups whose master neither fails nor leaves, in the order of the masters' ids.
+std::vector<GroupCount> staying_groups(const BusContext& bus);
+// Those of them whose master balances.
+std::vector<GroupCount> balancing_groups(const BusContext& bus);
+
+// No node has come lately, and each has told its role or is failing. Then nodes that decide at the
+// same time have the same facts.
+bool knows_all_roles(const BusContext& bus);
+
+}  // namespace cobnut::cluster

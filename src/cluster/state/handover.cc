@@ -1,0 +1,72 @@
+#include "cluster/state/handover.h"
+
+#include "cluster/state/outbox.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kAskHeirAgainMs = 200;
+
+// Writes pause during an attempt. So a second one comes only after clients have had their turn.
+int64_t between_attempts_ms(const BusContext& bus) {
+  return 3 * bus.settings.manual_failover_timeout_ms;
+}
+
+bool can_inherit(const BusContext& bus, const Node& node) {
+  return node.master == &bus.myself() && node.make == Node::Make::kCobnut && node.is_connected &&
+         !node.is_failing() && !node.has(node_flag::kNoFailover) &&
+         !node.shows(scaling_flag::kLeaves);
+}
+
+// When all nodes stop at once, the votes cannot come.
+bool can_elect(const BusContext& bus) {
+  const size_t others = std::ranges::count_if(bus.members.others(), [](const auto& node) {
+    return node->is_voter() && node->is_connected && !node->is_failing();
+  });
+  return others + 1 >= bus.slots.quorum();
+}
+
+}  // namespace
+
+const Node* best_heir(const BusContext& bus) {
+  const Node* best = nullptr;
+  for (const auto& node : bus.members.others())
+    if (can_inherit(bus, *node) && (best == nullptr || node->offset > best->offset))
+      best = node.get();
+  return best;
+}
+
+// The master keeps to its choice, so that two replicas do not compete.
+bool Handover::pursue(BusContext& bus) {
+  if (!bus.myself().is_voter() || bus.myself().lacks_data || !can_elect(bus)) return false;
+  const Node* heir = heir_ ? bus.members.find(heir_->bytes()) : nullptr;
+  if (heir == nullptr || !can_inherit(bus, *heir) ||
+      bus.since(chosen_ms_) >= between_attempts_ms(bus)) {
+    heir = best_heir(bus);
+    if (heir == nullptr) return false;
+    bus.note("Asking replica " + heir->label() + " to take over");
+    heir_ = heir->id;
+    chosen_ms_ = bus.now_ms;
+  }
+  if (bus.since(asked_ms_) >= kAskHeirAgainMs) {
+    asked_ms_ = bus.now_ms;
+    send(bus, *heir, own_message(bus, MessageType::kPauseRequest));
+  }
+  return true;
+}
+
+// A replica without a link could not catch up, and the pause of the master would be in vain.
+bool Handover::accepts(const BusContext& bus, const BusMessage& message) {
+  const Node* master = bus.myself().master;
+  if (message.type != MessageType::kPauseRequest || !message.master.empty() || master == nullptr ||
+      master->id.bytes() != message.sender || !master->is_connected ||
+      bus.replication.link_down_ms != 0)
+    return false;
+  if (message.config_epoch == accepted_epoch_ && bus.since(accepted_ms_) < between_attempts_ms(bus))
+    return false;
+  accepted_epoch_ = message.config_epoch;
+  accepted_ms_ = bus.now_ms;
+  return true;
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,95 @@
+#include "cluster/state/leaving.h"
+
+#include "cluster/state/balance.h"
+#include "cluster/state/groups.h"
+#include "cluster/state/handover.h"
+#include "cluster/state/membership.h"
+#include "cluster/state/outbox.h"
+#include "cluster/state/roles.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kVotersToKeep = 3;  // fewer cannot replace a dead master
+// The news of its last slots must reach all nodes before the first of them forgets the node.
+constexpr int64_t kFarewellMs = 1000;
+constexpr int64_t kLeftBanSecondsMin = 10;  // without a ban, gossip would bring the node back
+
+// Empty: the others may forget this node. A failing node would miss that, and would bring the id
+// back by gossip.
+Bytes obstacle_to_leaving(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  const auto follows = [&](const auto& node) { return node->master == &myself; };
+  if (!bus.members.failing().empty()) return "another node is failing";
+  if (myself.is_voter() || myself.shows(scaling_flag::kMoves)) return "it has slots";
+  if (myself.is_master() && bus.replication.has_keys) return "it has keys";
+  if (std::ranges::any_of(bus.members.others(), follows)) return "it has replicas";
+  return {};
+}
+
+void leave_empty_master(BusContext& bus) {
+  const Node* master = bus.myself().master;
+  if (master == nullptr || !master->is_master() || master->is_voter() ||
+      !master->shows(scaling_flag::kLeaves))
+    return;
+  std::vector<GroupCount> groups = staying_groups(bus);
+  std::erase_if(groups, [](const GroupCount& group) { return !group.master->is_voter(); });
+  if (!groups.empty())
+    follow(bus, *std::ranges::min_element(groups, {}, &GroupCount::copies)->master);
+}
+
+}  // namespace
+
+Status begin_leaving(BusContext& bus) {
+  Node& myself = bus.myself();
+  if (myself.shows(scaling_flag::kLeaves)) return Ok{};
+  const uint8_t before = std::exchange(myself.scaling_flags, scaling_flag::kLeaves);
+  if (myself.is_voter() && takers_of_slots(bus).empty() && best_heir(bus) == nullptr) {
+    myself.scaling_flags = before;
+    return Error{"No other master or replica can take the slots of this node"};
+  }
+  bus.note("This node leaves its cluster");
+  bus.announces = true;
+  return Ok{};
+}
+
+bool leaves_by_handover(const BusContext& bus) {
+  const auto votes = [](const GroupCount& group) { return group.master->is_voter(); };
+  return best_heir(bus) != nullptr &&
+         (std::ranges::count_if(staying_groups(bus), votes) < kVotersToKeep ||
+          takers_of_slots(bus).empty());
+}
+
+// A node that has forgotten this one still answers its pings, as those of a stranger.
+bool Leaving::advance(BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (!myself.shows(scaling_flag::kHasLeft) || myself.is_voter()) {
+    const Bytes obstacle = obstacle_to_leaving(bus);
+    if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
+      bus.note("This node does not leave yet, because " + std::string(obstacle));
+    free_ms_ = obstacle.empty() ? std::min(free_ms_, bus.now_ms) : kForever;
+    const bool has_left = obstacle.empty() && bus.since(free_ms_) >= kFarewellMs;
+    bus.show(scaling_flag::kHasLeft, has_left);
+    left_ms_ = bus.now_ms;
+    return false;
+  }
+  bool is_forgotten = true;
+  for (const auto& node : bus.members.others()) {
+    if (node->is_failing() || node->answered_ping_ms > left_ms_) continue;
+    is_forgotten = false;
+    ping(bus, *node);
+  }
+  if (is_forgotten) *this = {};
+  return is_forgotten;
+}
+
+void let_others_leave(BusContext& bus) {
+  leave_empty_master(bus);
+  for (size_t i = bus.members.others().size(); i-- > 0;) {
+    Node& node = *bus.members.others()[i];
+    if (node.shows(scaling_flag::kHasLeft) && !node.is_voter() && &node != bus.myself().master)
+      forget_node(bus, node, std::max(bus.settings.forget_s, kLeftBanSecondsMin));
+  }
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,80 @@
+#include "cluster/state/scaling.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// `redis-cli --cluster` sends REPLICATE a few seconds after MEET.
+constexpr int64_t kOperatorsTurnMs = 10'000;
+
+}  // namespace
+
+std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
+  // A master that leaves does not follow the taker of its last slot.
+  if (bus.myself().shows(scaling_flag::kLeaves)) bus.next_master.reset();
+  if (const auto* received = std::get_if<input::Received>(&input)) return receive(bus, *received);
+  if (std::holds_alternative<input::Tick>(input)) return tick(bus);
+  if (const auto* found = std::get_if<input::LookedUp>(&input)) search_.take(bus, *found);
+  if (const auto* connected = std::get_if<input::Connected>(&input)) search_.take(bus, *connected);
+  if (const auto* closed = std::get_if<input::Closed>(&input)) search_.take(*closed);
+  if (std::holds_alternative<input::Stop>(input)) begin_stop(bus);
+  const auto* order = std::get_if<input::Order>(&input);
+  if (order != nullptr && std::holds_alternative<cluster_order::Meet>(order->order))
+    met_ms_ = bus.now_ms;
+  return std::nullopt;
+}
+
+std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Received& received) {
+  search_.take(bus, received);
+  if (received.message == nullptr || !handover_.accepts(bus, *received.message))
+    return std::nullopt;
+  return cluster_order::Failover{cluster_order::Failover::How::kAgreed};
+}
+
+std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
+  const bool leaves = bus.myself().shows(scaling_flag::kLeaves);
+  bus.show(scaling_flag::kBalances, balances(bus));
+  search_.tick(bus);
+  let_others_leave(bus);
+  if (stops_until_ms_) {
+    advance_stop(bus);
+  } else if (leaves && leaves_by_handover(bus)) {
+    if (!balance_.is_moving(bus) && bus.members.failing().empty()) handover_.pursue(bus);
+  } else {
+    joining_.tick(bus);
+    balance_.tick(bus);
+  }
+  // Other nodes need not hear of each slot that an operator moves between nodes without seeds.
+  const bool takes_part = leaves || !bus.settings.seeds.empty();
+  bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
+  if (!leaves || !leaving_.advance(bus)) return std::nullopt;
+  bus.myself().scaling_flags = 0;
+  search_.stay_alone();
+  return cluster_order::Reset{.is_hard = true};
+}
+
+// An empty master offers itself as a replica or for slots. It cannot while it has stray keys.
+bool Scaling::balances(const BusContext& bus) const {
+  const Node& myself = bus.myself();
+  if (bus.settings.seeds.empty() || myself.shows(scaling_flag::kLeaves)) return false;
+  if (myself.is_voter() || !myself.is_master() || balance_.is_moving(bus)) return true;
+  return !bus.replication.has_keys && bus.since(met_ms_) >= kOperatorsTurnMs;
+}
+
+void Scaling::begin_stop(BusContext& bus) {
+  const BusSettings& settings = bus.settings;
+  if ((settings.seeds.empty() && settings.backup_count == 0) || !handover_.pursue(bus)) {
+    bus.actions->may_stop = true;
+    return;
+  }
+  stops_until_ms_ = bus.now_ms + settings.manual_failover_timeout_ms;
+}
+
+void Scaling::advance_stop(BusContext& bus) {
+  if (bus.now_ms < *stops_until_ms_ && handover_.pursue(bus)) return;
+  if (bus.myself().is_voter())
+    bus.warn("No replica has taken over, so this node stops as a master");
+  stops_until_ms_.reset();
+  bus.actions->may_stop = true;
+}
+
+}  // namespace cobnut::cluster
