@@ -343,7 +343,7 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
-         move_slots move_granted --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
+         move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.

@@ -6,6 +6,7 @@
 #include "config/maxmemory_doubts.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
+#include "config/seeds.h"
 #include "config/tls_options.h"
 #include "config/toml.h"
 
@@ -145,6 +146,8 @@ void ConfigReading::finish() {
   }
   if (const Bytes problem = tls_problem(options); !problem.empty())
     refuse(option_that_needs_tls(options), problem);
+  if (!options.cluster_seeds.empty() && !options.cluster_enabled)
+    refuse("cluster-seeds", kSeedsNeedCluster);
   note_without_effect();
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];

@@ -138,11 +138,11 @@ class Cluster:
     def flags_of(self, name: str, program: str, port: int) -> list[str]:
         return self.flags + (["--threads", "2"] if peers.is_cobnut(program) else [])
 
-    def start_node(self, program: str = "") -> Node:
+    def start_node(self, program: str = "", port: int = 0) -> Node:
         """It knows no other node yet."""
         number = len(self.nodes)
         program = program or self.programs[number % len(self.programs)]
-        name, port = chr(ord("a") + number), self.endings.enter_context(reserved_ports(1))
+        name, port = chr(ord("a") + number), port or self.endings.enter_context(reserved_ports(1))
         node = self.node_type(name, program, self.folder, self.flags_of(name, program, port), port)
         self.endings.callback(node.kill)
         self.nodes.append(node)

@@ -146,6 +146,10 @@ Actions Network::step(size_t machine, const Input& input) {
   for (const action::Log& line : actions.logs) say(machine, line.text);
   for (const action::Connect& wanted : actions.connects) connect(machine, wanted);
   for (const LinkId link : actions.closes) close(machine, link);
+  for (const Seed& seed : actions.look_ups)
+    at(now_ms_ + 1, machine, [=, this] { step(machine, input::LookedUp{seed, names[seed.host]}); });
+  if (actions.gift) process.gift = actions.gift;
+  process.may_stop |= actions.may_stop;
   if (actions.backups) process.backups = *actions.backups;
   if (actions.role && actions.role->is_master && std::holds_alternative<input::Received>(input))
     REQUIRE_MESSAGE(winners.emplace(view(machine).myself().config_epoch, machine).second,
@@ -245,6 +249,7 @@ void Network::tick(size_t machine) {
   }
   facts.offset = facts.link_down_ms == kForever ? 0 : self.offset;
   facts.has_keys = self.offset > 0;
+  facts.moves_active = process.moves_active + (process.gift ? 1 : 0);
   step(machine, facts);
 }
 

@@ -42,6 +42,9 @@ struct Machine {
     int64_t synced_ms = 0;  // 0: never, with this master
     int64_t paused_until_ms = 0;
     std::vector<std::function<void()>> held;  // the events that came during the pause
+    std::optional<MoveOrder> gift;            // the test carries it out
+    size_t moves_active = 0;
+    bool may_stop = false;
 
     bool is_writable(int64_t now_ms) const {
       return !serve.is_down && now_ms < serve.until_ms && now_ms >= writes_paused_until_ms;
@@ -99,6 +102,7 @@ class Network {
   std::map<uint64_t, size_t> winners;  // by epoch
   std::map<uint16_t, Ledger> ledgers;  // by the first slot of a group
   uint64_t messages = 0;
+  std::map<std::string, std::vector<std::string>> names;  // DNS
 
  private:
   friend class SimulatedCopy;

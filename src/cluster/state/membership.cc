@@ -32,15 +32,6 @@ NodeAddress address_of(const BusContext& bus, const BusMessage& message, Bytes s
   return address;
 }
 
-void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
-  if (address == node.address || !is_usable(address)) return;
-  bus.note("Node " + node.label() + " has the new address " + text_of(address));
-  node.address = address;
-  node.set(node_flag::kNoAddress, false);
-  close_link(bus, node.outbound);
-  bus.changed();
-}
-
 // nullptr: the node is in the table already, under its real id.
 Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
@@ -145,6 +136,15 @@ void take_ban(BusContext& bus, const Node& sender, Bytes data) {
 }
 
 }  // namespace
+
+void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
+  if (address == node.address || !is_usable(address)) return;
+  bus.note("Node " + node.label() + " has the new address " + text_of(address));
+  node.address = address;
+  node.set(node_flag::kNoAddress, false);
+  close_link(bus, node.outbound);
+  bus.changed();
+}
 
 bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet) {
   for (const auto& node : bus.members.others())
