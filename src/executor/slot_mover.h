@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "executor/cluster_view.h"
+#include "loop/connected_socket.h"
 
 namespace cobnut {
 
@@ -63,7 +64,7 @@ class SlotMover {
   // -- as a target
   virtual Status check(const ImportOrder& order) const = 0;
   // A client's connection becomes that of the move. Takes the descriptor.
-  virtual void adopt(int fd, ImportOrder order) = 0;
+  virtual void adopt(ConnectedSocket socket, ImportOrder order) = 0;
 
   // -- for commands
   // Whether commands wait for this slot, because it is being handed over.

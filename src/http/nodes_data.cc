@@ -19,14 +19,14 @@ const char* state_of_node(const NodeView& node) {
 
 Json node_json(const NodeView& node) {
   const auto range = [](const SlotRange& each) { return Json::array({each.first, each.last}); };
-  return Json::object(
-      {{"id", node.id},
-       {"address", endpoint_text(node.hostname.empty() ? node.ip : node.hostname, node.port)},
-       {"name", node.name},
-       {"master", node.master_id},
-       {"state", state_of_node(node)},
-       {"offset", node.offset},
-       {"slots", Json::array(node.slots, range)}});
+  return Json::object({{"id", node.id},
+                       {"address", endpoint_text(node.hostname.empty() ? node.ip : node.hostname,
+                                                 node.port_for(false))},
+                       {"name", node.name},
+                       {"master", node.master_id},
+                       {"state", state_of_node(node)},
+                       {"offset", node.offset},
+                       {"slots", Json::array(node.slots, range)}});
 }
 
 Json cluster_json(const ClusterView& cluster) {

@@ -4,18 +4,10 @@
 
 #include <algorithm>
 
-#include "base/sha1.h"
 #include "base/text.h"
 
 namespace cobnut::http {
 namespace {
-
-bool needs_password(const Options& options) { return !options.requirepass.empty(); }
-
-// The digests are compared, so that the time tells nothing about the bytes of the password.
-bool may_log_in(const Credentials& credentials, const Options& options) {
-  return credentials.user == "default" && sha1(credentials.password) == sha1(options.requirepass);
-}
 
 bool is_ip_address(int family, Bytes text) {
   in6_addr address{};
@@ -49,7 +41,8 @@ std::optional<HttpAnswer> refuse_metrics(const HttpRequest& request, const Optio
   return std::nullopt;
 }
 
-std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Options& options) {
+std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Options& options,
+                                         const ConsoleUsers& users) {
   if (!allows(options.http_console, request.is_local)) {
     return forbidden(options.http_console == Access::kNo
                          ? "The console is off: see the option http-console.\n"
@@ -57,11 +50,11 @@ std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Optio
                            "http-console.\n");
   }
   if (!is_known_host(request.host, options)) return unknown_host();
-  if (!needs_password(options)) {
+  if (!users.needs_login) {
     if (request.is_local || !options.protected_mode) return std::nullopt;
     return forbidden("Protected mode keeps other machines out until the server has a password.\n");
   }
-  if (request.credentials && may_log_in(*request.credentials, options)) return std::nullopt;
+  if (request.credentials && users.admits(*request.credentials)) return std::nullopt;
   return HttpAnswer{HttpStatus::kUnauthorized, "The console needs a user and a password.\n"};
 }
 

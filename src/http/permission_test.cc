@@ -11,18 +11,19 @@ HttpStatus status_of(const std::optional<HttpAnswer>& refusal) {
 
 TEST_CASE("permission: another machine needs http-console and a password") {
   Options options;
+  ConsoleUsers users{.admits = [](const Credentials& given) { return given.password == "secret"; }};
   HttpRequest request{.host = "10.0.0.1:9121"};
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kForbidden);
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
   options.http_console = Access::kYes;
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kForbidden);
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
   options.protected_mode = false;
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kOk);
-  options.requirepass = "secret";
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kUnauthorized);
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kOk);
+  users.needs_login = true;
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kUnauthorized);
   request.credentials = {"default", "secret"};
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kOk);
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kOk);
   options.http_console = Access::kLocal;
-  CHECK(status_of(refuse_console(request, options)) == HttpStatus::kForbidden);
+  CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
 }
 
 TEST_CASE("permission: Prometheus on another machine may use any name") {
@@ -32,7 +33,7 @@ TEST_CASE("permission: Prometheus on another machine may use any name") {
 
 TEST_CASE("permission: a name that only looks like a known one is refused") {
   for (const char* host : {"localhost.example", "127.0.0.1.example:80", "[example]", "[::1", ":80"})
-    CHECK_MESSAGE(refuse_console({.host = host, .is_local = true}, {}), host);
+    CHECK_MESSAGE(refuse_console({.host = host, .is_local = true}, {}, {}), host);
 }
 
 }  // namespace

@@ -33,6 +33,17 @@ HttpAnswer answer_file(Bytes name) {
   return not_found();
 }
 
+bool may_see_console(Users& users, const acl::UserPointer& user) {
+  return user != nullptr && users.may_run(*user, {"info", "slowlog|get", "client|list", "scan"});
+}
+
+ConsoleUsers console_users(Users& users) {
+  return {!users.default_is_open() || !may_see_console(users, users.find(acl::kDefaultUser)),
+          [&users](const Credentials& given) {
+            return may_see_console(users, users.verify(given.user, given.password, "the console"));
+          }};
+}
+
 }  // namespace
 
 int64_t Site::work() {
@@ -60,7 +71,8 @@ HttpAnswer Site::answer(const HttpRequest& request) {
     return refusal ? *refusal : answer_metrics(server_);
   }
   if (request.path != "/" && !request.path.starts_with(kConsoleFolder)) return not_found();
-  const std::optional<HttpAnswer> refusal = refuse_console(request, options);
+  const std::optional<HttpAnswer> refusal =
+      refuse_console(request, options, console_users(server_.users));
   return refusal ? *refusal : answer_console(request);
 }
 

@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Bytes bytes(reinterpret_cast<const char*>(data), size);
   static const Options options;
   const auto refusal =
-      http::refuse_console({.host = std::string(bytes), .is_local = true}, options);
+      http::refuse_console({.host = std::string(bytes), .is_local = true}, options, {});
   ASSERT(!refusal || refusal->status == http::HttpStatus::kForbidden);
 
   http::KeySizes sizes;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "loop/tls.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -15,18 +16,23 @@ constexpr size_t kLineBytesMax = 4096;
 
 }  // namespace
 
-MoveLink::MoveLink(Loop& loop, int fd) : loop_(loop), heard_ms_(monotonic_clock_ms()) { open(fd); }
+MoveLink::MoveLink(Loop& loop, const ConnectedSocket& socket)
+    : loop_(loop), heard_ms_(monotonic_clock_ms()) {
+  open(socket);
+}
 
 MoveLink::MoveLink(Loop& loop, LoopPort& port, ConnectTo to)
     : loop_(loop), heard_ms_(monotonic_clock_ms()) {
-  connecting_ = replication::Connecting::begin(
-      std::move(to), port, [this](Result<int> fd) { fd.ok() ? open(*fd) : end(fd.error()); });
+  auto connected = [this, tls = to.tls](Result<int> fd) {
+    fd.ok() ? open(with_tls(*fd, tls, TlsRole::kConnects)) : end(fd.error());
+  };
+  connecting_ = replication::Connecting::begin(std::move(to), port, std::move(connected));
 }
 
 MoveLink::~MoveLink() { end({}); }
 
-void MoveLink::open(int fd) {
-  socket_ = replication::PeerSocket::open(loop_, fd, *this);
+void MoveLink::open(const ConnectedSocket& socket) {
+  socket_ = replication::PeerSocket::open(loop_, socket, *this);
   if (socket_ == nullptr) end("its socket cannot be polled");
 }
 

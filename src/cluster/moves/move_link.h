@@ -19,7 +19,7 @@ namespace cobnut::cluster {
 
 class MoveLink final : public replication::ByteSink, private replication::PeerSocket::Owner {
  public:
-  MoveLink(Loop& loop, int fd);  // takes the descriptor
+  MoveLink(Loop& loop, const ConnectedSocket& socket);  // takes it
   MoveLink(Loop& loop, LoopPort& port, ConnectTo to);
   ~MoveLink() override;
   MoveLink(const MoveLink&) = delete;
@@ -45,7 +45,7 @@ class MoveLink final : public replication::ByteSink, private replication::PeerSo
   bool is_drained() const { return is_drained_; }  // read_request() has returned all there was
 
  private:
-  void open(int fd);
+  void open(const ConnectedSocket& socket);
   void on_bytes(Bytes bytes) override;
   void on_lost(const std::string& why) override;
   void end(const std::string& why);

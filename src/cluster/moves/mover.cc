@@ -118,13 +118,15 @@ Status Mover::check(const ImportOrder& order) const {
   return context_.board.has_room_for(entry_of(record_of(order), true));
 }
 
-void Mover::adopt(int fd, ImportOrder order) {
-  post_call([this, fd, order = std::move(order)] { begin_import(fd, order); });
+void Mover::adopt(ConnectedSocket socket, ImportOrder order) {
+  post_call([this, socket = std::move(socket), order = std::move(order)] {
+    begin_import(socket, order);
+  });
 }
 
 // ---- its thread
 
-void Mover::begin_import(int fd, const ImportOrder& order) {
+void Mover::begin_import(const ConnectedSocket& socket, const ImportOrder& order) {
   const auto is_same = [&](const auto& move) { return move->name() == order.name; };
   const auto older = std::ranges::find_if(moves_, is_same);
   if (older != moves_.end() && order.resumes && (*older)->is_import()) {
@@ -135,10 +137,10 @@ void Mover::begin_import(int fd, const ImportOrder& order) {
   // Another move may have begun since check().
   if (context_.stops.load() || std::ranges::any_of(moves_, is_same) ||
       !context_.board.add({entry_of(record, true)}).ok()) {
-    close(fd);
+    close(socket.fd);
     return;
   }
-  moves_.push_back(std::make_unique<SlotImport>(context_, record, order.resumes, fd));
+  moves_.push_back(std::make_unique<SlotImport>(context_, record, order.resumes, socket));
 }
 
 bool Mover::before_poll() {

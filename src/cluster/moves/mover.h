@@ -38,7 +38,7 @@ class Mover final : public SlotMover, private LoopPort, private Loop::Hooks {
   std::optional<MoveFacts> last_export() const override { return context_.board.last_export(); }
   std::vector<MoveFacts> moves() const override { return context_.board.all(); }
   Status check(const ImportOrder& order) const override;
-  void adopt(int fd, ImportOrder order) override;
+  void adopt(ConnectedSocket socket, ImportOrder order) override;
   bool is_closed(uint32_t slot) const override { return context_.board.is_closed(slot); }
   bool has_closed() const override { return context_.board.has_closed(); }
   std::optional<SlotSet> hidden_slots() const override;
@@ -53,7 +53,7 @@ class Mover final : public SlotMover, private LoopPort, private Loop::Hooks {
   void after_poll() override;
   void on_timer() override {}
   void on_alarm() override {}
-  void begin_import(int fd, const ImportOrder& order);
+  void begin_import(const ConnectedSocket& socket, const ImportOrder& order);
   void tend_records(int64_t now_ms);
 
   Loop loop_;

@@ -55,9 +55,10 @@ int64_t SlotExport::step(int64_t now_ms) {
 // ---- the link
 
 void SlotExport::connect(const NodeView& target, int64_t now_ms) {
-  link_ = std::make_unique<MoveLink>(
-      context_.loop, context_.port,
-      ConnectTo{target.ip, target.port, context_.settings.from, kConnectMs});
+  const std::shared_ptr<const TlsContext> tls = context_.server.tls.get().cluster;
+  link_ = std::make_unique<MoveLink>(context_.loop, context_.port,
+                                     ConnectTo{target.ip, target.port_for(tls != nullptr),
+                                               context_.settings.from, kConnectMs, tls});
   linked_to_ = target.id;
   connected_ms_ = now_ms;
   granted_ms_ = 0;

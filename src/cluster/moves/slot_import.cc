@@ -26,12 +26,13 @@ bool is_out_of_memory(const Server& server) {
 
 }  // namespace
 
-SlotImport::SlotImport(MoveContext& context, MoveRecord record, bool resumes, int fd)
+SlotImport::SlotImport(MoveContext& context, MoveRecord record, bool resumes,
+                       const ConnectedSocket& socket)
     : context_(context),
       record_(std::move(record)),
       role_(context.server.replication.epoch.load()),
       phase_(resumes ? Phase::kResumed : Phase::kClearing),
-      link_(context.loop, fd),
+      link_(context.loop, socket),
       is_cobnut_(resumes) {
   context_.board.set_state(name(), resumes ? "failover-requested" : "waiting-for-ack");
   if (resumes) link_.append("+OK\r\n");

@@ -16,7 +16,7 @@ namespace cobnut::cluster {
 class SlotImport final : public Move {
  public:
   // Takes the descriptor. `resumes`: as in ImportOrder.
-  SlotImport(MoveContext& context, MoveRecord record, bool resumes, int fd);
+  SlotImport(MoveContext& context, MoveRecord record, bool resumes, const ConnectedSocket& socket);
 
   const std::string& name() const override { return record_.name; }
   bool is_import() const override { return true; }

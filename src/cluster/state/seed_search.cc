@@ -26,7 +26,8 @@ void look_up_hostnames(BusContext& bus, const std::vector<const Node*>& lost) {
   for (const Node* node : lost) {
     if (node->hostname.empty()) continue;
     const NodeAddress& ports = node->address.bus_port != 0 ? node->address : bus.myself().address;
-    bus.actions->look_ups.push_back({node->hostname, ports.port, ports.bus_port});
+    bus.actions->look_ups.push_back(
+        {node->hostname, ports.first_port(bus.settings.has_tls), ports.bus_port});
     if (++count == kHostnamesMax) return;
   }
 }
@@ -60,7 +61,8 @@ void SeedSearch::tick(BusContext& bus) {
 bool SeedSearch::needs_probe(const BusContext& bus, const NodeAddress& address) const {
   const auto is_probed = [&](const auto& probe) { return probe.second.address == address; };
   const auto is_linked = [&](const auto& node) {
-    return node->is_connected && node->address == address;
+    return node->is_connected && node->address.ip == address.ip &&
+           node->address.bus_port == address.bus_port;
   };
   return std::ranges::none_of(probes_, is_probed) &&
          std::ranges::none_of(bus.members.others(), is_linked);
@@ -70,8 +72,9 @@ bool SeedSearch::needs_probe(const BusContext& bus, const NodeAddress& address) 
 void SeedSearch::take(BusContext& bus, const input::LookedUp& found) {
   const size_t first = bus.random_below(UINT32_MAX);
   for (size_t i = 0; i < found.ips.size() && probes_.size() < kProbesMax; i++) {
-    const NodeAddress address = {found.ips[(first + i) % found.ips.size()], found.seed.port,
-                                 found.seed.bus_port};
+    NodeAddress address = {.ip = found.ips[(first + i) % found.ips.size()],
+                           .bus_port = found.seed.bus_port};
+    address.set_ports(bus.settings.has_tls, found.seed.port, 0);
     if (!needs_probe(bus, address)) continue;
     probes_[++bus.last_link] = {address, bus.now_ms};
     bus.actions->connects.push_back({bus.last_link, address.ip, address.bus_port});
@@ -95,10 +98,13 @@ void SeedSearch::take(BusContext& bus, const input::Received& received) {
   const NodeAddress& address = probe.mapped().address;
   if (Node* node = bus.members.find(pong.sender)) {
     if (node == &bus.myself() || node->is_connected) return;
-    move_node(bus, *node,
-              {pong.ip.empty() ? address.ip : std::string(pong.ip), pong.port, pong.bus_port});
+    NodeAddress moved = {.ip = pong.ip.empty() ? address.ip : std::string(pong.ip),
+                         .bus_port = pong.bus_port};
+    moved.set_ports(bus.settings.has_tls, pong.port, pong.other_port);
+    move_node(bus, *node, moved);
   } else if (is_new(bus) && !pong.is_down) {
-    bus.note("Joining the cluster of seed " + address.ip + ":" + to_text(address.port));
+    bus.note("Joining the cluster of seed " + address.ip + ":" +
+             to_text(address.first_port(bus.settings.has_tls)));
     begin_handshake(bus, address, true);
   }
 }

@@ -1,7 +1,5 @@
 #include "commands/cluster/move_commands.h"
 
-#include <fcntl.h>
-
 #include <utility>
 
 #include "base/numbers.h"
@@ -100,7 +98,7 @@ void cmd_cluster_getslotmigrations(Context& cx, Args) {
   }
 }
 
-// The connection goes to the mover in the next turn, when the replies to earlier requests have
+// The connection goes to the mover when the replies to earlier requests have
 // left. The mover replies, and reads all later steps itself.
 void cmd_cluster_syncslots(Context& cx, Args args) {
   ImportOrder order{.resumes = equal_ignore_case(args[2], "resume")};
@@ -110,10 +108,8 @@ void cmd_cluster_syncslots(Context& cx, Args args) {
   Status fit = read_import(args, &order);
   if (fit.ok()) fit = mover->check(order);
   if (!fit.ok()) return cx.reply.error("ERR " + fit.error());
-  ClientInfo& client = cx.session->info();
-  const int fd = fcntl(client.fd, F_DUPFD_CLOEXEC, 0);
-  if (fd < 0) return cx.reply.error("ERR out of file descriptors");
-  client.loop->post_call([mover, fd, order = std::move(order)] { mover->adopt(fd, order); });
+  cx.session->info().heir = std::make_unique<std::function<void(ConnectedSocket)>>(
+      [mover, order](ConnectedSocket socket) { mover->adopt(std::move(socket), order); });
   cx.session->close_after_reply();
 }
 
