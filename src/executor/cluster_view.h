@@ -70,7 +70,7 @@ constexpr std::array<Bytes, 11> kBusMessageNames = {"ping",    "pong",     "meet
                                                     "mfstart", "module",   "publishshard"};
 using BusMessageCounts = std::array<uint64_t, kBusMessageNames.size()>;
 
-// What nodes.conf keeps for backups (cluster/backups/README.md).
+// What nodes.conf keeps for backups.
 struct SavedCopy {
   std::string group_id;  // empty: this node is no copy in a group with backups
   uint64_t promise = 0;
