@@ -158,19 +158,19 @@ template <typename Predicate>
 void Users::tell_clients(const Session* asking, Predicate is_changed) {
   publish_default();
   const uint64_t asking_id = asking == nullptr ? 0 : asking->client.id;
-  const acl::UserList& users = users_;
+  const acl::UserList* const users = &users_;  // clang sees no mutex held inside a lambda
   std::vector<std::shared_ptr<ClientInfo>> leaving;
   for (const std::shared_ptr<ClientInfo>& client : server_.clients.all()) {
     if (client->peer == ClientInfo::Peer::kMaster) continue;
     const std::string name = server_.clients.user_name(*client);
     if (!is_changed(name)) continue;
     client->alerts.fetch_or(ClientInfo::kRightsChanged);
-    if (!users.contains(name)) leaving.push_back(client);
+    if (!users_.contains(name)) leaving.push_back(client);
   }
   server_.channels.each_subscriber([&](Subscriber& subscriber) {
     ClientInfo& client = subscriber.session->info();
-    const auto user = users.find(server_.clients.user_name(client));
-    if (user != users.end() && is_changed(user->first) &&
+    const auto user = users->find(server_.clients.user_name(client));
+    if (user != users->end() && is_changed(user->first) &&
         !may_stay_subscribed(*user->second, subscriber))
       leaving.push_back(client.shared_from_this());
   });
