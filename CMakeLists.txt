@@ -280,7 +280,8 @@ file(GLOB console_files CONFIGURE_DEPENDS src/http/console/*)
 add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/embed.cmake
                    COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_SOURCE_DIR}/src/http/console -DOUTPUT=console_files.cc
                            -P ${CMAKE_SOURCE_DIR}/src/http/embed.cmake)
-target_sources(http PRIVATE console_files.cc)
+add_library(console_files STATIC console_files.cc)  # as a part of `http` it would make that wait for `commands`
+target_link_libraries(http PRIVATE console_files)
 cobnut_folder(server server DEPS net http commands persist replication)
 
 add_executable(cobnut src/server/main.cc)
