@@ -13,8 +13,9 @@ async function connect(tls) {
   const client = library === 'ioredis'
     ? new Redis({ port, host, tls, lazyConnect: true, retryStrategy: () => null })
     : createClient({ socket: { port, host, tls: true, ...tls, reconnectStrategy: false } });
-  client.on('error', () => {}); // the command that fails reports it
-  await client.connect();
+  // redis@5 may tell of a refused certificate by this event alone.
+  const failure = new Promise((_, reject) => client.on('error', reject));
+  await Promise.race([client.connect(), failure]);
   return client;
 }
 

@@ -14,11 +14,17 @@ TlsStream::TlsStream(Stream& stream, TlsTurns& turns, std::shared_ptr<TlsSession
     : stream_(stream),
       turns_(turns),
       number_(turns.next_number_++),
-      opened_ms_(turns.now_ms()),
       session_(std::move(session)),
       wants_write_(!session_->is_established() && session_->connects()),
       has_unread_(session_->is_established() && session_->has_unread()) {
-  if (session_->is_established()) return;
+  if (wants_write_) start_clock();
+}
+
+// The time of a client counts from its first byte: some libraries connect long before they begin.
+void TlsStream::start_clock() {
+  if (turns_.shaking_.contains(number_)) return;
+  number_ = turns_.next_number_++;
+  began_ms_ = turns_.now_ms();
   turns_.shaking_.emplace(number_, this);
   if (turns_.shaking_.size() == 1) turns_.end_late_handshakes();  // it sets the timer
 }
@@ -46,6 +52,7 @@ void TlsStream::polled(uv_poll_t* handle, int status, int events) {
   TlsStream& self = *static_cast<TlsStream*>(handle->data);
   Stream& stream = self.stream_;
   if (!self.session_->is_established()) {  // if the socket has failed, the step finds the reason
+    self.start_clock();
     self.turns_.add(self.turns_.steps_, self);
     return self.poll();
   }
@@ -160,7 +167,7 @@ void TlsTurns::run() {
 void TlsTurns::end_late_handshakes() {
   while (!shaking_.empty() && !has_stopped()) {
     TlsStream& oldest = *shaking_.begin()->second;
-    const int64_t left_ms = oldest.opened_ms_ + kHandshakeMs - now_ms();
+    const int64_t left_ms = oldest.began_ms_ + kHandshakeMs - now_ms();
     if (left_ms > 0) {
       const auto look = [](uv_timer_t* timer) {
         static_cast<TlsTurns*>(timer->data)->end_late_handshakes();

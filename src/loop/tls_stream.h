@@ -30,14 +30,16 @@ class TlsStream {
  private:
   friend class TlsTurns;
   static void polled(uv_poll_t* handle, int status, int events);
+  void start_clock();
   void shake_hands();
   void fail_handshake(int error, const char* why);
   void read();
 
   Stream& stream_;
   TlsTurns& turns_;
-  const uint64_t number_;    // streams of one loop are numbered as they come
-  const int64_t opened_ms_;  // monotonic
+  uint64_t
+      number_;  // streams of one loop are numbered as they come, and as they begin to shake hands
+  int64_t began_ms_ = 0;  // the handshake; monotonic
   std::shared_ptr<TlsSession> session_;
   bool wants_write_;  // the handshake or a read goes on when the socket is writable
   bool has_unread_;   // the session has bytes of which no poll tells
@@ -70,7 +72,7 @@ class TlsTurns {
   uv_idle_t idle_;    // active: the poll does not block
   uv_timer_t timer_;  // for the oldest handshake
   uint64_t next_number_ = 0;
-  Streams shaking_;  // all whose handshake has not ended
+  Streams shaking_;  // all whose handshake has begun, and has not ended
   Streams steps_;    // those of them whose socket is ready
   Streams reads_;
 };

@@ -42,14 +42,19 @@ def half_handshakes(place: Place) -> None:
             wire.socket.sendall(flight[:int(len(flight) * part)])
             return wire.socket
 
-        stops = [(flights, part) for flights in (0, 1) for part in (0, 0.01, 0.5, 0.999)]
-        for stop in stops:
+        stops = [(flights, part) for flights in (0, 1) for part in (0.01, 0.5, 0.999)] + [(1, 0)]
+        for stop in [*stops, (0, 0)]:
             stopped_after(*stop).close()
         until("those who left are gone", lambda: has_clients(1))
+        late = Wire(server.tls_port, server.context)
         waiting = [stopped_after(*stop) for stop in stops]
         assert server.serves(server.context)
         for connection in waiting:
             await_closed(connection)
+        late.shake_hands()  # its time begins only now
+        late.socket.sendall(late.record("QUIT"))
+        late.expect(b"+OK\r\n")
+        await_closed(late.socket)
         until("all are gone", lambda: has_clients(1))
         assert watcher.call("CONFIG", "SET", "maxclients", 2) == b"OK"
         place.endings.enter_context(stopped_after(0, 0.5))  # it is still there when the server stops
@@ -126,7 +131,7 @@ def tickets(place: Place) -> None:
     """a client resumes its session on every loop, unless tls-session-caching is off"""
     server = place.start()
 
-    def resumes() -> list[bool]:
+    def resumes() -> list[bool | None]:
         with server.secure() as first:
             first.call("PING")  # the ticket comes before the reply
             with ThreadPoolExecutor(4) as pool:

@@ -76,7 +76,8 @@ def run(wanted: Callable[[str], bool], ours: servers.Kind, peer: servers.Kind, r
         for side in sides if get_rows else []:
             side.server.load_strings(keys, 64)
         for name, pipeline, row_operations in get_rows:
-            operations = load.whole_rounds(amount(row_operations), pipeline)
+            # Never fewer, since the noise of the handshakes would decide.
+            operations = load.whole_rounds(max(amount(row_operations), row_operations // 2), pipeline)
             mine, its = load.medians(sides, 2 * rounds + 1, lambda side: get_us(side, pipeline, operations, keys))
             report.row(f"{name} µs/op", f"{mine:.2f} ({mine / its:.2f}x)", f"{its:.2f}", f"{GET_MUST}x", "",
                        report.verdict(mine / its, GET_MUST, None))
