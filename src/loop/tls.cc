@@ -15,6 +15,10 @@
 namespace cobnut {
 namespace {
 
+// A turn of the bus may wait for the disk. At one step in each, a node would time out before all of
+// its links are there.
+constexpr int64_t kNodeHandshakesPerTurn = 32;
+
 // The first error is the cause. Those after it only name the callers.
 std::string take_tls_reason() {
   const auto code = ERR_get_error();
@@ -209,7 +213,8 @@ ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& contex
 
 TlsSession::TlsSession(const TlsContext& context, TlsRole role, int fd)
     : ssl_(SSL_new((role == TlsRole::kConnects ? context.client_ : context.server_).get())),
-      handshakes_per_turn_(context.handshakes_per_turn_),
+      handshakes_per_turn_(role == TlsRole::kAcceptsClient ? context.handshakes_per_turn_
+                                                           : kNodeHandshakesPerTurn),
       connects_(role == TlsRole::kConnects) {
   if (ssl_ == nullptr || SSL_set_fd(ssl_, fd) != 1) {
     fail(ENOMEM, take_tls_reason());
