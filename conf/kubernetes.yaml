@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: c4ee8cf678eb3ce6
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: cbd3fc6c75189778
 ---
 apiVersion: v1
 kind: ConfigMap

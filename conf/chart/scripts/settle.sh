@@ -59,8 +59,11 @@ give_first_slots
 # A node changes its role by joining anew: it becomes a replica if one is missing, and else a master.
 while true; do
   await_members
+  before=$masters
   masters=$(by_group_size master | wc -l)
-  if [ "$masters" -gt "$MASTERS" ]; then
+  if [ "$masters" -ne "$MASTERS" ] && [ "$masters" != "$before" ]; then
+    sleep 5  # the count may be wrong for a moment, while a master hands over
+  elif [ "$masters" -gt "$MASTERS" ]; then
     leave "$(by_group_size master | awk 'NR == 1 { print $2 }')"
     restart_lone_pods
   elif [ "$masters" -lt "$MASTERS" ]; then
