@@ -14,14 +14,15 @@ namespace {
 using How = cluster_order::Failover::How;
 constexpr int64_t kSecondMs = 1000;
 
-// Machine i belongs to group i % masters. Unless a test says otherwise, it is about group 0.
+// Unless replicas are spread, they all belong to machine 0, and the other masters are only
+// witnesses.
 class BackedCluster : public SimulatedCluster {
  public:
-  BackedCluster(size_t masters, size_t replicas_each, BusSettings settings,
+  BackedCluster(size_t masters, size_t replicas, BusSettings settings,
                 const std::vector<Durability>& durabilities = {Durability::kEverysec},
-                uint64_t seed = 1)
-      : SimulatedCluster(masters * (1 + replicas_each), masters, seed, timed(std::move(settings)),
-                         durabilities) {
+                uint64_t seed = 1, bool spreads_replicas = false)
+      : SimulatedCluster(masters + replicas, masters, seed, timed(std::move(settings)),
+                         durabilities, spreads_replicas) {
     REQUIRE(becomes_safe());
   }
 
@@ -48,7 +49,8 @@ class BackedCluster : public SimulatedCluster {
   void set_backup_count(int64_t count) {
     for (size_t i = 0; i < size(); i++) {
       (*this)[i].settings.backup_count = count;
-      step(i, (*this)[i].settings);
+      const Machine& machine = (*this)[i];
+      if (machine.is_alive()) step(i, machine.settings);
     }
   }
 
@@ -119,13 +121,22 @@ void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& t
   using enum Durability;
   const std::vector<Durability> mixes[] = {
       {kEverysec}, {kAlways}, {kNoLog}, {kAlways, kEverysec, kEverysec, kAlways, kNoLog}};
-  const size_t masters = seed % 5 == 0 ? 4 : 3;
-  BackedCluster cluster(masters, std::max<int64_t>(backup_count, 1) + (seed % 3 == 0 ? 1 : 0),
-                        {.backup_count = backup_count}, mixes[seed % 4], seed);
+  // One or two masters are too few to be witnesses.
+  constexpr size_t kMasters[] = {3, 3, 3, 3, 4, 3, 2, 3, 3, 1, 3};
+  const size_t masters = kMasters[seed % std::size(kMasters)];
+  const size_t replicas = std::max<int64_t>(backup_count, 1) + (seed % 3 == 0 ? 1 : 0);
+  const bool spreads = seed % 13 == 0;
+  BackedCluster cluster(masters, spreads ? masters * replicas : replicas,
+                        {.backup_count = backup_count, .allows_replica_migration = spreads},
+                        mixes[seed % 4], seed, spreads);
   for (int fault = 1; fault <= faults; fault++) {
-    // Most faults hit group 0, and many come before it has got over the last one.
+    // Most faults hit copies of group 0, and many come before it has got over the last one.
     size_t victim = cluster.random_below(cluster.size());
-    if (cluster.random_below(3) != 0) victim -= victim % masters;
+    if (victim < masters && cluster.random_below(3) != 0) victim = 0;
+    if (backup_count > 0 && cluster.random_below(10) == 0)
+      cluster.set_backup_count(1 + cluster.random_below(2));
+    for (size_t i = 0; i < cluster.size(); i++)
+      cluster[i].has_broken_disk = i == victim && fault < faults && cluster.random_below(10) == 0;
     const auto kill = [&] { kill_within_bounds(cluster, victim, totals); };
     if (cluster[victim].is_alive() && cluster.random_below(4) == 0) kill();
     make_trouble(cluster, victim, kill);
@@ -133,6 +144,13 @@ void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& t
     for (size_t i = 0; i < cluster.size(); i++)
       if (!cluster[i].is_alive() && (fault == faults || cluster.random_below(3) == 0))
         cluster.start(i);
+  }
+  // With witnesses the group also goes on if a copy never returns.
+  cluster.run_for(cluster.random_below(kSecondMs));
+  const size_t victim = cluster.random_below(cluster.size());
+  if (backup_count > 0 && masters > 2 && cluster.bears_loss_of(victim)) {
+    cluster.say(victim, "Death for ever");
+    cluster.kill(victim);
   }
   cluster.run_for(4 * kSecondMs);  // all pauses and cuts end
   CHECK(cluster.becomes_safe());
@@ -226,7 +244,7 @@ TEST_CASE("backups: after failover-after a dropped replica stops waiting") {
 
 TEST_CASE("backups: CLUSTER FAILOVER loses nothing, there and back") {
   BackedCluster cluster(3, 2, {.backup_count = 1});
-  for (const size_t heir : {3, 6, 0}) {
+  for (const size_t heir : {3, 4, 0}) {
     CHECK(cluster.order(heir, cluster_order::Failover{How::kAgreed}) == "OK");
     CHECK(cluster.leads_without_loss(heir, kSecondMs));
     REQUIRE(cluster.becomes_safe());
@@ -251,11 +269,11 @@ TEST_CASE("backups: all nodes restart") {
 
 TEST_CASE("backups: FORGET ends the wait for a copy that never returns") {
   BackedCluster cluster(3, 2, {.backup_count = 1});
-  cluster.kill(6);
+  cluster.kill(4);
   cluster.kill(0);
   CHECK_FALSE(cluster.answers_within(5 * kSecondMs));
   CHECK(cluster[3].process.backups.waits_for.size() == 2);
-  CHECK(cluster.order(3, cluster_order::Forget{cluster[6].id}) == "OK");
+  CHECK(cluster.order(3, cluster_order::Forget{cluster[4].id}) == "OK");
   CHECK(cluster.answers_within(5 * kSecondMs));
   CHECK(cluster.serves(3, 0));
 }
@@ -269,13 +287,13 @@ TEST_CASE("backups: backup-count rises and falls at run time") {
   }
   cluster.run_for(kSecondMs);
   cluster.pause(3, kSecondMs);
-  cluster.pause(6, kSecondMs);
+  cluster.pause(4, kSecondMs);
   CHECK(cluster.answers_within(kSecondMs / 5));  // it waits for nobody
   cluster.set_backup_count(2);
   REQUIRE(cluster.becomes_safe());
   cluster.kill(0, Death::kWipedData);
   cluster.kill(3, Death::kWipedData);
-  CHECK(cluster.leads_without_loss(6));
+  CHECK(cluster.leads_without_loss(4));
 }
 
 TEST_CASE("backups: without witnesses a copy is dropped only while enough others live") {

@@ -29,8 +29,10 @@ void SimulatedCopy::end(Death death) {
   } else if (death == Death::kCrash) {
     log_.resize(on_disk_ + network_.random_below(log_.size() - on_disk_ + 1));
   }
-  // A crash may leave data without the bookmark that says where they are in the stream.
-  if (death != Death::kShutdown) has_history_ = !log_.empty() && network_.random_below(2) == 0;
+  // A bookmark says where data are in the stream. A master writes one only now and then.
+  const bool is_own = newest().roster == nullptr || newest().roster->master == NodeId(self().id);
+  if (death != Death::kShutdown)
+    has_history_ = !log_.empty() && (!is_own || network_.random_below(2) == 0);
   on_disk_ = log_.size();
   log_counts_ = durability_ != Durability::kNoLog;
   stored_ = log_counts_ ? Changes() : log_;

@@ -1,5 +1,5 @@
 // A simulated cluster that is up. The first machines are the masters, with equal shares of the
-// slots. Machine i belongs to group i % masters.
+// slots. Machine i belongs to group i % masters, or all replicas belong to the first master.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -19,8 +19,10 @@ class SimulatedCluster : public Network {
 
   SimulatedCluster(size_t machines, size_t masters, uint64_t seed = 1,
                    const BusSettings& settings = {.node_timeout_ms = kTimeoutMs},
-                   const std::vector<Durability>& durabilities = {})
-      : Network(machines, seed, settings, durabilities), masters_(masters) {
+                   const std::vector<Durability>& durabilities = {}, bool spreads_replicas = true)
+      : Network(machines, seed, settings, durabilities),
+        masters_(masters),
+        spreads_replicas_(spreads_replicas) {
     ClusterView table = {.current_epoch = masters};
     for (size_t i = 0; i < machines; i++) table.nodes.push_back(first_line(i, table));
     for (size_t i = 0; i < machines; i++) {
@@ -61,16 +63,18 @@ class SimulatedCluster : public Network {
         .ip = machine.ip, .port = machine.settings.port, .bus_port = machine.settings.bus_port};
     while (node.id.size() < kNodeIdBytes) node.id += static_cast<char>('0' + random_below(10));
     node.flags = i < masters_ ? node_flag::kMaster : node_flag::kReplica;
-    node.config_epoch = i % masters_ + 1;
+    const size_t group = i < masters_ || spreads_replicas_ ? i % masters_ : 0;
+    node.config_epoch = group + 1;
     if (i < masters_) {
       node.slots = {{first_slot(i), static_cast<uint16_t>(first_slot(i + 1) - 1)}};
     } else {
-      node.master_id = table.nodes[i % masters_].id;
+      node.master_id = table.nodes[group].id;
     }
     return node;
   }
 
   size_t masters_;
+  bool spreads_replicas_;
 };
 
 }  // namespace cobnut::cluster
