@@ -133,7 +133,7 @@ TEST_CASE("unknown names") {
         "c.toml:1: option port is in no table: did you mean network.port?");
   const std::string tables =
       ": there are [network] [security] [threads] [keyspace] [types] [memory] [scripts] [process] "
-      "[monitoring] [log] [persistence] [redis] [rename-command] [user]";
+      "[monitoring] [log] [persistence] [backups] [redis] [rename-command] [user]";
   CHECK(toml_error("[cluster]\n") == "c.toml:1: unknown table [cluster]" + tables);
   CHECK(toml_error("[[network]]\nport = 1") ==
         "c.toml:1: [[network]]: write it once, as [network]");
