@@ -16,7 +16,8 @@ std::vector<const Node*> lost_nodes(BusContext& bus) {
   std::vector<const Node*> lost;
   for (const auto& node : bus.members.others())
     if (!node->is_connected && !node->has(node_flag::kHandshake)) lost.push_back(node.get());
-  if (!lost.empty()) std::ranges::rotate(lost, lost.begin() + bus.random_below(lost.size()));
+  if (!lost.empty())
+    std::rotate(lost.begin(), lost.begin() + bus.random_below(lost.size()), lost.end());
   return lost;
 }
 
