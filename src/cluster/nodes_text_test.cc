@@ -39,6 +39,9 @@ TEST_CASE("nodes.conf: an error names the line and the fault") {
   CHECK(error(line + " [5->-b]") == "slot 5 moves to or from a node that no line describes");
   CHECK(error(line + "\n" + line) == "line 2: a second node has the flag myself");
   CHECK(error(line + "\nvars currentEpoch x") == "line 2: 'x' is no epoch");
+  CHECK(error(line + "\nvars copy x,1,1") == "line 2: 'x,1,1' is no state of a copy");
+  CHECK(error(line + "\nvars copy " + id + ",1,3").ends_with("is no state of a copy"));
+  CHECK(error(line + "\nvars witness " + id + ",1,1").ends_with("is no state of a witness"));
 }
 
 }  // namespace

@@ -247,3 +247,10 @@ TEST_CASE("help all names every option") {
     if (named) CHECK(help.find(std::string(option.doc.substr(0, 25))) != Bytes::npos);
   }
 }
+
+TEST_CASE("only a cluster has backups") {
+  CHECK(flag_error({"--backup-count", "1"}).ends_with("set cluster-enabled yes"));
+  CHECK(flag_error({"--async-backup-count", "1"}).ends_with("set cluster-enabled yes"));
+  CHECK(flag_error({"--backup-count", "1", "--cluster-enabled", "yes"}).empty());
+  CHECK(flag_error({"--backup-count", "1", "--try-cluster", "3"}).empty());
+}

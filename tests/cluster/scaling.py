@@ -98,7 +98,7 @@ def balance(cluster: Cluster) -> str:
 
 def groups(cluster: Cluster) -> str:
     """nodes pick their roles; under load a master stops, one is killed while two nodes join, and two leave"""
-    cluster.flags += [*QUICK_FAILOVER, "--async-backup-count", "1"]
+    cluster.flags += [*QUICK_FAILOVER, "--backup-count", "1"]
     nodes = start_seeds(cluster) + [cluster.start_node() for _ in range(3)]
     nodes[0].order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
     await_rest(cluster, [2, 2, 2])

@@ -62,6 +62,10 @@ def paths(stage: Stage) -> None:
         for wrong in (basic("default", "a:b"), basic("other", "a:b c"), basic("", ""), "Basic !", "Bearer x"):
             assert statuses(server, CONSOLE_PATHS, Authorization=wrong) == {401}, wrong
         assert statuses(server, CONSOLE_PATHS, Authorization=basic("default", "a:b c")) == {200}
+        rights = ["+info", "+slowlog", "+client|list", "+scan"]
+        for user, rules, status in (("viewer", rights, 200), ("application", rights[1:], 401)):
+            assert client.call("ACL", "SETUSER", user, "on", ">word", *rules) == b"OK"
+            assert statuses(server, CONSOLE_PATHS, Authorization=basic(user, "word")) == {status}, user
         assert client.call("CONFIG", "SET", "http-console", "no", "requirepass", "") == b"OK"
     assert statuses(server, CONSOLE_PATHS) == {403}
     assert statuses(server, OPEN_PATHS) == {200}

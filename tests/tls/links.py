@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 
+import peers
 from nodes import BUS_PORT_ABOVE, NODE_TIMEOUT_MS, THIRDS, WAIT_SECONDS, tag_of, until
 from secured import HOST, Client, Place, Server
 
@@ -110,6 +111,14 @@ def move_slot(source: Server, target: Server, slot: int) -> None:
     assert target.ask_securely("GET", key) == LARGE
 
 
+def move_slot_atomically(source: Server, target: Server, slot: int) -> None:
+    if not (peers.is_cobnut(source.program) and peers.is_cobnut(target.program)):
+        return
+    source.order("SET", tag_of(slot), LARGE)
+    source.order("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target.id)
+    until("the slot has moved", lambda: target.ask_securely("GET", tag_of(slot)) == LARGE)
+
+
 def check_messages(source: Server, target: Server) -> None:
     """They are more than the socket of the bus takes at once."""
     messages = [LARGE[:size] for size in (1, 20_000, len(LARGE), 100, len(LARGE))]
@@ -138,6 +147,7 @@ def cluster(place: Place) -> None:
     await_copy(replica, a, tag_of(2))
     move_slot(c, b, THIRDS[2][0])
     move_slot(b, c, THIRDS[1][0])
+    move_slot_atomically(b, c, THIRDS[1][0] + 1)
     words = ["redis-cli", *place.authority.client_flags(), "-c", "-p", str(a.tls_port), "STRLEN", tag_of(THIRDS[2][0])]
     until("redis-cli finds the key", lambda: subprocess.run(
         words, capture_output=True, timeout=WAIT_SECONDS, check=False).stdout == b"%d\n" % len(LARGE))
