@@ -74,7 +74,7 @@ void Backups::report(BusContext& bus) {
   const CopyState& copy = bus.copy;
   BackupFacts facts = {.is_settled = lead_.is_settled(bus),
                        .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
-  for (const NodeId& id : campaign_.waits_for()) facts.waits_for.push_back(id.text());
+  for (const NodeId& id : campaign_.waits_for()) facts.waits_for.emplace_back(id.bytes());
   const Roster* const roster = copy.is_ruled ? copy.roster.get() : nullptr;
   for (size_t i = 0; roster != nullptr && i < roster->lists.size(); i++)
     facts.roster += (i == 0 ? "" : ";") + joined(roster->lists[i].copies);
@@ -82,7 +82,10 @@ void Backups::report(BusContext& bus) {
     size_t linked = 0;
     for (const PeerFacts& peer : bus.replication.copy.peers) {
       const bool is_listed = roster != nullptr && contains(roster->copies(), peer.id);
-      if (peer.is_linked || is_listed) facts.copies.push_back({peer.id.text(), peer.behind_bytes});
+      if (!peer.is_linked && !is_listed) continue;
+      BackupFacts::Copy& shown = facts.copies.emplace_back();
+      shown.id = peer.id.bytes();
+      shown.behind_bytes = peer.behind_bytes;
       linked += peer.is_linked ? 1 : 0;
     }
     const auto wanted =
