@@ -106,6 +106,13 @@ _cobnut_flags="
   --aof-load-truncated
   --log-corrupt
   --min-free-disk
+  --backup-count
+  --async-backup-count
+  --fail-on-indeterminate
+  --failover-after
+  --aclfile
+  --acl-pubsub-default
+  --acllog-max-len
   --replicaof
   --slaveof
   --masterauth
@@ -138,6 +145,7 @@ _cobnut_flags="
   --propagation-error-behavior
   --cluster-enabled
   --cluster-config-file
+  --cluster-seeds
   --cluster-port
   --cluster-node-timeout
   --cluster-manual-failover-timeout
@@ -209,9 +217,6 @@ _cobnut_flags="
   --cluster-announce-client-ipv4
   --cluster-announce-client-ipv6
   --tls-dh-params-file
-  --aclfile
-  --acl-pubsub-default
-  --acllog-max-len
   --maxmemory-samples
   --active-defrag-max-scan-fields
   --lazyfree-lazy-eviction
@@ -344,6 +349,12 @@ _cobnut() {
     --aof-load-truncated) words="yes no" ;;
     --log-corrupt) words="stop cut skip" ;;
     --min-free-disk) words="256mb" ;;
+    --backup-count) words="0" ;;
+    --async-backup-count) words="0" ;;
+    --fail-on-indeterminate) words="yes no" ;;
+    --failover-after) words="0" ;;
+    --acl-pubsub-default) words="allchannels resetchannels" ;;
+    --acllog-max-len) words="128" ;;
     --repl-timeout) words="60" ;;
     --repl-ping-replica-period) words="10" ;;
     --repl-ping-slave-period) words="10" ;;
@@ -416,8 +427,6 @@ _cobnut() {
     --slave-ignore-maxmemory) words="yes no" ;;
     --replica-lazy-flush) words="yes no" ;;
     --slave-lazy-flush) words="yes no" ;;
-    --acl-pubsub-default) words="allchannels resetchannels" ;;
-    --acllog-max-len) words="128" ;;
     --maxmemory-samples) words="5" ;;
     --active-defrag-max-scan-fields) words="1000" ;;
     --lazyfree-lazy-eviction) words="yes no" ;;
