@@ -18,7 +18,7 @@ bool has_any_key(const Server& server) {
 // starts after it.
 bool awaits_first_sync(const Server& server, const ReplicationFacts& facts) {
   if (facts.link == LinkState::kNone || has_any_key(server)) return false;
-  if (facts.link == LinkState::kConnected || facts.down_s >= 0) return false;
+  if (facts.link == LinkState::kConnected || facts.has_backlog) return false;  // it has synced
   return !server.cluster.enabled() || facts.link == LinkState::kSync;
 }
 

@@ -89,7 +89,10 @@ std::string master_labels(const MetricFacts& facts) {
 void add_field(Exposition& out, const MetricFacts& facts, const Metric& metric,
                const MetricValue& value) {
   const std::optional<PrometheusName> name = prometheus_name(metric.name, metric.kind);
-  const std::optional<double> number = number_of_value(value, metric.digits);
+  std::optional<double> number = number_of_value(value, metric.digits);
+  // redis_exporter gives 0 for the texts of INFO cluster.
+  if (!number && metric.name.starts_with("cluster_") && std::holds_alternative<std::string>(value))
+    number = 0;
   if (!name || !number) return;
   out.begin(name->name, name->is_counter ? "counter" : "gauge",
             std::string(metric.name) + ": " + std::string(metric.doc));
