@@ -37,7 +37,8 @@ struct Bench {
   Eviction eviction{segments, entries};
   LastFound last;
   size_t table_bytes = 0;
-  Table table{{entries, segments, wheel, eviction, last, table_bytes, 0, kSlots}, 0, 0};
+  Counter returned;
+  Table table{{entries, segments, wheel, eviction, last, table_bytes, returned, 0, kSlots}, 0, 0};
 
   Bench() { entries.set_position_function(position_in_key); }
   bool insert(Position position, int64_t expiry_ms = kNoExpiry) {
