@@ -146,6 +146,8 @@ struct SetRole {
 struct WriteRoster {
   std::shared_ptr<const Roster> roster;
   bool is_first;  // of its epoch: no write may come before it
+  // It follows no election, so another master may have led meanwhile. Replies that wait are lost.
+  bool gives_up_writes = false;
 };
 struct Serve {
   bool is_down = true;

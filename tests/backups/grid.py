@@ -46,7 +46,6 @@ class Grid(Cluster):
         self.backups = 0
         self.events: list[str] = []
         self.flags[self.flags.index("--cluster-node-timeout") + 1] = str(timeout_ms)
-        self.moves_slots = False
         self.flags += ["--cluster-require-full-coverage", "no", "--cluster-allow-replica-migration", "no",
                        "--cluster-replica-validity-factor", "0"]
 
@@ -102,21 +101,10 @@ class Grid(Cluster):
                                         all(one["cluster_copy_whole"] == "1" for one in infos.values()))
         return masters[0] if is_whole else None
 
-    def rejoin(self, group: Sequence[Node]) -> None:
-        """A master that is replaced just as it gains a slot becomes a group of its own. Here no node changes its group
-        by itself, so it is sent back when it has lost that slot too."""
-        masters = [node for node in group if node.is_master()]
-        owners = [node for node in masters if node.entry().slots]
-        for node in masters if self.moves_slots and len(owners) == 1 else []:
-            if node is not owners[0]:
-                node.ask("CLUSTER", "REPLICATE", owners[0].id)
-
     def await_whole(self) -> None:
         """Afterwards the master of each group is its first node."""
         def is_whole(group: list[Node]) -> bool:
             master = self.whole_master(group)
-            if master is None:
-                self.rejoin(group)
             group.sort(key=lambda node: node is not master)
             return master is not None
 

@@ -54,7 +54,6 @@ class Rounds:
         self.network = grid.network
         self.counts: collections.Counter[str] = collections.Counter()
         grid.flags += ["--cluster-manual-failover-timeout", str(int(2000 * grid.timeout))]
-        grid.moves_slots = plan.moves
         grid.build(plan.shape, plan.disk)
         self.backed = [group for group in grid.groups if len(group) > 1]
         firsts = [int(group[0].entry().slots[0].split("-")[0]) for group in self.backed]

@@ -55,6 +55,7 @@ void Lead::begin_anew(BusContext& bus) {
   if (list.copies.size() > 1) first.lists.push_back({list.copies});
   first.lists.push_back(std::move(list));
   write(bus, std::move(first), true);
+  bus.actions->roster->gives_up_writes = true;
 }
 
 void Lead::write(BusContext& bus, Roster roster, bool is_first) {
@@ -74,7 +75,8 @@ void Lead::write(BusContext& bus, Roster roster, bool is_first) {
   told_ms_ = kNever;
   copy.roster = std::make_shared<const Roster>(std::move(roster));
   std::optional<action::WriteRoster>& action = bus.actions->roster;
-  action = {copy.roster, is_first || (action && action->is_first)};
+  action = {copy.roster, is_first || (action && action->is_first),
+            action && action->gives_up_writes};
   stir(bus);
 }
 

@@ -57,6 +57,15 @@ void LocalCopy::tell_loops() {
 
 // ---- all shards are held
 
+// Returns the position up to which replies were answered. REQUIRES: replies wait.
+Place LocalCopy::give_up_replies() {
+  BackupState& backups = server_.backups;
+  const Place answered = backups.answered.load();
+  backups.doubt_after.store(answered);
+  backups.doubt_until.store(replicator_.position());
+  return answered;
+}
+
 // The next master may lack what was not answered here, and these data may be replaced by its own.
 void LocalCopy::change_role(const action::SetRole& role) {
   MutexLock lock(mutex_);
@@ -69,9 +78,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   peers_.clear();
   BackupState& backups = server_.backups;
   if (!backups.holds.load()) return;
-  const Place answered = backups.answered.load();
-  backups.doubt_after.store(answered);
-  backups.doubt_until.store(replicator_.position());
+  const Place answered = give_up_replies();
   backups.holds.store(false);
   set_fate(Fate::kWaits);
   lock.unlock();
@@ -81,6 +88,10 @@ void LocalCopy::change_role(const action::SetRole& role) {
 
 // A new master may have writes that were never answered. So reads wait for its first roster, too.
 void LocalCopy::write_roster(const action::WriteRoster& action) {
+  if (action.gives_up_writes && server_.backups.holds.load()) {
+    give_up_replies();
+    tell_loops();
+  }
   const Place place =
       replicator_.write_group_record(Roster::kRecordName, cluster::write_roster(*action.roster));
   if (server_.data_log.on.load()) server_.data_log.log->sync_soon();

@@ -96,6 +96,7 @@ class LocalCopy final : public replication::CopyKeeper {
   void note_peer(const replication::LinkedCopy& copy, Place end, int64_t now_ms) NEEDS(mutex_);
   bool answer(Place end, int64_t now_ms) NEEDS(mutex_);
   bool set_fate(BackupState::Fate fate) NEEDS(mutex_);
+  Place give_up_replies();
   void tell_loops();
 
   Server& server_;

@@ -43,6 +43,9 @@ struct BusContext {
   int64_t synced_before_failover_ms = kNever;
   std::optional<uint64_t> paused_offset;  // writes have stopped there, for CLUSTER FAILOVER
   std::optional<NodeId> next_master;      // it has taken the last slot of this master
+  // The replica that has replaced this master without taking all of its slots, and when.
+  NodeId successor;
+  int64_t replaced_ms = kNever;
   bool is_down = true;
   bool can_save = true;
   bool has_learned_ip = false;  // since the start

@@ -3,6 +3,11 @@
 #include "base/assert.h"
 
 namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kRejoinTimeouts = 10;
+
+}  // namespace
 
 void make_master(BusContext& bus, Node& node) {
   if (node.is_master()) return;
@@ -53,6 +58,12 @@ void take_over(BusContext& bus, uint64_t epoch) {
 void follow_last_slot(BusContext& bus, Node& taker) {
   const Node& myself = bus.myself();
   const bool may_leave = bus.settings.allows_replica_migration;
+  // The successor may have given slots away before this node heard of it. It needs its replica
+  // back.
+  Node* const successor = bus.members.find(bus.successor.bytes());
+  if (myself.is_master() && successor != nullptr && successor->is_voter() &&
+      bus.since(bus.replaced_ms) < kRejoinTimeouts * bus.timeout_ms())
+    return follow(bus, *successor);
   if (taker.group == myself.head().group) {
     // A replica's data stay good. So it can replace a winner that dies before their link is up.
     const int64_t synced_ms = myself.is_master() ? kNever : bus.synced_ms;

@@ -31,6 +31,8 @@ void after_loss(BusContext& bus, const Node& loser, Node& taker) {
   } else if (is_failover && &loser == &myself) {
     // The replica did not know of all slots. Both are masters now, and a group has only one.
     myself.group = NodeId(bus.random_id());
+    bus.successor = taker.id;
+    bus.replaced_ms = bus.now_ms;
   }
 }
 
