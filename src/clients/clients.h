@@ -32,17 +32,14 @@ struct ClientLibrary {  // that a client is written with
 struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // fixed when the client connects
   uint64_t id = 0;
-  int fd = -1;
   std::string address;  // "127.0.0.1:53412", "[::1]:6379", "/path:0"
   std::string local_address;
   int64_t connected_ms = 0;  // monotonic
+  int fd = -1;
   bool unix_socket = false;
   bool tls = false;
   bool local = true;           // of this machine
   bool needs_no_login = true;  // `default` was open when it came
-  // A connection to another server belongs to the replication thread, and has no loop.
-  enum class Peer : uint8_t { kNone, kReplica, kMaster };
-  Peer peer = Peer::kNone;
   LoopPort* loop = nullptr;
   Executor* executor = nullptr;  // of its loop; nullptr: it has none (tests)
 
@@ -58,22 +55,32 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // the client's loop writes, anybody reads
   std::atomic<const CommandSpec*> last_command{nullptr};
   std::atomic<int64_t> last_active_ms{0};  // monotonic
-  std::atomic<int> db{0};
-  std::atomic<int> resp{2};
-  std::atomic<uint64_t> input_bytes{0};   // query buffer
-  std::atomic<uint64_t> output_bytes{0};  // not yet taken by the socket
+  std::atomic<uint64_t> input_bytes{0};    // query buffer
+  std::atomic<uint64_t> output_bytes{0};   // not yet taken by the socket
+  std::atomic<int> queued{-1};             // commands since MULTI; -1: not between MULTI and EXEC
+  std::atomic<int> watching{0};            // keys
+  std::atomic<int> subscriptions[3] = {};  // channels, patterns, shard channels (channels.h)
+  std::atomic<uint16_t> db{0};
+  std::atomic<uint8_t> resp{2};
   std::atomic<bool> no_evict{false};
   std::atomic<bool> no_touch{false};
   std::atomic<bool> reads_replica{false};
   std::atomic<bool> monitor{false};
-  std::atomic<int> queued{-1};             // commands since MULTI; -1: not between MULTI and EXEC
-  std::atomic<int> watching{0};            // keys
-  std::atomic<int> subscriptions[3] = {};  // channels, patterns, shard channels (channels.h)
   // CLIENT TRACKING (tracking.h)
   std::atomic<bool> tracked{false};
   std::atomic<bool> tracked_by_prefix{false};
   std::atomic<bool> redirect_broken{false};
-  std::atomic<int64_t> redirect{-1};  // the client that is told instead; 0: none; -1: not tracked
+
+  // anybody writes, the client's loop reads before every command
+  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // executor/users.h has the second
+  std::atomic<uint8_t> alerts{0};
+
+  // Fixed. A connection to another server belongs to the replication thread, and has no loop.
+  enum class Peer : uint8_t { kNone, kReplica, kMaster };
+  Peer peer = Peer::kNone;
+
+  // CLIENT TRACKING: the client that is told instead; 0: none; -1: not tracked
+  std::atomic<int64_t> redirect{-1};
   BlockedWord blocked;
 
   // Set by a command that begins to wait for keys, wherever it runs. The client's loop takes it
@@ -86,14 +93,12 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // The client's loop: see Session::keep_pushes(). At most 64 KiB, the rest does not wait.
   std::unique_ptr<std::string> kept_pushes;
 
-  // anybody writes, the client's loop reads before every command
-  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // executor/users.h has the second
-  std::atomic<uint8_t> alerts{0};
-
   void kill() { alerts.fetch_or(kKilled); }  // it runs nothing more
   bool is_killed() const { return (alerts.load() & kKilled) != 0; }
   bool has_new_rights() const { return (alerts.load() & kRightsChanged) != 0; }
 };
+
+static_assert(sizeof(ClientInfo) <= 304, "with its counts, jemalloc would take 384 bytes for each");
 
 // Which ports of other nodes a client is told. `client` may be nullptr.
 inline bool has_tls(const ClientInfo* client) { return client != nullptr && client->tls; }
