@@ -22,6 +22,7 @@ TEST_CASE("every metric has a name of its own, a section and a meaning") {
 TEST_CASE("every metric stands in INFO, once, in its section") {
   // Some are there only for a replica whose keys arrive, and if writes depend on replicas.
   MetricFacts facts{.replica = MetricFacts::Replica{.syncs = true}, .replicas_wanted = 1};
+  facts.cluster_enabled = true;
   facts.stop_left_ms = 0;  // and one while the server stops
   const std::string all = info_text(facts, {});
   for (const Metric& metric : metric_table()) {
