@@ -22,7 +22,7 @@ void read_config_stdin(ConfigReading& reading);
 void read_words(const std::string& name, const std::vector<std::string>& values,
                 Setting::Syntax syntax, const std::string& place, ConfigReading& reading);
 
-constexpr size_t kConfigFileMax = 1 << 20;  // bytes; a file beyond is not a configuration
+constexpr size_t kConfigFileMax = 1 << 20;        // bytes; a file beyond is not a configuration
 constexpr Bytes kByteOrderMark = "\xef\xbb\xbf";  // Notepad begins UTF-8 files with it
 
 Result<std::string> read_small_file(const std::string& path);  // the error begins "cannot read"
