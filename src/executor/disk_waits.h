@@ -13,6 +13,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/bytes.h"
 #include "clients/clients.h"
 
 namespace cobnut {

@@ -13,6 +13,7 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "config/options.h"
 #include "executor/migrate_link.h"
 #include "executor/migration.h"
 
