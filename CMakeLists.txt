@@ -21,8 +21,11 @@ option(COBNUT_LIBFUZZER "build the fuzz targets with clang's libFuzzer instead o
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Without this word ccache takes no file that uses precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  # Without the first setting ccache takes no file that uses precompiled headers. With the others, all clones of the
+  # project share its results.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=..)
 endif()
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -128,13 +131,13 @@ function(cobnut_precompiled name)
     target_precompile_headers(base_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS})
   # Nearly every file of these includes the headers of ours that are named here.
   elseif(name STREQUAL "executor")
-    target_precompile_headers(executor PRIVATE ${STANDARD_HEADERS} src/executor/server.h)
+    target_precompile_headers(executor PRIVATE ${STANDARD_HEADERS} <executor/server.h>)
   elseif(name MATCHES "^(persist|replication|net|http|server)$")
     target_precompile_headers(${name} REUSE_FROM executor)
   elseif(name STREQUAL "commands")
-    target_precompile_headers(commands PRIVATE ${STANDARD_HEADERS} src/executor/server.h src/command/arguments.h)
+    target_precompile_headers(commands PRIVATE ${STANDARD_HEADERS} <executor/server.h> <command/arguments.h>)
   elseif(name STREQUAL "commands_test")
-    target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} src/commands/testing.h)
+    target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} <commands/testing.h>)
   elseif(name MATCHES "_test$")
     target_precompile_headers(${name} REUSE_FROM base_test)
   else()
