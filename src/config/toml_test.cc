@@ -34,10 +34,7 @@ std::string read(const std::string& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-std::string conf(const std::string& name) {
-  const std::string here = __FILE__;
-  return here.substr(0, here.rfind("src/config/")) + "conf/" + name;
-}
+std::string conf(const std::string& name) { return COBNUT_SOURCES "/conf/" + name; }
 
 }  // namespace
 
