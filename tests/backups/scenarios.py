@@ -165,6 +165,19 @@ def forgotten(grid: Grid) -> None:
     check_goes_on(grid, replica)
 
 
+def empty_master(grid: Grid) -> None:
+    """a master that has come back empty gives no slot away while its replica has the keys"""
+    master, other, _, replica = grid.build(WITNESSED_PAIR, "none")
+    write(master, "old")
+    with grid.network.holding(network.both(network.ways([replica.name], grid.others(replica)))):
+        grid.kill(master)
+        grid.revive(master)
+        for words in (("MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE"), ("SETSLOT", SLOT, "MIGRATING")):
+            assert "may lack keys" in str(reply := master.ask("CLUSTER", *words, other.id)), reply
+    grid.await_whole()
+    assert read(grid.groups[0][0]) == b"old"
+
+
 def no_witnesses(grid: Grid) -> None:
     """a pair without other masters cannot drop a copy: writes get -INDETERMINATE, then -NOREPLICAS"""
     master, replica = grid.build(LONE_PAIR)

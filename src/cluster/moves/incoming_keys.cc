@@ -95,11 +95,12 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
     }
     return true;
   }
-  const bool misses = std::ranges::any_of(keys_, [&, &gone = gone_](const Key& key) {
-    const auto found = gone.find(key.position);
-    return found != gone.end() &&
-           (found->second != Gone::kMembers || !replaces_members(spec, words));
-  });
+  bool misses = false;
+  for (const Key& key : keys_) {
+    const auto found = gone_.find(key.position);
+    misses |=
+        found != gone_.end() && (found->second != Gone::kMembers || !replaces_members(spec, words));
+  }
   if (!misses) return true;
   for (const Key& key : keys_) {
     Gone& how = gone_.try_emplace(key.position, Gone::kExpired).first->second;

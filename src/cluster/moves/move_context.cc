@@ -37,8 +37,9 @@ bool MoveContext::write(uint64_t role, const std::function<void(Effects*)>& job)
   return runs;
 }
 
+// A master that refuses replicas may lack keys. A move would make that the truth for its slots.
 bool MoveContext::leads(uint64_t role) const {
-  return !stops.load() && !server.replication.is_replica.load() &&
+  return !stops.load() && !server.replication.is_replica.load() && !cluster.refuses_replicas() &&
          server.replication.epoch.load() == role;
 }
 

@@ -17,6 +17,7 @@ namespace {
 
 constexpr int64_t kRecordsEveryMs = 100;
 constexpr size_t kNameDigits = 40;
+constexpr char kMayLackKeys[] = "This master may lack keys, and waits for an election";
 
 }  // namespace
 
@@ -87,6 +88,7 @@ Status Mover::start(const std::vector<MoveOrder>& orders) {
   const std::shared_ptr<const ClusterView> view = context_.cluster.view();
   if (Status fit = check_exports(*view, orders); !fit.ok()) return fit;
   if (context_.stops.load()) return Error{"The server stops"};
+  if (context_.cluster.refuses_replicas()) return Error{kMayLackKeys};
   std::vector<MoveRecord> records;
   std::vector<MoveBoard::Entry> entries;
   for (const MoveOrder& order : orders) {
@@ -111,7 +113,7 @@ MoveRecord Mover::record_of(const ImportOrder& order) const {
 
 Status Mover::check(const ImportOrder& order) const {
   if (Status fit = check_import(*context_.cluster.view(), order); !fit.ok()) return fit;
-  if (context_.cluster.refuses_replicas()) return Error{"This master has come back without data"};
+  if (context_.cluster.refuses_replicas()) return Error{kMayLackKeys};
   if (order.resumes) return Ok{};
   if (context_.server.cluster.migrator->has_strays())
     return Error{"This node still sends the keys of a slot that it has lost"};
@@ -174,7 +176,7 @@ void Mover::after_poll() {
 void Mover::tend_records(int64_t now_ms) {
   records_due_ms_ = now_ms + kRecordsEveryMs;
   std::vector<MoveRecord> left;
-  const bool is_master = !context_.server.replication.is_replica.load();
+  const bool is_master = context_.leads(context_.server.replication.epoch.load());
   for (MoveRecord& record : is_master ? context_.records() : std::vector<MoveRecord>()) {
     const auto runs = [&](const auto& move) { return move->name() == record.name; };
     if (std::ranges::any_of(moves_, runs)) continue;

@@ -174,11 +174,10 @@ CopyFacts LocalCopy::facts(int64_t now_ms) {
 
 bool LocalCopy::has_new_tokens() {
   const MutexLock lock(mutex_);
-  const auto is_new = [&tokens = tokens_](const auto& entry) {
-    return tokens.find(entry.second.token) == std::string::npos;
-  };
-  if (!term_ || gate_.epoch == 0 || std::ranges::none_of(peers_, is_new)) return false;
-  return !std::exchange(writes_tokens_, true);
+  if (!term_ || gate_.epoch == 0) return false;
+  bool is_new = false;
+  for (const auto& [id, peer] : peers_) is_new |= tokens_.find(peer.token) == std::string::npos;
+  return is_new && !std::exchange(writes_tokens_, true);
 }
 
 // ---- the replication thread

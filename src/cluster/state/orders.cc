@@ -217,6 +217,8 @@ struct Clerk {
   Outcome operator()(const order::SetSlot& set) const {
     using How = order::SetSlot::How;
     if (!myself.is_master()) return Error{"Please use SETSLOT only with masters."};
+    if (set.how == How::kMigrating && bus.copy.is_deposed())
+      return Error{"This master may lack keys, and waits for an election"};
     if (set.how == How::kNode) return give_slot(bus, set);
     if (set.how != How::kStable) return open_slot(bus, set, set.how == How::kImporting);
     bus.slots.end_move(set.slot);
