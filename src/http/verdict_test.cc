@@ -28,7 +28,7 @@ TEST_CASE("verdict: the worst problem is named") {
   CHECK(verdict_of({facts, History()}).finding == "Healthy.");
   facts.maxmemory_policy = "noeviction";
   CHECK(verdict_of({facts, history}).finding == "The memory is full.");
-  facts.replica.emplace();
+  facts.replica = MetricFacts::Replica{};
   CHECK(verdict_of({facts, history}).finding == "This replica has no link to its master.");
   ClusterView cluster;
   cluster.slots_assigned = kSlots - 1;
