@@ -4,8 +4,9 @@
 Needs build/compile_commands.json. The files of a folder are checked in groups (groups.py). If a group fails, the files
 that have a finding are checked alone, and only that counts.
 
-A file that passed is not looked at again until it, one of our headers that it includes, or .clang-tidy changes: the
-stamps are in .cache/tidy, named by the hash of all of these.
+A file that passed is not looked at again until it, one of our headers that it includes, its flags or .clang-tidy
+change. The stamps are named by the hash of all of these. All clones share them in ~/.cache/cobnut/tidy (COBNUT_CACHE
+names another folder).
 """
 import collections
 import concurrent.futures
@@ -21,7 +22,8 @@ import tempfile
 import files
 import groups
 
-STAMPS = os.path.join(files.ROOT, ".cache", "tidy")
+STAMPS = os.path.join(os.environ.get("COBNUT_CACHE", os.path.expanduser("~/.cache/cobnut")), "tidy")
+JOINED = os.path.join(files.ROOT, ".cache", "tidy")  # below .clang-tidy, which holds for these files too
 GROUP_FILES_MAX = 30
 WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option"]
 # The flags that say what the code means. clang can't read g++'s precompiled headers.
@@ -42,11 +44,11 @@ def flags_by_path(build: str) -> dict[str, Flags]:
             for each in commands for path in sources_in(each["file"])}
 
 
-def stamp_of(path: str) -> str:
-    digest = hashlib.sha256()
+def stamp_of(path: str, flags: Flags) -> str:
+    digest = hashlib.sha256(" ".join(flags).replace(files.ROOT, "").encode())
     for name, text in sorted(files.closure(path).items()):
         digest.update(f"{name}\0{text}\0".encode())
-    for name in (".clang-tidy", "tools/lint/tidy.py", "CMakeLists.txt"):
+    for name in (".clang-tidy", "tools/lint/tidy.py"):
         digest.update(files.read(name).encode())
     return os.path.join(STAMPS, digest.hexdigest())
 
@@ -67,7 +69,7 @@ def tidy(path: str, flags: Flags, of_test: bool) -> str | None:
 
 def suspects(group: list[str], flags: Flags) -> list[str]:
     """The files for which the group fails. The texts are joined, because some checks skip included files."""
-    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc", dir=STAMPS) as joined:
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc", dir=JOINED) as joined:
         joined.write("".join(map(files.read, group)))
         joined.flush()
         complaint = tidy(joined.name, (*flags, "-Wno-shadow"), is_test(group[0]))
@@ -88,16 +90,17 @@ def check(group: list[str], flags: Flags) -> list[str]:
         parts = [[path] for path in alone] + [[path for path in group if path not in alone]]
         return [complaint for part in parts for complaint in check(part, flags)]
     for path in group:
-        open(stamp_of(path), "wb").close()
+        open(stamp_of(path, flags), "wb").close()
     return []
 
 
 def main() -> int:
-    os.makedirs(STAMPS, exist_ok=True)
+    for folder in (STAMPS, JOINED):
+        os.makedirs(folder, exist_ok=True)
     flags = flags_by_path(sys.argv[1] if len(sys.argv) > 1 else "build")
     alike = collections.defaultdict(list)
     for path in files.ours("src/*.cc", "tests/*.cc"):
-        if not os.path.exists(stamp_of(path)):
+        if not os.path.exists(stamp_of(path, flags[path])):
             layer = tuple(os.path.dirname(path).split("/")[:2])
             alike[layer, is_test(path), flags[path]].append(path)
     work = [group for paths in alike.values() for group in groups.groups_of(paths, GROUP_FILES_MAX)]
