@@ -107,10 +107,9 @@ function(cobnut_folder name dir)
 endfunction()
 
 # Compiles the files of a target in groups, so that their headers and templates are compiled once for each group. That
-# shortens a build from nothing, and lengthens one after a small change. So only .ci/run asks for it. The server of the
-# release build is always compiled as users compile it.
+# shortens a build from nothing, and lengthens one after a small change. So only .ci/run asks for it.
 function(cobnut_grouped name)
-  if(NOT DEFINED ENV{COBNUT_GROUPED} OR (LTO AND NOT name MATCHES "_test$"))
+  if(NOT DEFINED ENV{COBNUT_GROUPED})
     return()
   endif()
   get_target_property(sources ${name} SOURCES)
