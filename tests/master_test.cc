@@ -30,7 +30,8 @@ bool are_equal(Connection& master, Connection& replica) {
 }
 
 TEST_CASE("a replica that reads slowly gets every byte, and then nothing more is kept for it") {
-  const ServerProcess server(kDebug);
+  // A PING between two readings of the offset would add to the stream.
+  const ServerProcess server({"--save", "", "--repl-ping-replica-period", "300"});
   Connection master = server.connect();
   RawSocket replica(server.port());
   CHECK(replica.send("SYNC\r\n"));
