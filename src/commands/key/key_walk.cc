@@ -49,16 +49,18 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const Keyspace::V
     seen++;
     visit(key, entry);
   };
+  bool is_late = false;
   do {
     const size_t shard = shard_of_cursor(cursor, shards);
-    if (shard == first || cx.keys.holds(shard)) {
+    if (keys_of(*shards[shard], cx.keys.db()) == 0) {
+      cursor = scan_cursor_at(shards.first_slot(shard + 1));  // this takes no time to speak of
+    } else if (!is_late && (shard == first || cx.keys.holds(shard))) {
       cursor = shards[shard]->keyspace.scan(cx.keys.db(), cursor, count - seen, counted);
-    } else if (keys_of(*shards[shard], cx.keys.db()) == 0) {
-      cursor = scan_cursor_at(shards.first_slot(shard + 1));
+      is_late = monotonic_clock_us() - begin_us >= kWalkUsMax;
     } else {
       break;
     }
-  } while (cursor != kScanEnd && seen < count && monotonic_clock_us() - begin_us < kWalkUsMax);
+  } while (cursor != kScanEnd && seen < count);
   return cursor;
 }
 
