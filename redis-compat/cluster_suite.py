@@ -2,17 +2,13 @@
 
 import contextlib
 import os
-import queue
 import shlex
-import shutil
-import tempfile
 import time
 from collections.abc import Callable
 
 import suite  # first: it puts the folder of resp on the path
 import resp
-
-PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
+import spawn_suite
 
 # The suite starts this script as its server. It gives out ports in a row, so the two programs take turns. With TLS
 # each server has two ports.
@@ -27,12 +23,9 @@ esac
 """
 
 
-class ClusterSuite(suite.Suite):
-    """Up to `jobs` units run at once, each in a copy of the suite and on ports of its own."""
-
+class ClusterSuite(spawn_suite.SpawnSuite):
     def __init__(self, sources: str, tools: str, folder: str, program: str, mixed_with: str, jobs: int) -> None:
-        super().__init__(sources, tools, folder, program)
-        self.sources, self.tools = sources, tools
+        super().__init__(sources, tools, folder, program, jobs)
         # A unit starts up to 20 servers, so each of ours gets one thread.
         tested = f'{shlex.quote(self.program)} "$@"' + (" --threads 1" if "cobnut" in os.path.basename(program) else "")
         other = f'{shlex.quote(os.path.abspath(mixed_with))} "$@"' if mixed_with else tested
@@ -40,29 +33,9 @@ class ClusterSuite(suite.Suite):
         with open(self.starter, "w", encoding="utf-8") as file:
             file.write(STARTER.format(odd=tested, even=other))
         os.chmod(self.starter, 0o755)
-        self.first_ports: queue.SimpleQueue[int] = queue.SimpleQueue()
-        highest = suite.base_port() // 2 * 2  # even, so that a test meets the same programs each time
-        for job in range(jobs):
-            self.first_ports.put(highest - job * PORTS_OF_UNIT)
 
     def cluster(self, unit: str, progress: Callable[[str], None]) -> suite.Outcome:
-        """The logs of the unit's servers are kept if a test fails."""
-        outcome = suite.Outcome(unit)
-        # Each server has a unix socket in the copy, and such a path may only have 107 bytes.
-        own = suite.Suite(self.sources, self.tools, tempfile.mkdtemp(prefix="cobnut-unit-"), self.starter)
-        own.certificates = self.certificates
-        port = self.first_ports.get()
-        ports = ["--baseport", str(port), "--portcount", str(PORTS_OF_UNIT - 32)]
-        try:
-            own.run(outcome, ["--clients", "1", "--dont-clean", *ports], progress)
-        finally:
-            self.first_ports.put(port)
-        shutil.move(own.log_path(unit, "suite"), self.log_path(unit, "suite"))
-        if outcome.failed or outcome.outside or outcome.ended_early:
-            shutil.copytree(os.path.join(own.folder, "tests", "tmp"), self.log_path(unit, "nodes"),
-                            ignore=shutil.ignore_patterns("socket"))
-        shutil.rmtree(own.folder, ignore_errors=True)
-        return outcome
+        return self.run_apart(unit, self.starter, [], progress)
 
 
 class LoneNode(suite.TestedServer):

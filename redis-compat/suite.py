@@ -34,6 +34,10 @@ SKIPPED_IN_SPAWN = [
     "/^(All replicas share|Replica (could use|client-output)|Partial resynchronization is).* dualchannel yes$",
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
+    # Only `--tls` runs the units of these in spawn mode.
+    "SWAPDB wants to wake blocked client, but the key already expired",  # it compares the order of the stream
+    "MULTI / EXEC with REPLICAOF",  # conf/REPLICAS.md, Limits
+    "/^valkey-cli pubsub mode",  # they need valkey-cli 8.1
 ]
 
 PASSED = re.compile(r"[.W]*\[ok\]: (.*) \(\d+ ms\)$")  # some tests print their progress first
@@ -122,12 +126,6 @@ class Suite:
                 self.keep_log(unit, "server", server.log())
         except RuntimeError as problem:
             outcome.ended_early = str(problem).split("\n")[0]  # its log follows
-        return outcome
-
-    def spawn(self, unit, progress):
-        """The suite starts its servers itself, as src/valkey-server with a file in redis.conf's syntax."""
-        outcome = Outcome(unit)
-        self.run(outcome, ["--clients", "1"] + skipping(SKIPPED_IN_SPAWN), progress)
         return outcome
 
     def run(self, outcome, options, progress):
