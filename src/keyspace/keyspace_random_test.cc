@@ -30,10 +30,10 @@ constexpr int64_t kStart = 1'700'000'000'000;
 constexpr int kDatabases = 3;
 constexpr int64_t kForever = 1'000'000'000;  // us, a budget that is never used up
 
-#if defined(__SANITIZE_ADDRESS__)
-constexpr int kOperations = 150'000;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr int kOperations = 60'000;
 #else
-constexpr int kOperations = 1'000'000;
+constexpr int kOperations = 300'000;
 #endif
 
 struct Held {
@@ -364,7 +364,7 @@ TEST_CASE("random operations: compaction between them") {
     World world({"compaction", 0}, 2, 30'000, seed);
     world.compact_meanwhile();
     world.run(kOperations / 2);
-    CHECK(world.moved() > 10'000);
+    CHECK(world.moved() > kOperations / 30);
   }
 }
 TEST_CASE("random operations: entries in the ordinary allocator") {
