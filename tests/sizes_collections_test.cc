@@ -86,7 +86,6 @@ TEST_CASE("sizes: a huge hash") {
   Sizes sizes("hash");
   REQUIRE(sizes.ok());
   const size_t n = test_elements();
-  const std::string last = member(n - 1);
   const int64_t empty = sizes.used_memory();
   sizes.step("HSET", [&] {
     sizes.add({"HSET", kKey}, n, [](size_t i) { return Words{member(i), value(i)}; });

@@ -43,7 +43,6 @@ TEST_CASE("sizes: a string of 512 MB") {
   Sizes sizes("string", {"--proto-max-bulk-len", "600mb"});  // of its payload in RESTORE
   REQUIRE(sizes.ok());
   const size_t bytes = test_string_bytes();
-  const std::string last = std::to_string(bytes - 1);
   const std::string text = noise(bytes, 1);
   const int64_t empty = sizes.used_memory();
   const int64_t rss = sizes.server().rss_bytes();

@@ -251,6 +251,7 @@ class ForgetKeys final : public Job {
 
 void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, LoopPort& port) {
   std::vector<std::pair<Shard*, size_t>> places;
+  places.reserve(wait->sources);
   for (size_t i = 0; i < wait->sources; i++)
     places.emplace_back(&shard_of(server, wait->words.args().key(i)), i);
   std::ranges::sort(places, {}, [](const auto& place) { return place.first->lock.id(); });

@@ -192,6 +192,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     return Error{"the command " + printable(words[0], kNameShown) + " cannot be repeated here"};
   const KeyRange range = spec->route == Route::kKeys ? key_range(*spec, words) : KeyRange{};
   std::vector<Position> positions;
+  positions.reserve(range.count);
   for (size_t i = 0; i < range.count; i++)
     positions.push_back(key_position(words[range.first + i * range.step]));
   Args args(words);

@@ -334,6 +334,7 @@ Status take_role(Server& server, Services& services, const Options& options) {
 
 std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
   std::vector<std::unique_ptr<LoopThread>> loops;
+  loops.reserve(count);
   for (size_t i = 0; i < count; i++) loops.push_back(std::make_unique<LoopThread>(server, i));
   for (const auto& loop : loops) loop->add_on_tick(tidy_interpreters);
   for (const auto& loop : loops) server.loops.push_back(loop.get());

@@ -1,4 +1,5 @@
 """What the checks share: our files, their includes, C++ without comments and strings."""
+import functools
 import os
 import re
 import subprocess
@@ -24,6 +25,7 @@ def read(path):
         return file.read()
 
 
+@functools.cache
 def includes(text):
     """(line number, '<' or '"', path) of every include."""
     return [(text.count("\n", 0, found.start(1)) + 1, found.group(1), found.group(2))

@@ -23,7 +23,7 @@ BANNED_CODE = [
     (r"src/(?!base/).*", r"\brand\s*\(|\bsrand\s*\(|std::random_device", "randomness comes from base/"),
     (r"src/(?!base/).*(?<!_test\.cc)(?<!_fuzz\.cc)", r"\b(system_clock|steady_clock|clock_gettime|gettimeofday)\b",
      "time comes from base/clock.h"),
-    (r"src/.*", r"std::source_location|std::views::|std::format\b", "clang-tidy 14 or g++ 12 cannot do it"),
+    (r"src/.*", r"std::source_location|std::views::|std::format\b", "clang 14 (make fuzz) or g++ 12 cannot do it"),
     (r".*(?<!bench)_test\.cc", r"\b(sleep_for|sleep_until|usleep|nanosleep)\s*\(|\bsleep\s*\(\d",
      "tests do not sleep: poll with a deadline or advance the fake clock"),
 ]

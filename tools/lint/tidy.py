@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""clang-tidy-14 with clang's -Wthread-safety over src/ and tests/: `tools/lint/tidy.py build`.
+"""clang-tidy-22 with clang's -Wthread-safety over src/ and tests/: `tools/lint/tidy.py build`.
 
-Needs build/compile_commands.json. The files of a folder are checked in groups (groups.py). If a group fails, the files
+Version 22 runs no check over the headers of the system, so it takes less than half the time of Debian's default, 14.
+
+Needs build/compile_commands.json. Files with the same flags are checked in groups (groups.py). If a group fails, the files
 that have a finding are checked alone, and only that counts.
 
 A file that passed is not looked at again until it, one of our headers that it includes, its flags or .clang-tidy
@@ -25,7 +27,8 @@ import groups
 STAMPS = os.path.join(os.environ.get("COBNUT_CACHE", os.path.expanduser("~/.cache/cobnut")), "tidy")
 JOINED = os.path.join(files.ROOT, ".cache", "tidy")  # below .clang-tidy, which holds for these files too
 GROUP_FILES_MAX = 30
-WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option"]
+WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option",
+            "-Wno-deprecated-declarations"]  # of std::stable_sort() in libstdc++ 12; g++ warns of ours
 # The flags that say what the code means. clang can't read g++'s precompiled headers.
 MEANING = re.compile(r"-[DI].*|-std=.*|-W(?!invalid-pch|no-shadow).*|-f(no-)?(exceptions|rtti)")
 
@@ -60,7 +63,7 @@ def is_test(path: str) -> bool:
 def tidy(path: str, flags: Flags, of_test: bool) -> str | None:
     """None when the file passes, else what there is to say."""
     checks = "-performance-*" if of_test else ""  # a test need not be fast
-    run = subprocess.run(["clang-tidy-14", "--quiet", f"--checks={checks}", path, "--", *flags, *WARNINGS],
+    run = subprocess.run(["clang-tidy-22", "--quiet", f"--checks={checks}", path, "--", *flags, *WARNINGS],
                          cwd=files.ROOT, capture_output=True, check=False, text=True)
     if run.returncode == 0:
         return None
@@ -101,8 +104,9 @@ def main() -> int:
     alike = collections.defaultdict(list)
     for path in files.ours("src/*.cc", "tests/*.cc"):
         if not os.path.exists(stamp_of(path, flags[path])):
-            layer = tuple(os.path.dirname(path).split("/")[:2])
-            alike[layer, is_test(path), flags[path]].append(path)
+            # Tests name their helpers after classes of higher folders, so they stay among their own.
+            folder = tuple(os.path.dirname(path).split("/")[:2]) if is_test(path) else ()
+            alike[folder, flags[path]].append(path)
     work = [group for paths in alike.values() for group in groups.groups_of(paths, GROUP_FILES_MAX)]
     work.sort(key=len, reverse=True)
     failed = False

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 #include "base/bytes.h"
 #include "keyspace/keyspace.h"
@@ -70,7 +71,7 @@ class Zset {
   void visit(const Slice& slice, Show show) const;
   template <typename Show>
   void visit_all(Show show) const {
-    visit(slice(0, size(), false), show);
+    visit(slice(0, size(), false), std::move(show));
   }
   // The members of `count` ranks from `first` on, those that are due included.
   std::vector<std::string> members(size_t first, size_t count) const;
