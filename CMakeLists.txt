@@ -18,6 +18,8 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O3 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
 set(SANITIZE "" CACHE STRING "address | undefined | address,undefined | thread | empty")
 option(COBNUT_LIBFUZZER "build the fuzz targets with clang's libFuzzer instead of the smoke driver" OFF)
+set(QUICK_BUILD "$ENV{COBNUT_QUICK_BUILD}")  # .ci/run asks for it: it builds everything from nothing
+
 
 find_program(CCACHE ccache)
 if(CCACHE)
@@ -49,6 +51,10 @@ if(SANITIZE)
   # vptr needs RTTI, which only the tests are compiled with
   add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${SANITIZE})
+  if(QUICK_BUILD AND SANITIZE STREQUAL "address,undefined")
+    # These check each use of a pointer, which takes a large part of the build. `address` finds most of their faults too.
+    add_compile_options(-fno-sanitize=null,object-size,alignment,pointer-overflow)
+  endif()
 endif()
 # The program is linked with link-time optimisation (14 % fewer instructions per pipelined GET); the tests, which are
 # many, are not: objects of the program carry both forms.
@@ -107,20 +113,30 @@ function(cobnut_folder name dir)
 endfunction()
 
 # Compiles the files of a target in groups, so that their headers and templates are compiled once for each group. That
-# shortens a build from nothing, and lengthens one after a small change. So only .ci/run asks for it.
+# shortens a build from nothing, and lengthens one after a small change. So only a quick build does it.
 function(cobnut_grouped name)
-  if(NOT DEFINED ENV{COBNUT_GROUPED})
-    return()
-  endif()
-  get_target_property(sources ${name} SOURCES)
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/lint/groups.py 12 ${sources} OUTPUT_VARIABLE groups
+  set_property(GLOBAL APPEND PROPERTY GROUPED_TARGETS ${name})
+endfunction()
+
+function(cobnut_make_groups)
+  get_property(targets GLOBAL PROPERTY GROUPED_TARGETS)
+  foreach(name ${targets})
+    get_target_property(sources ${name} SOURCES)
+    list(APPEND all_sources ${sources})
+    list(JOIN sources "," joined)
+    list(APPEND arguments ${joined})
+    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> -Wno-shadow)
+  endforeach()
+  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/lint/groups.py 12 ${arguments} OUTPUT_VARIABLE groups
                   OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  foreach(source group IN ZIP_LISTS sources groups)
+  foreach(source group IN ZIP_LISTS all_sources groups)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP group_${group})
   endforeach()
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> -Wno-shadow)
 endfunction()
+if(QUICK_BUILD)
+  cmake_language(DEFER CALL cobnut_make_groups)  # when all targets are known
+endif()
 
 # CMake 3.25 wants the owner of precompiled headers to come first by name, so it is `base` and `base_test`.
 function(cobnut_precompiled name)
@@ -391,6 +407,31 @@ if(NOT SANITIZE)
   set_tests_properties(install PROPERTIES TIMEOUT 600 LABELS install)
 endif()
 
+# What .ci/run has time for under each sanitizer. The tests get the label, and the target LABEL_tests builds those that
+# need no server.
+function(cobnut_quick label)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
+  add_custom_target(${label}_tests)
+  foreach(test ${ARGN})
+    if(TARGET ${test}_test)
+      add_dependencies(${label}_tests ${test}_test)
+    elseif(test MATCHES "_fuzz$")
+      add_dependencies(${label}_tests ${test})
+    endif()
+  endforeach()
+endfunction()
+
+get_property(fuzz_smokes DIRECTORY PROPERTY TESTS)
+list(FILTER fuzz_smokes INCLUDE REGEX "_fuzz$")
+set(many_threads atomicity_test backup_test blocking_test ending_test linearizable_test master_test observe_test
+    pubsub_test replicas_test script_test tracking_test transaction_test waiting_test
+    backups clusters crash http_port mixed tls users)
+cobnut_quick(quick_tsan base shard shard_yield ${many_threads})
+cobnut_quick(quick_asan ${fuzz_smokes} access base memory rdb resp types_bitmap types_hash types_hyperloglog types_list
+             types_listpack types_set types_stream types_string ${many_threads}
+             configuration_test import_test kept_logs_test lifecycle_test log_disk_test long_words_test protocol_test
+             random_bytes_test records_test resp3_test security_test differ)
+
 # The longest begin first. ctest knows them by itself only after a run.
-set_tests_properties(sizes_strings_test sizes_collections_test memory_test clients_test moves_test differ keyspace commands
-                     PROPERTIES COST 20)
+set_tests_properties(eviction_test replica_test replicas_test log_start_test log_test memory_test differ clusters mixed
+                     keyspace commands PROPERTIES COST 20)

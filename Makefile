@@ -41,7 +41,7 @@ CMAKE = cmake -S . -G Ninja
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  backups chart cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  asan-build ubsan-build tsan-build backups chart cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -74,16 +74,18 @@ lint:           ## format, clang-tidy with thread safety, layers, style, links, 
 	@test -f build/build.ninja || $(CMAKE) -B build
 	@tools/lint/run build
 
-asan asan-integration: SANITIZE = address,undefined
-ubsan: SANITIZE = undefined
-tsan tsan-integration: SANITIZE = thread
+asan-build: SANITIZE = address,undefined
+ubsan-build: SANITIZE = undefined
+tsan-build: SANITIZE = thread
+asan-build ubsan-build tsan-build: %-build:
+	@tools/setup run test
+	@$(CMAKE) -B build-$* -DSANITIZE=$(SANITIZE) -DCMAKE_BUILD_TYPE=RelWithDebInfo
+	@$(call BUILD,build-$*,$(TARGETS))
+
 asan:           ## the tests under the address sanitizer, in build-asan/
 ubsan:          ## the tests under the undefined-behaviour sanitizer, in build-ubsan/
 tsan:           ## the tests under the thread sanitizer, in build-tsan/
-asan ubsan tsan:
-	@tools/setup run test
-	@$(CMAKE) -B build-$@ -DSANITIZE=$(SANITIZE) -DCMAKE_BUILD_TYPE=RelWithDebInfo
-	@$(call BUILD,build-$@,$(TARGETS))
+asan ubsan tsan: %: %-build
 	@tools/run_tests build-$@ $(TESTS)
 
 # Only the server is built anew: the tests are those of the release build, which take less long to compile and to run.
@@ -93,8 +95,7 @@ asan-integration tsan-integration: %-integration:
 	@tools/setup run test
 	@test -f build/build.ninja || $(CMAKE) -B build
 	@$(call BUILD,build,integration_test)
-	@$(CMAKE) -B build-$* -DSANITIZE=$(SANITIZE) -DCMAKE_BUILD_TYPE=RelWithDebInfo
-	@$(call BUILD,build-$*,cobnut)
+	@$(MAKE) --no-print-directory $*-build TARGETS=cobnut
 	@tools/run_tests build --server build-$*/cobnut -L integration -E docs_fresh $(TESTS)
 
 big:            ## values of 1M elements, strings of 512 MB: how long each step took, who waited; ELEMENTS=200000

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Sorts source files into groups that can be compiled as one: `tools/lint/groups.py FILES_MAX FILE...`.
+"""Sorts source files into groups that can be compiled as one: `tools/lint/groups.py FILES_MAX FILE,FILE... ...`.
 
 A compiler spends most of its time on the headers that all files of a folder share. In a group it reads them once.
-tidy.py and the builds with a sanitizer use that. Two files that define the same name are never in one group.
-Prints the number of each file's group.
+tidy.py and the builds of .ci/run use that. Two files that define the same name are never in one group.
+Each argument has the files of one target. Prints the number of each file's group.
 """
 import functools
 import re
@@ -37,6 +37,11 @@ def names_in(path: str) -> set[str]:
     return set(TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code) + used)
 
 
+@functools.cache
+def needs_our_quoted(path: str) -> bool:
+    return OUR_QUOTED.search(code_of(path)) is not None
+
+
 class Source:
     def __init__(self, path: str) -> None:
         self.path = path
@@ -44,7 +49,7 @@ class Source:
         self.directives = DIRECTIVE.findall(code_of(path))
         # <filesystem> brings std::quoted(), which the compiler prefers to ours.
         self.has_std_quoted = any("<filesystem>" in code_of(part) for part in self.closure)
-        self.needs_our_quoted = not self.has_std_quoted and any(map(OUR_QUOTED.search, map(code_of, self.closure)))
+        self.needs_our_quoted = not self.has_std_quoted and any(map(needs_our_quoted, self.closure))
 
     def tolerates(self, other: "Source") -> bool:
         if self.directives != other.directives or (self.needs_our_quoted and other.has_std_quoted):
@@ -65,9 +70,10 @@ def groups_of(paths: Sequence[str], files_max: int) -> list[list[str]]:
 
 
 def main() -> None:
-    paths = sys.argv[2:]
-    numbers = {path: number for number, group in enumerate(groups_of(paths, int(sys.argv[1]))) for path in group}
-    print(";".join(str(numbers[path]) for path in paths))  # a list for CMake
+    targets = [target.split(",") for target in sys.argv[2:]]
+    numbers = {path: number for paths in targets for number, group in enumerate(groups_of(paths, int(sys.argv[1])))
+               for path in group}
+    print(";".join(str(numbers[path]) for paths in targets for path in paths))  # a list for CMake
 
 
 if __name__ == "__main__":
