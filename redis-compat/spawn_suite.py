@@ -18,7 +18,7 @@ class SpawnSuite(suite.Suite):
         super().__init__(sources, tools, folder, program)
         self.sources, self.tools = sources, tools
         self.first_ports: queue.SimpleQueue[int] = queue.SimpleQueue()
-        highest = suite.base_port() // 2 * 2  # even, so that a test of a mixed cluster meets the same programs each time
+        highest = suite.base_port() // 2 * 2  # even, so that a mixed cluster has the same programs each time
         for job in range(jobs):
             self.first_ports.put(highest - job * PORTS_OF_UNIT)
 

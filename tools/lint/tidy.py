@@ -3,8 +3,8 @@
 
 Version 22 runs no check over the headers of the system, so it takes less than half the time of Debian's default, 14.
 
-Needs build/compile_commands.json. Files with the same flags are checked in groups (groups.py). If a group fails, the files
-that have a finding are checked alone, and only that counts.
+Needs build/compile_commands.json. Files with the same flags are checked in groups (groups.py). If a group fails, the
+files that have a finding are checked alone, and only that counts.
 
 A file that passed is not looked at again until it, one of our headers that it includes, its flags or .clang-tidy
 change. The stamps are named by the hash of all of these. All clones share them in ~/.cache/cobnut/tidy (COBNUT_CACHE
