@@ -16,7 +16,10 @@ struct StreamId {
   uint64_t seq = 0;
 
   friend constexpr bool operator==(const StreamId&, const StreamId&) = default;
-  friend constexpr std::strong_ordering operator<=>(const StreamId&, const StreamId&) = default;
+  // Not defaulted: clang-tidy 14 takes a zero of the compiler's for ours (modernize-use-nullptr).
+  friend constexpr std::strong_ordering operator<=>(const StreamId& a, const StreamId& b) {
+    return a.ms != b.ms ? a.ms <=> b.ms : a.seq <=> b.seq;
+  }
   constexpr bool zero() const { return ms == 0 && seq == 0; }
   // The neighbours in the order of all ids. REQUIRES: not the last, not the first.
   constexpr StreamId next() const {
