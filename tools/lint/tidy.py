@@ -105,8 +105,8 @@ def main() -> int:
     for path in files.ours("src/*.cc", "tests/*.cc"):
         if not os.path.exists(stamp_of(path, flags[path])):
             # Tests name their helpers after classes of higher folders, so they stay among their own.
-            folder = tuple(os.path.dirname(path).split("/")[:2]) if is_test(path) else ()
-            alike[folder, flags[path]].append(path)
+            layer = tuple(os.path.dirname(path).split("/")[:2]) if is_test(path) else ()
+            alike[layer, flags[path]].append(path)
     work = [group for paths in alike.values() for group in groups.groups_of(paths, GROUP_FILES_MAX)]
     work.sort(key=len, reverse=True)
     failed = False
