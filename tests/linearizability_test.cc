@@ -164,7 +164,7 @@ TEST_CASE("linearizability: agrees with the enumeration of all orders on random 
         case 2:
           history.push_back(increment(called, returned, 1 + random() % 3));
           break;
-        case 3:
+        default:
           history.push_back(compare_and_set(called, returned, value(), value(), random() % 2));
           break;
       }
