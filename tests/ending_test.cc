@@ -215,13 +215,19 @@ TEST_CASE("ending: when data can't be read, the same until the process ends, and
 
 // ---- the server stops, and waits for scripts
 
+bool says(const ServerProcess& server, const std::string& text) {
+  return eventually([&] { return contains(server.output(), text); });
+}
+
 // Moves 10 from A to B, and rests in the middle until somebody has subscribed to "go".
 class Move {
  public:
   Move(const ServerProcess& server, bool in_exec) : socket_(server.port()) {
     Connection client = server.connect();
     CHECK(client.run({"MSET", "A", "50", "B", "50"}).text() == "OK");
-    const std::string rests = "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end ";
+    const std::string rests =
+        "redis.log(redis.LOG_WARNING, 'the move rests') "
+        "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end ";
     if (in_exec) {
       socket_.send("MULTI\r\nDECRBY A 10\r\n" + request({"EVAL", rests, "0"}) +
                    "INCRBY B 10\r\nEXEC\r\n");
@@ -231,9 +237,8 @@ class Move {
                                 "return redis.call('INCRBY', KEYS[2], 10)",
                             "2", "A", "B"}));
     }
-    CHECK(eventually([&] {
-      return contains(client.run({"CLIENT", "LIST"}).text(), in_exec ? "cmd=exec" : "cmd=eval");
-    }));
+    // CLIENT LIST would show the command before it has its shards, when a stop can still pass it.
+    CHECK(says(server, "the move rests"));
   }
 
  private:
@@ -247,10 +252,6 @@ void expect_pongs(int port) {
     Connection client(port);
     CHECK(client.run({"PING"}).text() == "PONG");
   }
-}
-
-bool says(const ServerProcess& server, const std::string& text) {
-  return eventually([&] { return contains(server.output(), text); });
 }
 
 const std::vector<Flags> kWaysToKeep = {{"--appendonly", "yes"}, {"--save", "1000 1"}};
