@@ -40,7 +40,11 @@ def begin(source: Node, target: Node) -> None:
 
 
 def await_end(cluster: Cluster, source: Node, state: bytes) -> None:
-    until("the move has ended", lambda: all(map(is_idle, cluster.present())))
+    try:
+        until("the move has ended", lambda: all(map(is_idle, cluster.present())))
+    except AssertionError as error:
+        newest = {node.name: moves_of(node)[:1] for node in cluster.present()}
+        raise AssertionError(f"{error}: {newest}") from None
     exports = [move for move in moves_of(source) if move[b"operation"] == b"EXPORT"]
     assert exports[0][b"state"] == state, f"the move at {source.name}: {exports[0]}"
     cluster.settle()

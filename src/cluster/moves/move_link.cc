@@ -71,18 +71,18 @@ void MoveLink::flush() {
     socket_->send(piece);
   }
   if (sent_ >= unsent()) out_.erase(0, std::exchange(sent_, 0));
-  const bool rests = !is_drained_ && in_.size() - read_ > kUnreadMax;
+  const bool rests = !is_drained_ && unread() > kUnreadMax;
   if (socket_ != nullptr && std::exchange(rests_, rests) != rests) socket_->rest(rests);
 }
 
 // ---- receiving
 
 void MoveLink::on_bytes(Bytes bytes) {
-  if (read_ >= in_.size() - read_) in_.erase(0, std::exchange(read_, 0));
+  if (read_ >= unread()) in_.erase(0, std::exchange(read_, 0));
   in_.append(bytes);
   is_drained_ = false;
   heard_ms_ = monotonic_clock_ms();
-  if (in_.size() - read_ > kRequestBytesMax) end("a request is too long");
+  if (unread() > kRequestBytesMax) end("a request is too long");
 }
 
 std::optional<std::string> MoveLink::read_line() {

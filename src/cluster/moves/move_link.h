@@ -42,6 +42,7 @@ class MoveLink final : public replication::ByteSink, private replication::PeerSo
   // The next request; empty: none is complete. The words last until the next call, or the next turn
   // of the loop.
   std::span<const Bytes> read_request();
+  size_t unread() const { return in_.size() - read_; }
   bool is_drained() const { return is_drained_; }  // read_request() has returned all there was
 
  private:

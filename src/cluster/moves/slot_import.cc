@@ -13,6 +13,9 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kStoreUs = 300;  // for which all shards are held
+// A slice stores this much however long it takes. On a busy machine, its time alone may suffice for
+// fewer changes than arrive until the next slice. Then the move would never end.
+constexpr size_t kStoreBytesMin = 8 << 10;
 constexpr size_t kStepShown = 64;  // bytes
 
 // Whether the keys take more than maxmemory, and eviction cannot change that. REQUIRES: a loop.
@@ -124,14 +127,18 @@ int64_t SlotImport::receive() {
 Status SlotImport::store_slice(Effects* effects) {
   if (effects != nullptr) effects->set_nothing_due();
   const int64_t until_us = monotonic_clock_us() + kStoreUs;
+  const size_t unread = link_.unread();
+  const auto goes_on = [&] {
+    return keys_->is_in_transaction() || unread - link_.unread() < kStoreBytesMin ||
+           monotonic_clock_us() < until_us;
+  };
   Status stored = Ok{};
   do {
     const std::span<const Bytes> words = link_.read_request();
     if (words.empty()) break;
     const std::string step = step_of(words);
     stored = step.empty() ? keys_->apply(words, effects) : take_step(step, words);
-  } while (stored.ok() && phase_ != Phase::kComplete &&
-           (keys_->is_in_transaction() || monotonic_clock_us() < until_us));
+  } while (stored.ok() && phase_ != Phase::kComplete && goes_on());
   advance_clocks(context_.server.shards.all());
   return stored;
 }
