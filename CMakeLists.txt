@@ -169,12 +169,19 @@ function(cobnut_tests name tests fuzzes)
     cobnut_grouped(${name}_test)
     target_link_options(${name}_test PRIVATE ${NO_LTO})
     target_compile_options(${name}_test PRIVATE ${NO_LTO} -O1)  # a third less to compile than -O3
-    add_test(NAME ${name} COMMAND ${name}_test)
-    set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+    set(runs ${name})
+    if(name MATCHES "^(commands|keyspace)$")  # in one run, each takes more than 4 minutes under a sanitizer
+      add_test(NAME ${name} COMMAND ${name}_test --test-case-exclude=*random*)
+      add_test(NAME ${name}_random COMMAND ${name}_test --test-case=*random*)
+      list(APPEND runs ${name}_random)
+    else()
+      add_test(NAME ${name} COMMAND ${name}_test)
+    endif()
+    set_tests_properties(${runs} PROPERTIES TIMEOUT 600)
     add_dependencies(unit_tests ${name}_test)
     if(name MATCHES "^(base|loop|shard|clients|executor|persist|replication|commands|net|server)$")
       add_dependencies(shared_tests ${name}_test)
-      set_tests_properties(${name} PROPERTIES LABELS shared)
+      set_tests_properties(${runs} PROPERTIES LABELS shared)
     endif()
   endif()
   foreach(file ${fuzzes})
@@ -434,4 +441,4 @@ cobnut_quick(quick_asan ${fuzz_smokes} access base memory rdb resp types_bitmap 
 
 # The longest begin first. ctest knows them by itself only after a run.
 set_tests_properties(eviction_test replica_test replicas_test log_start_test log_test memory_test differ clusters mixed
-                     keyspace commands PROPERTIES COST 20)
+                     keyspace keyspace_random commands commands_random PROPERTIES COST 20)
