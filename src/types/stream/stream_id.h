@@ -16,7 +16,6 @@ struct StreamId {
   uint64_t seq = 0;
 
   friend constexpr bool operator==(const StreamId&, const StreamId&) = default;
-  // Not defaulted: clang-tidy 14 takes a zero of the compiler's for ours (modernize-use-nullptr).
   friend constexpr std::strong_ordering operator<=>(const StreamId& a, const StreamId& b) {
     return a.ms != b.ms ? a.ms <=> b.ms : a.seq <=> b.seq;
   }
