@@ -293,6 +293,17 @@ TEST_CASE("bus: PUBLISH reaches all nodes, and SPUBLISH the group") {
   CHECK(cluster[2].deliveries == 2);
 }
 
+TEST_CASE("bus: a publication waits in a link that is still opening") {
+  SimulatedCluster cluster(2, 2);
+  cluster.cut(0, 1, kT / 2);
+  cluster.break_links(0);
+  cluster.run_for(kT / 4);
+  REQUIRE(!cluster.view(0).find(cluster[1].id)->is_connected);
+  cluster.step(0, input::Publish{false, {"news", "hello"}});
+  cluster.run_for(kT);
+  CHECK(cluster[1].deliveries == 1);
+}
+
 TEST_CASE("bus: a node that was reset stays out") {
   SimulatedCluster cluster(3, 2);
   CHECK(cluster.order(2, Reset{.is_hard = false, .has_keys = true}) == "OK");

@@ -16,10 +16,18 @@ Frame frame_of(const BusMessage& message) {
   return std::make_shared<const std::string>(write_message(message));
 }
 
+bool is_publication(MessageType type) {
+  return type == MessageType::kPublish || type == MessageType::kPublishShard;
+}
+
 void post(BusContext& bus, LinkId link, MessageType type, Frame frame) {
   bus.sent[static_cast<size_t>(type)]++;
-  const bool is_publication = type == MessageType::kPublish || type == MessageType::kPublishShard;
-  bus.actions->sends.push_back({link, std::move(frame), is_publication});
+  bus.actions->sends.push_back({link, std::move(frame), is_publication(type)});
+}
+
+// Nobody repeats a publication. So it waits in a link that is still opening, as in Redis.
+bool takes_publications(const Node& node) {
+  return node.outbound != 0 && !node.has(node_flag::kHandshake);
 }
 
 bool is_listening(const Node& node) {
@@ -112,7 +120,7 @@ void send(BusContext& bus, const Node& to, const BusMessage& message) {
 void broadcast(BusContext& bus, const BusMessage& message) {
   Frame frame;
   for (const auto& node : bus.members.others()) {
-    if (!is_listening(*node)) continue;
+    if (!(is_publication(message.type) ? takes_publications(*node) : is_listening(*node))) continue;
     if (message.type == MessageType::kPublishShard && &node->head() != &bus.myself().head())
       continue;
     if (!frame) frame = frame_of(message);
