@@ -278,7 +278,7 @@ TEST_CASE("ending: a stop waits for a script or a transaction, and keeps all tha
       RawSocket stops(server.port()), late(server.port()), go(server.port());
       by_signal ? static_cast<void>(kill(server.pid(), SIGTERM))
                 : static_cast<void>(stops.send("SHUTDOWN\r\n"));
-      CHECK(says(server, "asked to stop"));
+      CHECK(says(server, "the stop waits for a script"));  // before that, SET could pass it
       expect_pongs(server.port());
       late.send("SET late 1\r\n");
       go.send("SUBSCRIBE go\r\n");
