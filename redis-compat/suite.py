@@ -20,8 +20,13 @@ SILENCE_MAX = 300
 UNIT_MAX = 900  # seconds for a whole unit; the longest takes about two minutes on valkey-server
 # These repeat their tests for a time, as often as the machine can. So each test counts once, if it never fails.
 REPEATED = ["integration/psync2", "integration/psync2-reg"]
-# It waits for ever, and the unit with it. For a key that EXPIRE removes at once, Redis 7.2 tells `del`, 8.1 `expired`.
-SKIPPED = ["Keyspace notification: expired event (Expiration time is already expired)"]
+# With one of these, its unit waits for ever.
+SKIPPED = [
+    # For a key that EXPIRE removes at once, Redis 7.2 tells `del`, 8.1 `expired`.
+    "Keyspace notification: expired event (Expiration time is already expired)",
+    # It compares the order of the replication stream, fails, and leaves its client in another database.
+    "SWAPDB wants to wake blocked client, but the key already expired",
+]
 # In spawn mode these wait in vain, or they take the tests after them along. README.md says why they can't pass.
 # A name that begins with a slash is a regular expression.
 SKIPPED_IN_SPAWN = [
@@ -35,7 +40,6 @@ SKIPPED_IN_SPAWN = [
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
     # Only `--tls` runs the units of these in spawn mode.
-    "SWAPDB wants to wake blocked client, but the key already expired",  # it compares the order of the stream
     "MULTI / EXEC with REPLICAOF",  # conf/REPLICAS.md, Limits
     "/^valkey-cli pubsub mode",  # they need valkey-cli 8.1
 ]
