@@ -36,6 +36,8 @@ constexpr bool kIsSanitized = true;
 constexpr bool kIsSanitized = false;
 #endif
 constexpr int kOperations = kIsSanitized ? 60'000 : 300'000;
+// A shorter run on two shards misses the bound for keys that a scan returns twice.
+constexpr int kOperationsOnTwoShards = 150'000;
 
 struct Held {
   std::string value;
@@ -94,8 +96,7 @@ class World {
     CHECK(pages_.free_bytes() == pages_.mapped_bytes());
     MESSAGE(naming_.name << ": " << scans_ << " full scans returned " << returned_ << ", " << twice_
                          << " of them twice; " << expired_ << " keys expired");
-    // In a shorter run the tables change their size during more of the scans.
-    CHECK(twice_ * (kIsSanitized ? 20 : 100) <= returned_);
+    CHECK(twice_ * 100 <= returned_);
   }
 
  private:
@@ -365,12 +366,12 @@ TEST_CASE("random operations: compaction between them") {
   for (uint32_t seed = 7; seed < 9; seed++) {
     World world({"compaction", 0}, 2, 30'000, seed);
     world.compact_meanwhile();
-    world.run(kOperations / 2);
-    CHECK(world.moved() > kOperations / 30);
+    world.run(kOperationsOnTwoShards);
+    CHECK(world.moved() > 10'000);
   }
 }
 TEST_CASE("random operations: entries in the ordinary allocator") {
-  World({"standard", 0}, 2, 30'000, 9, AllocatorKind::kStandard).run(kOperations / 2);
+  World({"standard", 0}, 2, 30'000, 9, AllocatorKind::kStandard).run(kOperationsOnTwoShards);
 }
 TEST_CASE("random operations: few keys") { World({"few", 0}, 16384, 50, 6).run(kOperations / 20); }
 
