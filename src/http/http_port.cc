@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <map>
 #include <vector>
 
 #include "base/clock.h"
@@ -92,6 +91,7 @@ class HttpPort::Daemon {
 
  private:
   struct Open {
+    MHD_Connection* connection;
     int fd;
     bool is_local;
     int64_t since_ms;  // monotonic: it connected, or got its last answer
@@ -111,7 +111,7 @@ class HttpPort::Daemon {
   std::vector<int> listeners_;
   int stop_ = -1;  // an eventfd
   int64_t accepts_from_ms_ = 0;
-  std::map<MHD_Connection*, Open> open_;
+  std::vector<Open> open_;  // the one that has waited longest first; since_ms has ties
 };
 
 HttpPort::Daemon::~Daemon() {
@@ -184,12 +184,10 @@ void HttpPort::Daemon::accept_from(int listener) {
 void HttpPort::Daemon::close_overdue() {
   const int64_t now_ms = monotonic_clock_ms();
   while (!open_.empty()) {
-    const auto oldest =
-        std::ranges::min_element(open_, {}, [](const auto& each) { return each.second.since_ms; });
-    const bool is_overdue = now_ms - oldest->second.since_ms > kExchangeMaxMs;
+    const bool is_overdue = now_ms - open_.front().since_ms > kExchangeMaxMs;
     if (!is_overdue && open_.size() <= kConnectionsMax) return;
-    shutdown(oldest->second.fd, SHUT_RDWR);
-    open_.erase(oldest);
+    shutdown(open_.front().fd, SHUT_RDWR);
+    open_.erase(open_.begin());
   }
 }
 
@@ -197,11 +195,11 @@ void HttpPort::Daemon::on_connection(void* self, MHD_Connection* connection, voi
                                      MHD_ConnectionNotificationCode code) {
   auto& open = static_cast<Daemon*>(self)->open_;
   if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
-    open.erase(connection);
+    std::erase_if(open, [&](const Open& each) { return each.connection == connection; });
     return;
   }
   const int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-  open[connection] = {fd, peer_of(fd, false).loopback, monotonic_clock_ms()};
+  open.push_back({connection, fd, peer_of(fd, false).loopback, monotonic_clock_ms()});
 }
 
 // The library calls this after the headers, for each piece of a body, and at the end. An answer to
@@ -210,12 +208,13 @@ MHD_Result HttpPort::Daemon::on_request(void* self, MHD_Connection* connection, 
                                         const char* method, const char*, const char*,
                                         size_t* body_bytes, void** state) {
   Daemon& daemon = *static_cast<Daemon*>(self);
-  const auto open = daemon.open_.find(connection);
+  const auto open = std::ranges::find(daemon.open_, connection, &Open::connection);
   if (open == daemon.open_.end() || *body_bytes > 0) return MHD_NO;
   if (std::exchange(*state, self) == nullptr && only_reads(method)) return MHD_YES;
-  open->second.since_ms = monotonic_clock_ms();
   HttpRequest request = request_of(connection, method, path);
-  request.is_local = open->second.is_local;
+  request.is_local = open->is_local;
+  open->since_ms = monotonic_clock_ms();
+  std::rotate(open, std::next(open), daemon.open_.end());
   return send_answer(connection, daemon.site_.answer(request));
 }
 

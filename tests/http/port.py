@@ -1,6 +1,7 @@
 """The paths of the HTTP port, its refusals and limits, and the probes."""
 import base64
 import contextlib
+import select
 import signal
 import socket
 
@@ -35,6 +36,10 @@ def read_to_end(connection: socket.socket) -> bytes:
     with contextlib.suppress(ConnectionError), connection.makefile("rb") as file:
         return file.read()
     return b""
+
+
+def closed(silent: list[socket.socket]) -> set[socket.socket]:
+    return set(select.select(silent, [], [], 0)[0])
 
 
 def paths(stage: Stage) -> None:
@@ -75,11 +80,15 @@ def limits(stage: Stage) -> None:
     """too many connections, a request that never ends, one that is too long, a port that is busy"""
     server = stage.server()
     with contextlib.ExitStack() as stack:
-        silent = [stack.enter_context(connect(server)) for _ in range(CONNECTIONS_MAX + 1)]
+        server.process.send_signal(signal.SIGSTOP)  # so that it finds all connections at once
+        silent = [stack.enter_context(connect(server)) for _ in range(3 * CONNECTIONS_MAX)]
         for connection in silent:
-            with contextlib.suppress(ConnectionError):
-                connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: local")
+            connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: local")
+        server.process.send_signal(signal.SIGCONT)
         assert server.get("/health/live").status == 200
+        oldest = set(silent[:-CONNECTIONS_MAX])
+        until("the port closes the connections above its limit", lambda: len(closed(silent)) > len(oldest))
+        assert closed(silent) > oldest
         assert [read_to_end(connection) for connection in silent] == [b""] * len(silent)
     for wrong in (b"GET / HTTP/1.1\r\nLong: " + b"x" * 20000 + b"\r\n\r\n", b"*1\r\n$4\r\nPING\r\n",
                   b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nabc"):
