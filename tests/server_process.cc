@@ -283,8 +283,8 @@ ServerProcess::Started ServerProcess::start(const Flags& flags, int threads,
             socket_flag == flags.end() ? Connection(port_) : Connection(*(socket_flag + 1));
         if (!client.ok()) return false;
         const std::string answer = client.run({"PING"}).text();
-        // It asks for the password also while it loads.
-        if (answer.starts_with("NOAUTH")) return contains(output(), "Ready to accept connections");
+        if (answer.starts_with("NOAUTH") || answer.starts_with("MASTERDOWN"))  // these hide LOADING
+          return contains(output(), "Ready to accept connections");
         return !answer.empty() && !answer.starts_with("LOADING") && is_answered_by(client, pid_);
       },
       kStartMax);
