@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/folder.h"
 #include "tests/linearizability.h"
 #include "tests/raw_socket.h"
 #include "tests/server_process.h"
@@ -37,6 +38,35 @@ TEST_CASE("blocking: what a client sent before is answered before it waits, the 
   CHECK(other.run({"RPUSH", "r", "x"}).integer() == 1);
   CHECK(client.read_bytes(25) == "*2\r\n$1\r\nr\r\n$1\r\nx\r\n$1\r\n1\r\n");
   check_nothing_left(other);
+}
+
+// Only the shards of the key that has something, and of the target of a move, are held then.
+TEST_CASE("blocking: clients are served during BGSAVE, whose file has the keys as they were") {
+  const Folder folder;
+  {
+    ServerProcess server({"--dir", folder.path, "--shards", "16"});
+    REQUIRE(server.ok());
+    Connection other = server.connect();
+    RawSocket popper(server.port()), mover(server.port());
+    REQUIRE(popper.send("BLPOP a b c d e f 0\r\n"));
+    REQUIRE(mover.send("BLMOVE source target LEFT LEFT 0\r\n"));
+    CHECK(eventually([&] { return info_has(other, "total_blocking_keys:7"); }));
+    for (int i = 0; i < 200; i++) other.run({"SET", std::to_string(i), "in each shard"});
+    other.run({"RPUSH", "target", "old"});
+    other.run({"CONFIG", "SET", "rdb-key-save-delay", "2000000000"});
+    other.run({"BGSAVE"});
+    other.run({"RPUSH", "d", "x"});
+    other.run({"RPUSH", "source", "y"});
+    CHECK(popper.read_bytes(18) == "*2\r\n$1\r\nd\r\n$1\r\nx\r\n");
+    CHECK(mover.read_bytes(7) == "$1\r\ny\r\n");
+    CHECK(info_value(other, "persistence", "rdb_bgsave_in_progress") == "1");
+    other.run({"CONFIG", "SET", "rdb-key-save-delay", "0"});
+    CHECK(eventually([&] { return info_value(other, "persistence", "rdb_saves") == "1"; }));
+  }
+  ServerProcess server({"--dir", folder.path});
+  REQUIRE(server.ok());
+  CHECK(server.connect().run({"DBSIZE"}).integer() == 201);
+  CHECK(server.connect().run({"LLEN", "target"}).integer() == 1);
 }
 
 // Consumers that give up, are unblocked or wait on, against producers on all loops.

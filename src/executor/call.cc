@@ -86,14 +86,20 @@ Outcome Call::run_timed(Way way, const ScriptRights* script) {
   return outcome_;
 }
 
+// The shards of the other keys that the client waits for are not held.
+void Call::save_served_keys(const KeyTaker& taker, size_t key) {
+  for (size_t i = 0; i < request_.args.key_count(); i++) {
+    if (i == key || i >= taker.sources) server_.saving.saver->before_change(request_.args.key(i));
+  }
+}
+
 Outcome Call::serve(const KeyTaker& taker, size_t key) {
   const uint64_t begin = ticks();
   const Bytes error = refusal(Way::kServe, {request_, client_, server_, &keys});
   if (!error.empty()) {
     refuse(Way::kServe, error);
   } else {
-    if (server_.saving.watches_writes.load() & Saving::kSaverWatches)
-      server_.saving.saver->before_write(request_, keys);
+    if (server_.saving.watches_writes.load() & Saving::kSaverWatches) save_served_keys(taker, key);
     perform_recorded([&](Context& cx) { taker.take(cx, request_.args, key); });
   }
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());

@@ -58,6 +58,7 @@ class Call {
   template <typename Function>
   Outcome perform_recorded(Function function);
   Outcome perform_watched();
+  void save_served_keys(const KeyTaker& taker, size_t key);
   Context context();
   void set_touching(bool touching);
 

@@ -14,13 +14,14 @@ namespace cobnut {
 
 class Keys;
 class Reply;
+struct Key;
 struct Request;
 
 class Saver {
  public:
   virtual ~Saver() = default;
 
-  // All functions but the last REQUIRE that the caller holds all shards.
+  // All functions but the last three REQUIRE that the caller holds all shards.
   // SAVE. Writes the file at once: the one exception to I2, since nobody is to change a key
   // meanwhile.
   virtual Status save() = 0;
@@ -44,6 +45,8 @@ class Saver {
   virtual bool refuses_writes() const = 0;
   // Before a command that writes. REQUIRES: the shards of its keys are held.
   virtual void before_write(const Request& request, Keys& keys) = 0;
+  // The same for one key. REQUIRES: its shard is held.
+  virtual void before_change(const Key& key) = 0;
 };
 
 // What INFO and LASTSAVE tell of it, and what the hot path looks at. Any thread.

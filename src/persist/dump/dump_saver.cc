@@ -321,4 +321,8 @@ void DumpSaver::before_write(const Request& request, Keys& keys) {
   if (writes()) walk_.before_write(request, keys);
 }
 
+void DumpSaver::before_change(const Key& key) {
+  if (writes()) walk_.before_change(key);
+}
+
 }  // namespace cobnut

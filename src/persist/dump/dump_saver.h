@@ -56,6 +56,7 @@ class DumpSaver final : public Saver {
   Status reload(const Reload& how) override;
   bool refuses_writes() const override;
   void before_write(const Request& request, Keys& keys) override;
+  void before_change(const Key& key) override;
 
  private:
   uint64_t changes() const;  // since the start

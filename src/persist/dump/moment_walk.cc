@@ -4,6 +4,7 @@
 #include <chrono>
 #include <thread>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "command/introspection.h"
 #include "command/request.h"
@@ -39,9 +40,15 @@ void MomentWalk::before_write(const Request& request, Keys& keys) {
       const size_t shard = keys.shard_index(key.position);
       // Words that the command will refuse may look like keys, whose shards are not held.
       if (request.spec->route == Route::kCustom && !keys.holds(shard)) continue;
-      moments_[shard].before_change(key);
+      before_change(key);
     }
   }
+}
+
+void MomentWalk::before_change(const Key& key) {
+  const size_t shard = server_.shards.index_of(key.position);
+  DEBUG_ASSERT(server_.shards[shard]->lock.held_by_this_thread());
+  moments_[shard].before_change(key);
 }
 
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.

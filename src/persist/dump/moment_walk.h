@@ -27,6 +27,7 @@ class MomentWalk {
   void begin(const rdb::FileForm& form);
   // Before a command that writes, from begin() on. REQUIRES: the shards of its keys are held.
   void before_write(const Request& request, Keys& keys);
+  void before_change(const Key& key);  // the same for one key
 
   // rdb-key-save-delay, which also applies to a walk that runs. Any thread.
   void set_delay(int64_t delay) { delay_.store(delay); }
