@@ -278,16 +278,20 @@ TEST_CASE("ending: a stop waits for a script or a transaction, and keeps all tha
       RawSocket stops(server.port()), late(server.port()), go(server.port());
       by_signal ? static_cast<void>(kill(server.pid(), SIGTERM))
                 : static_cast<void>(stops.send("SHUTDOWN\r\n"));
-      CHECK(says(server, "the stop waits for a script"));  // before that, SET could pass it
+      CHECK(says(server, "the stop waits for a script"));
       expect_pongs(server.port());
       late.send("SET late 1\r\n");
       go.send("SUBSCRIBE go\r\n");
       CHECK(server.wait_for_end() == 0);
       CHECK(stops.read_to_end().empty());
-      CHECK(late.read_to_end().empty());
       ServerProcess again(kept_in(folder, way));
       REQUIRE(again.ok());
       Connection client = again.connect();
+      // It runs before the last save if it has reached its shard before the script has ended.
+      if (const std::string reply = late.read_to_end(); !reply.empty()) {
+        CHECK(reply == "+OK\r\n");
+        CHECK(client.run({"GET", "late"}).text() == "1");
+      }
       CHECK(accounts(client) == "[40, 60, ]");
       counters.check(client);
     }
