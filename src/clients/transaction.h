@@ -23,6 +23,8 @@
 
 namespace cobnut {
 
+struct Admission;
+
 class Transaction {
  public:
   struct Queued {
@@ -65,6 +67,9 @@ class Transaction {
   bool changed_and_unwatch(const ShardMap& shards);
   // Forgets them all without holding a shard: jobs remove them from the shards' tables.
   void unwatch(const ShardMap& shards, LoopPort& port);
+
+  // Set while EXEC runs the queue. The scripts of the queue share it (executor/admission.h).
+  Admission* admission = nullptr;
 
  private:
   static constexpr size_t kJoinMax = 32;   // commands, and keys
