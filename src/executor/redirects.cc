@@ -72,9 +72,9 @@ Fate fate_while_moving(const Question& q, SlotState state) {
   return presence.has_some ? Fate::kTryAgain : Fate::kAsk;
 }
 
-Fate fate_of(const Question& q, const Needs& needs) {
+Fate fate_of(const Question& q, const Needs& needs, bool is_down) {
   if (needs.crosses_slots) return Fate::kCrossSlot;
-  if (q.server.cluster.is_down.load()) {
+  if (is_down) {
     const Fate fate = fate_while_down(q.server.options.current(), needs);
     if (fate != Fate::kRuns) return fate;
   }
@@ -126,11 +126,11 @@ Bytes keep_to_one_slot(const ScriptRights& script, uint32_t slot) {
   return *script.slot == slot ? Bytes() : err::kScriptCrossSlot;
 }
 
-std::string redirect_by_slot(const Question& q) {
+std::string redirect_by_slot(const Question& q, bool is_down) {
   const Needs needs = needs_of(q);
   if (needs.slot == kNoSlot) return {};
   const bool in_script = q.script != nullptr;
-  const Fate fate = fate_of(q, needs);
+  const Fate fate = fate_of(q, needs, is_down);
   if (fate == Fate::kRuns)
     return std::string(in_script ? keep_to_one_slot(*q.script, needs.slot) : Bytes());
   const std::shared_ptr<const ClusterView> view = q.server.cluster.cluster->view();
@@ -156,8 +156,13 @@ std::string redirect_to_master(const Question& q) {
 }  // namespace
 
 std::string redirect(const Question& question) {
-  return question.server.cluster.enabled() ? redirect_by_slot(question)
-                                           : redirect_to_master(question);
+  const ClusterState& cluster = question.server.cluster;
+  return cluster.enabled() ? redirect_by_slot(question, cluster.is_down.load())
+                           : redirect_to_master(question);
+}
+
+std::string redirect_while_up(const Question& question) {
+  return question.server.cluster.enabled() ? redirect_by_slot(question, false) : std::string();
 }
 
 bool is_redirect(Bytes error) {

@@ -25,6 +25,8 @@ namespace cobnut {
 
 // The error reply; empty: the request runs here. EXEC is judged by all that is queued.
 std::string redirect(const Question& question);
+// The same as if the cluster were up. For the commands of a script that may run to its end (I36).
+std::string redirect_while_up(const Question& question);
 
 // The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
 // REQUIRES: its Args show all of its keys or none, as those of a batch do.
