@@ -441,7 +441,7 @@ void Executor::run_solo(Session& session, Request& request) {
   close_output();
   leave_entered();
   const uint64_t needs = std::exchange(log_needs_, 0);
-  if (tells_of_keys(*request.spec) && refused_.empty()) session.need_log(needs);
+  if (tells_of_keys(*request.spec, server_.backups) && refused_.empty()) session.need_log(needs);
   if (session.state() == Session::State::kBlocked) waiting_.block(session);
 }
 

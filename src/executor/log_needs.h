@@ -1,17 +1,18 @@
-// Which replies wait until the disk has what they show (data_log.h).
+// Which replies wait until the disk (data_log.h) and the backups (I28) have what they show.
 #pragma once
 
 #include "command/command.h"
+#include "executor/backup_state.h"
 
 namespace cobnut {
 
-// With appendfsync always: whether a reply tells of keys, so that it waits until the disk has their
-// changes. Operators get their answers while the disk is full, though not to DEBUG, which may
-// change keys. So does DBSIZE, which is the one fast command over all shards that only reads.
-constexpr bool tells_of_keys(const CommandSpec& spec) {
+// Whether a reply tells of keys, so that it waits for their changes. Operators get their answers
+// while the disk is full, though not to DEBUG, which may change keys. DBSIZE is the one fast
+// command over all shards that only reads. It answers too, unless replies wait for backups.
+inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
   const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
   const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
-  return !operates && !counts;
+  return !operates && (!counts || backups.holds.load());
 }
 
 }  // namespace cobnut

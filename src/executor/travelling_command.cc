@@ -113,7 +113,8 @@ void Completion::deliver() {
   home_.clock().account(request, {outcome_, took_ns_, error_code_, words});
   if (home_.clock().weighs()) home_.clock().weigh(request, output_.bytes(), words);
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
-  if (outcome_ == Outcome::kRan && tells_of_keys(*spec_)) session_.need_log(log_needs_);
+  if (outcome_ == Outcome::kRan && tells_of_keys(*spec_, home_.server().backups))
+    session_.need_log(log_needs_);
   if (home_.server().cluster.enabled() && (needs_lease(*spec_) || spec_->route == Route::kQueued))
     home_.lease_waits().check(session_, forfeits_);
   if (session_.info().key_wait != nullptr) {
