@@ -1,5 +1,6 @@
 #include "executor/admission.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstring>
 #include <iterator>
@@ -12,6 +13,7 @@
 #include "executor/access_check.h"
 #include "executor/eviction.h"
 #include "executor/redirects.h"
+#include "executor/request_keys.h"
 #include "executor/slot_waits.h"
 
 namespace cobnut {
@@ -114,6 +116,22 @@ Bytes may_be_queued(const Question& q) {
   return q.client.routed ? redirect_error(q) : Bytes();
 }
 
+// Only the script's flags tell that it writes, which a replica leaves to its master.
+Bytes script_writes_here(const Question& q) {
+  return (q.flags() & kWrite) ? belongs_here(q) : Bytes();
+}
+
+// The next two are the halves of belongs_here(), for the commands of a script.
+Bytes cluster_is_up(const Question& q) {
+  return q.server.cluster.enabled() && q.server.cluster.is_down.load() ? belongs_here(q) : Bytes();
+}
+
+Bytes slots_are_here(const Question& q) {
+  if (!q.client.routed) return {};
+  std::string error = redirect_while_up(q);
+  return error.empty() ? Bytes() : say(std::move(error));
+}
+
 [[gnu::always_inline]] inline Bytes has_memory(const Question& q) {
   if (!(q.flags() & kDenyOom) || q.client.over_limit) return {};
   if (q.server.options.current().maxmemory == 0) return {};
@@ -153,12 +171,30 @@ Bytes is_free_of_messages(const Question& q) {
              "context");
 }
 
-// A replica without its master may have old data (replica-serve-stale-data). Who wants to write
-// hears that it can't be done here.
+// A replica without its master may have old data (replica-serve-stale-data). A read-only replica
+// answers a write with READONLY instead.
 Bytes data_are_fresh(const Question& q) {
   const bool may_be_old = q.script != nullptr || q.request.session->may_be_refused();
-  if (!may_be_old || (q.flags() & (kStale | kWrite))) return {};
-  return q.server.replication.refuses_stale.load() ? err::kMasterDown : Bytes();
+  const ReplicationState& replication = q.server.replication;
+  if (!may_be_old || (q.flags() & kStale) || !replication.refuses_stale.load()) return {};
+  if (q.script != nullptr) return "ERR Can not execute the command on a stale replica";
+  return (q.flags() & kWrite) && replication.is_read_only.load() ? Bytes() : err::kMasterDown;
+}
+
+// The link may have broken since the commands were queued.
+Bytes queue_gets_fresh_data(const Question& q) {
+  if (!q.server.replication.refuses_stale.load()) return {};
+  bool accepts_stale = true;
+  for_each_command(q.request, [&](const CommandSpec& spec, const Args&) {
+    accepts_stale &= (spec.flags & kStale) != 0;
+  });
+  return accepts_stale ? Bytes() : err::kMasterDown;
+}
+
+// EVAL and FCALL have kStale, since the flags of their script decide.
+Bytes script_gets_fresh_data(const Question& q) {
+  const bool is_refused = !(q.queued & kStale) && q.server.replication.refuses_stale.load();
+  return is_refused ? err::kMasterDown : Bytes();
 }
 
 Bytes data_are_loaded(const Question& q) {
@@ -186,44 +222,106 @@ constexpr uint32_t ways(std::initializer_list<Way> some) {
 
 using enum Way;
 constexpr uint32_t kNeedingMemory = ways({kRun, kTransaction, kScript, kServe});
-constexpr uint32_t kWriting = ways({kRun, kQueue, kTransaction, kInTransaction, kScript, kServe});
+constexpr uint32_t kWriting = ways({kRun, kQueue, kTransaction, kScriptStart, kScript, kServe});
+constexpr uint32_t kOfWords = ~ways({kTransaction, kScriptStart, kScript});
+
+// How often a check judges a transaction (I36).
+enum class Judges : uint8_t {
+  // The answer depends only on the command, on its client, or on state that nobody can change
+  // without the shards that the transaction holds.
+  kEachCommand,
+  // Another thread can change the answer at any time.
+  kOnce,
+};
+using enum Judges;
 
 struct Check {
+  Judges judges;
   uint32_t ways;
   Bytes (*error)(const Question&);
   bool passes_plain = false;  // a plain client always passes it: see is_plain()
 };
 constexpr Check kChecks[] = {
-    {ways({kScript}), script_may_call},
-    {~ways({kScript, kTransaction}), is_known},
-    {~ways({kScript, kTransaction}), has_arity},
-    {ways({kRead}), is_authenticated},  // rights come later: ACL LOG shall see a request once
-    {ways({kRun, kQueue, kServe}), user_may_run<kRun>, true},
-    {ways({kInTransaction}), user_may_run<kInTransaction>},
-    {ways({kScript}), user_may_run<kScript>},
-    {ways({kQueue}), may_be_queued},
-    {ways({kRun, kQueue, kScript, kServe}), belongs_here, true},
-    {ways({kScript}), script_declared_keys},
-    {kNeedingMemory, has_memory},
-    {ways({kQueue}), queue_has_memory},
-    {kWriting, takes_writes},
-    {ways({kRead}), is_free_of_messages},
-    {ways({kRead, kScript}), data_are_fresh},
-    {ways({kRead}), data_are_loaded},
-    {ways({kRead}), no_script_is_slow},
-    {ways({kRun, kInTransaction, kScript}), monitors_no_keys},
+    {kEachCommand, ways({kScript}), script_may_call},
+    {kEachCommand, kOfWords, is_known},
+    {kEachCommand, kOfWords, has_arity},
+    // Rights come later, so that ACL LOG sees a request once.
+    {kEachCommand, ways({kRead}), is_authenticated},
+    {kEachCommand, ways({kRun, kQueue, kServe}), user_may_run<kRun>, true},
+    {kEachCommand, ways({kInTransaction}), user_may_run<kInTransaction>},
+    {kEachCommand, ways({kScript}), user_may_run<kScript>},
+    {kEachCommand, ways({kQueue}), may_be_queued},
+    {kOnce, ways({kRun, kQueue, kServe}), belongs_here, true},
+    {kOnce, ways({kScriptStart}), script_writes_here},
+    {kOnce, ways({kScript}), cluster_is_up},
+    {kEachCommand, ways({kScript}), slots_are_here},
+    {kEachCommand, ways({kScript}), script_declared_keys},
+    {kOnce, kNeedingMemory, has_memory},
+    {kOnce, ways({kQueue}), queue_has_memory},
+    {kOnce, kWriting, takes_writes},
+    {kEachCommand, ways({kRead}), is_free_of_messages},
+    {kOnce, ways({kRead, kScript}), data_are_fresh},
+    {kOnce, ways({kTransaction}), queue_gets_fresh_data},
+    {kOnce, ways({kScriptStart}), script_gets_fresh_data},
+    {kOnce, ways({kRead}), data_are_loaded},
+    {kOnce, ways({kRead}), no_script_is_slow},
+    {kEachCommand, ways({kRun, kInTransaction, kScript}), monitors_no_keys},
 };
+static_assert(std::ranges::none_of(kChecks,
+                                   [](const Check& check) {
+                                     return check.judges == kOnce &&
+                                            (check.ways & ways({kInTransaction})) != 0;
+                                   }),
+              "EXEC is judged as a whole by kTransaction (I36)");
+
+// ---- judging a transaction once
+
+// Whether the check would let the request run if it needed no more memory or disk space.
+[[gnu::cold]] bool passes_without_growth(const Check& check, const Question& q) {
+  CommandSpec spec = *q.request.spec;
+  spec.flags &= ~uint32_t{kDenyOom};
+  const Request request{q.request.session, &spec, q.request.args};
+  return check.error({request, q.client, q.server, q.keys, q.queued, q.script}).empty();
+}
+
+// A script may catch the refusal of its first write. Its later writes must not run without it.
+Bytes judge_once(const Check& check, const Question& q, Admission& admission) {
+  if (admission.is_granted) return {};
+  const uint32_t refused = admission.refuses_only_growth ? kDenyOom : kWrite;
+  if (!admission.refusal.empty() && (q.flags() & refused)) return admission.refusal;
+  const Bytes error = check.error(q);
+  if (error.empty() || !(q.flags() & kWrite)) return error;
+  admission.refusal = error;
+  admission.refuses_only_growth = passes_without_growth(check, q);
+  return admission.refusal;
+}
+
+// Whether a request that has passed all checks admits the rest of its transaction. A write without
+// keys, such as FLUSHALL, passes while the cluster is down. It must not admit writes with keys.
+bool grants_admission(const Question& q) {
+  if (!(q.flags() & kWrite)) return false;
+  if (!q.server.cluster.enabled() || !q.server.cluster.is_down.load()) return true;
+  bool has_keys = false;
+  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
+    has_keys |= slot_of_keys(spec, args) != kNoSlot;
+  });
+  return has_keys;
+}
+
+// ---- asking the list
 
 // The checks of one way, one after the other and without a loop or a call.
 template <Way way, bool kPlain, size_t... I>
-[[gnu::always_inline]] inline Bytes first_error(const Question& question,
+[[gnu::always_inline]] inline Bytes first_error(const Question& question, Admission* admission,
                                                 std::index_sequence<I...>) {
   Bytes error;
   const auto passes = [&]<size_t i>(std::integral_constant<size_t, i>)
       __attribute__((always_inline)) {
     if constexpr ((kChecks[i].ways & static_cast<uint32_t>(way)) != 0 &&
-                  !(kPlain && kChecks[i].passes_plain))
-      error = kChecks[i].error(question);
+                  !(kPlain && kChecks[i].passes_plain)) {
+      const bool is_once = kChecks[i].judges == kOnce && admission != nullptr;
+      error = is_once ? judge_once(kChecks[i], question, *admission) : kChecks[i].error(question);
+    }
     return error.empty();
   };
   static_cast<void>((passes(std::integral_constant<size_t, I>()) && ...));
@@ -231,8 +329,19 @@ template <Way way, bool kPlain, size_t... I>
 }
 
 template <Way way, bool kPlain = false>
-[[gnu::always_inline]] inline Bytes first_error(const Question& question) {
-  return first_error<way, kPlain>(question, std::make_index_sequence<std::size(kChecks)>());
+[[gnu::always_inline]] inline Bytes first_error(const Question& question,
+                                                Admission* admission = nullptr) {
+  return first_error<way, kPlain>(question, admission,
+                                  std::make_index_sequence<std::size(kChecks)>());
+}
+
+// For the ways by which a transaction comes to its first write.
+template <Way way>
+Bytes admit(const Question& question, Admission* admission) {
+  const Bytes error = first_error<way>(question, admission);
+  if (error.empty() && admission != nullptr && !admission->is_granted)
+    admission->is_granted = grants_admission(question);
+  return error;
 }
 
 // Whether the client is neither judged nor routed. One instruction compares both flags.
@@ -252,7 +361,7 @@ template <Way way, bool kPlain = false>
 
 }  // namespace
 
-Bytes refusal(Way way, const Question& question) {
+Bytes refusal(Way way, const Question& question, Admission* admission) {
   switch (way) {
     case kRead:
       return first_error<kRead>(question);
@@ -261,11 +370,13 @@ Bytes refusal(Way way, const Question& question) {
     case kQueue:
       return first_error<kQueue>(question);
     case kTransaction:
-      return first_error<kTransaction>(question);
+      return admit<kTransaction>(question, admission);
     case kInTransaction:
       return first_error<kInTransaction>(question);
+    case kScriptStart:
+      return first_error<kScriptStart>(question, admission);
     case kScript:
-      return first_error<kScript>(question);
+      return admit<kScript>(question, admission);
     case kServe:
       return first_error<kServe>(question);
     case kReplay:

@@ -4,9 +4,13 @@
 //
 // What depends on the client's state (loading, a slow script, its subscriptions) is asked as soon
 // as the request is read: it needs no shard, and may be over before the request runs.
+//
+// Each check also says whether it judges every command of a transaction, or the transaction once
+// (I36). A transaction is an EXEC with all of its scripts, or a script outside of EXEC.
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "clients/session.h"
 #include "command/request.h"
@@ -24,6 +28,15 @@ enum class Way : uint32_t {
   kScript = 1 << 5,         // a script calls it
   kServe = 1 << 6,          // its client has waited for a key, and now gets something
   kReplay = 1 << 7,         // a file repeats it
+  kScriptStart = 1 << 8,    // EVAL or FCALL is about to run its script
+};
+
+// What the checks that judge a transaction once have decided (I36). Its first write decides.
+struct Admission {
+  bool is_granted = false;  // they refuse none of its commands any more
+  std::string refusal;      // they have refused a write with this error, and refuse later ones too
+  // The refusal is for lack of memory or disk space, so it spares commands without kDenyOom.
+  bool refuses_only_growth = false;
 };
 
 // What a script may call.
@@ -35,6 +48,7 @@ struct ScriptRights {
   // In cluster mode: the one slot that it may use, or kNoSlot until it has used one (redirects.h).
   // nullptr: any of this node.
   uint32_t* slot = nullptr;
+  Admission* admission = nullptr;  // of the script's transaction
 };
 
 // A request, and what the checks look at.
@@ -42,15 +56,18 @@ struct Question {
   const Request& request;
   const Client& client;
   Server& server;
-  Keys* keys = nullptr;                  // of the shards that are held; nullptr: none
-  uint32_t queued = 0;                   // kTransaction: the flags of all that is queued
+  Keys* keys = nullptr;  // of the shards that are held; nullptr: none
+  // kTransaction: the flags of all that is queued. kScriptStart: kWrite and kStale, if the script
+  // declares that it writes or that it accepts stale data.
+  uint32_t queued = 0;
   const ScriptRights* script = nullptr;  // kScript
   uint32_t flags() const { return request.spec->flags | queued; }
 };
 
 // The error of the first check that the request fails; empty: it may run. The text is good until
 // this thread asks again. REQUIRES: for kRun, kScript and kServe, the shards of its keys are held.
-Bytes refusal(Way way, const Question& question);
+// `admission`: of the transaction that the request begins or belongs to; nullptr: there is none.
+Bytes refusal(Way way, const Question& question, Admission* admission = nullptr);
 
 // The same for Way::kRun, which every GET and SET asks.
 Bytes refusal_to_run(const Question& question);

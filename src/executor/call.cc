@@ -70,7 +70,8 @@ void Call::set_touching(bool touching) {
 }
 
 Outcome Call::run(Way way, const ScriptRights* script) {
-  const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script});
+  Admission* const admission = script != nullptr ? script->admission : nullptr;
+  const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
   const bool touches = !client_.no_touch || touches_anyway(request_.spec);
   if (!touches) set_touching(false);

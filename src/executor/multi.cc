@@ -112,9 +112,35 @@ void begin_multi(Session& session) {
 namespace {
 
 // Why EXEC may not run the queue; empty: it may.
-Bytes refusal_of_queue(Context& cx, const Transaction& transaction) {
+Bytes refusal_of_queue(Context& cx, const Transaction& transaction, Admission& admission) {
   const Request request{cx.session, &cx.spec, {}};
-  return refusal(Way::kTransaction, {request, cx.client, cx.server, &cx.keys, transaction.flags()});
+  const Question question{request, cx.client, cx.server, &cx.keys, transaction.flags()};
+  return refusal(Way::kTransaction, question, &admission);
+}
+
+void run_admitted(Context& cx, Transaction& transaction, Admission& admission) {
+  Session& session = *cx.session;
+  ReplicationState& replication = cx.server.replication;
+  const bool was_master = !replication.is_replica.load();
+  cx.reply.array(transaction.queued().size());
+  Effects* const effects = cx.keys.effects();
+  session.client.over_limit = true;  // no key is evicted between two commands
+  session.client.never_waits = true;
+  transaction.admission = &admission;
+  if (effects != nullptr) effects->begin_transaction();
+  Executor* const home = session.info().executor;
+  if (home != nullptr && transaction.joins_batch()) {
+    run_quick_ones(cx, transaction.queued(), home->clock());
+  } else {
+    for (const Transaction::Queued& queued : transaction.queued()) run_one(cx, queued);
+  }
+  if (effects != nullptr) effects->end_transaction();
+  transaction.admission = nullptr;
+  session.client.over_limit = session.client.never_waits = false;
+  // The queue had writes and REPLICAOF. The replication offset may not count these writes, so a
+  // partial resync could keep keys that the new master lacks. REPLICAOF has brought all shards.
+  if (was_master && admission.is_granted && replication.is_replica.load())
+    replication.replication->forget_history();
 }
 
 }  // namespace
@@ -124,26 +150,15 @@ void run_queue(Context& cx) {
   if (!session.queueing()) return cx.reply.error(err::kExecWithoutMulti);
   Transaction& transaction = *session.transaction;
   const bool changed = transaction.changed_and_unwatch(cx.server.shards);
+  Admission admission;
   if (transaction.failed()) {
     cx.reply.error(err::kExecAbort);
   } else if (changed) {
     cx.reply.null_array();
-  } else if (const Bytes error = refusal_of_queue(cx, transaction); !error.empty()) {
+  } else if (const Bytes error = refusal_of_queue(cx, transaction, admission); !error.empty()) {
     reply_refusal({&session, &cx.spec, {}}, error, cx.reply);
   } else {
-    cx.reply.array(transaction.queued().size());
-    Effects* const effects = cx.keys.effects();
-    session.client.over_limit = true;  // no key is evicted between two commands
-    session.client.never_waits = true;
-    if (effects != nullptr) effects->begin_transaction();
-    Executor* const home = session.info().executor;
-    if (home != nullptr && transaction.joins_batch()) {
-      run_quick_ones(cx, transaction.queued(), home->clock());
-    } else {
-      for (const Transaction::Queued& queued : transaction.queued()) run_one(cx, queued);
-    }
-    if (effects != nullptr) effects->end_transaction();
-    session.client.over_limit = session.client.never_waits = false;
+    run_admitted(cx, transaction, admission);
   }
   end_multi(session);
 }

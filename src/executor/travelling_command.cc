@@ -20,6 +20,17 @@ bool nobody_waits(std::span<Shard* const> shards) {
   return std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
 }
 
+bool depends_on_lease(const CommandSpec& spec) {
+  return needs_lease(spec) || spec.route == Route::kQueued;
+}
+
+// A script goes on writing when the cluster goes down (I36). If the lease ends before the script, a
+// replica may have taken over. The bus counts that as a forfeit only if the lease ends first (I24).
+void forfeit_if_outlasted(ClusterState& cluster) {
+  if (cluster.is_down.load() && monotonic_clock_ms() >= cluster.serves_until_ms.load())
+    cluster.forfeits.fetch_add(1);
+}
+
 }  // namespace
 
 Completion::Completion(Executor& home, const Request& request)
@@ -51,6 +62,7 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
     if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
   }
   const int64_t now_ms = advance_clocks(shards);
+  const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
   if (server.cluster.enabled() || server.pause.any()) {
     forfeits_ = server.cluster.forfeits.load();
     waits_for_slots_ = must_wait_for_slots(request(), server, shards.front()->keyspace.clock_ms());
@@ -66,6 +78,8 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   // The commands that it calls are shown as the options and monitors of now want it.
   if (session != nullptr) home_.clock().begin_batch();
   outcome_ = call.run_timed(Way::kRun);
+  if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
+    forfeit_if_outlasted(server.cluster);
   took_ns_ = call.took_ns();
   error_code_ = call.reply.error_code();
   // A word that was taken is a value now. Its bytes may not be read after the shards are left.
@@ -115,7 +129,7 @@ void Completion::deliver() {
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
   if (outcome_ == Outcome::kRan && tells_of_keys(*spec_, home_.server().backups))
     session_.need_log(log_needs_);
-  if (home_.server().cluster.enabled() && (needs_lease(*spec_) || spec_->route == Route::kQueued))
+  if (home_.server().cluster.enabled() && depends_on_lease(*spec_))
     home_.lease_waits().check(session_, forfeits_);
   if (session_.info().key_wait != nullptr) {
     home_.begin_wait(session_);

@@ -1,5 +1,6 @@
 #include "script/script_host.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/arena.h"
@@ -43,9 +44,10 @@ CommandHost::~CommandHost() {
 
 bool CommandHost::is_killed() {
   constexpr int64_t kServeEveryMs = 2;
+  constexpr int64_t kSlowMs = 5000;  // if busy-reply-threshold is 0
   const int64_t now_ms = monotonic_clock_ms();
-  const int64_t threshold_ms = threshold_ms_;
-  if (!is_busy_ && threshold_ms > 0 && now_ms - running_.began_ms >= threshold_ms) {
+  is_slow_ = now_ms - running_.began_ms >= (threshold_ms_ > 0 ? threshold_ms_ : kSlowMs);
+  if (is_slow_ && !is_busy_ && threshold_ms_ > 0) {
     is_busy_ = true;
     cx_.server.pause.begin_busy(is_function());
     refuse_queued_everywhere(cx_.server);
@@ -56,18 +58,16 @@ bool CommandHost::is_killed() {
     Fiber::rest();
     served_ms_ = monotonic_clock_ms();
   }
-  return running_.killed.load(std::memory_order_relaxed) || is_ended_by_stop(now_ms);
+  return running_.killed.load(std::memory_order_relaxed) || is_ended_by_stop();
 }
 
 // A stop ends what SCRIPT KILL could end: a slow script that has written nothing. All others run to
 // their end, and those in EXEC too, so that no half of them is kept.
-bool CommandHost::is_ended_by_stop(int64_t now_ms) const {
-  constexpr int64_t kSlowMs = 5000;  // if busy-reply-threshold is 0
+bool CommandHost::is_ended_by_stop() const {
   const Lifecycle& life = cx_.server.lifecycle;
   if (life.phase() < Phase::kStopping && !life.hurries()) return false;
   if (running_.wrote.load(std::memory_order_relaxed) || session_.queueing()) return false;
-  const int64_t slow_ms = threshold_ms_ > 0 ? threshold_ms_ : kSlowMs;
-  return life.hurries() || now_ms - running_.began_ms >= slow_ms;
+  return life.hurries() || is_slow_;
 }
 
 Bytes CommandHost::call(std::span<const Bytes> words, int resp) {
@@ -121,9 +121,12 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> words, int re
   Client client = session_.client;
   client.resp = resp;
   client.in_script = client.never_waits = true;
-  // What a script has begun to write, it may end.
-  client.over_limit = rights_.allow_oom || running_.wrote.load(std::memory_order_relaxed);
-  Call call(cx_.server, request, client, Call::held_by(cx_), output);
+  client.over_limit = rights_.allow_oom;
+  Call::Held held = Call::held_by(cx_);
+  // A slow script may be waiting for TIME to advance. Its keys still do not expire.
+  if (is_slow_ && spec != nullptr && spec->name == "time")
+    held.now_ms = std::max(held.now_ms, wall_clock_ms());
+  Call call(cx_.server, request, client, held, output);
   const Outcome outcome = call.run_timed(Way::kScript, &rights);
   if (outcome == Outcome::kRan && (spec->flags & kWrite))
     running_.wrote.store(true, std::memory_order_relaxed);

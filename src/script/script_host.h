@@ -29,7 +29,7 @@ class CommandHost final : public ScriptHost {
   bool is_killed() override;
 
  private:
-  bool is_ended_by_stop(int64_t now_ms) const;
+  bool is_ended_by_stop() const;
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
   void call_into(Output& output, std::span<const Bytes> words, int resp);
   Args args_of(const CommandSpec* spec, std::span<const Bytes> words);
@@ -43,7 +43,8 @@ class CommandHost final : public ScriptHost {
   // Read once: the options may change while the script rests.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
   int64_t served_ms_;                 // monotonic: when the loop last served others
-  bool is_busy_ = false;              // it has run for longer than busy-reply-threshold
+  bool is_slow_ = false;              // it has run for busy-reply-threshold, or 5 s if that is 0
+  bool is_busy_ = false;              // it is slow, and other clients get -BUSY
   std::vector<Position> positions_;   // of the keys of the command that it calls
   char last_key_[64];                 // of the commands that it has called, and its position
   size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet

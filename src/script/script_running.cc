@@ -14,7 +14,6 @@
 #include "executor/cluster_errors.h"
 #include "executor/eviction.h"
 #include "executor/executor.h"
-#include "executor/redirects.h"
 #include "executor/request_keys.h"
 #include "script/script_host.h"
 
@@ -201,6 +200,10 @@ void script_shards(const Server& server, Args args, ShardSet& wanted) {
     wanted.add(key);
 }
 
+void script_change_shards(const Server& server, Args, ShardSet& wanted) {
+  server.options.current().script_keys == ScriptKeys::kAll ? wanted.add_shard(0) : wanted.add_all();
+}
+
 namespace {
 
 struct ScriptWords {
@@ -227,25 +230,20 @@ bool has_room(Context& cx, Args args, const ScriptFlags& flags) {
   return memory_admits({cx.session, &cx.spec, args}, &cx.keys, cx.server);
 }
 
-// What the flags of the script forbid now; empty: it may run.
-Bytes refuse_script(const Context& cx, const ScriptFlags& flags, bool room) {
+// Why the script may not start; empty: it may. A script without a shebang declares nothing, so its
+// first write is judged when it comes.
+Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool room,
+                       Admission& admission) {
+  const bool is_read_only_call = (cx.spec.flags & kReadonly) != 0;
+  uint32_t declared = flags.allow_stale ? uint32_t{kStale} : 0;
+  if (flags.declared && !flags.no_writes && !is_read_only_call) declared |= kWrite;
+  const Request request{cx.session, &cx.spec, args};
+  const Bytes error =
+      refusal(Way::kScriptStart, {request, cx.client, cx.server, nullptr, declared}, &admission);
+  if (!error.empty() || !flags.declared) return error;
   if (flags.no_cluster && cx.server.cluster.enabled()) return err::kScriptNoCluster;
   if (!flags.allow_oom && !room) return err::kOutOfMemory;
-  if ((cx.spec.flags & kReadonly) && !flags.no_writes) return err::kScriptWriteFlag;
-  const ReplicationState& replication = cx.server.replication;
-  if (!flags.allow_stale && replication.refuses_stale.load()) return err::kMasterDown;
-  return flags.no_writes ? Bytes() : replication.write_refusal();
-}
-
-// For a script that declares its flags. False: the error is replied.
-bool may_run(Context& cx, Args args, const ScriptFlags& flags, bool room) {
-  std::string error;
-  // Only now is it known that the script writes, which a replica leaves to its master.
-  if (cx.client.routed && !flags.no_writes && !(cx.spec.flags & kReadonly))
-    error = redirect({{cx.session, &cx.spec, args}, cx.client, cx.server, nullptr, kWrite});
-  if (error.empty()) error = refuse_script(cx, flags, room);
-  if (!error.empty()) cx.reply.error(error);
-  return error.empty();
+  return is_read_only_call && !flags.no_writes ? err::kScriptWriteFlag : Bytes();
 }
 
 // The option may have changed since the shards were chosen.
@@ -255,10 +253,16 @@ bool only_declared_keys(const Context& cx) {
   return !all_held || cx.server.options.current().script_keys == ScriptKeys::kDeclared;
 }
 
-// Calls run(host).
+// Calls run(interpreter, host), or replies why the script may not start.
 template <typename Run>
-void with_host(Context& cx, Args args, RunningScript::Kind kind, const std::string& name,
-               const ScriptFlags& flags, bool room, Run run) {
+void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std::string& name,
+                     const ScriptFlags& flags, Run run) {
+  Admission own;
+  Admission& admission = cx.session->queueing() ? *cx.session->transaction->admission : own;
+  const bool room = has_room(cx, args, flags);
+  if (const Bytes error = refusal_to_start(cx, args, flags, room, admission); !error.empty())
+    return cx.reply.error(error);
+  InterpreterInUse interpreter;
   RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = monotonic_clock_ms()};
   running_scripts().begin(running);
   const bool reads_only = (cx.spec.flags & kReadonly) || flags.no_writes;
@@ -269,9 +273,10 @@ void with_host(Context& cx, Args args, RunningScript::Kind kind, const std::stri
                    {.reads_only = reads_only,
                     .allow_oom = flags.allow_oom || room,
                     .declared_keys_only = only_declared_keys(cx),
-                    .slot = has_one_slot ? &slot : nullptr},
+                    .slot = has_one_slot ? &slot : nullptr,
+                    .admission = &admission},
                    running);
-  run(host);
+  run(interpreter, host);
   running_scripts().end(running);
 }
 
@@ -285,25 +290,20 @@ void show_script_to_monitors(const Context& cx, Args args) {
 void run_script(Context& cx, Args args, const Script& script) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kNotInteger);
   if (!words) return;
-  const bool room = has_room(cx, args, script.flags);
-  if (script.flags.declared && !may_run(cx, args, script.flags, room)) return;
-  InterpreterInUse interpreter;
-  with_host(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, room,
-            [&](ScriptHost& host) {
-              interpreter->run(script, words->keys, words->arguments, host, cx.reply);
-            });
+  run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags,
+                  [&](InterpreterInUse& interpreter, ScriptHost& host) {
+                    interpreter->run(script, words->keys, words->arguments, host, cx.reply);
+                  });
 }
 
 void run_function(Context& cx, Args args, const Function& function) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kFunctionKeys);
   if (!words) return;
-  const bool room = has_room(cx, args, function.flags);
-  if (!may_run(cx, args, function.flags, room)) return;
-  InterpreterInUse interpreter;
-  with_host(cx, args, RunningScript::Kind::kFunction, function.name, function.flags, room,
-            [&](ScriptHost& host) {
-              interpreter->run_function(function, words->keys, words->arguments, host, cx.reply);
-            });
+  run_if_admitted(cx, args, RunningScript::Kind::kFunction, function.name, function.flags,
+                  [&](InterpreterInUse& interpreter, ScriptHost& host) {
+                    interpreter->run_function(function, words->keys, words->arguments, host,
+                                              cx.reply);
+                  });
 }
 
 }  // namespace cobnut

@@ -112,5 +112,8 @@ constexpr uint32_t kRunsScript =
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
 // All shards, or those of KEYS.
 void script_shards(const Server& server, Args args, ShardSet& wanted);
+// For commands that remove or replace scripts or libraries: the first shard (I20), and at least one
+// shard of every script. So they cannot run between two scripts of an EXEC (I36).
+void script_change_shards(const Server& server, Args args, ShardSet& wanted);
 
 }  // namespace cobnut

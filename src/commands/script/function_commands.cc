@@ -38,10 +38,6 @@ void record_change(Context& cx, Args args) {
   if (cx.keys.effects() != nullptr) cx.keys.effects()->write_function(args.words());
 }
 
-// Commands that change libraries take turns, so that the log has their records in the same order
-// (I20).
-void first_shard(const Server&, Args, ShardSet& wanted) { wanted.add_shard(0); }
-
 void cmd_function_load(Context& cx, Args args) {
   bool replaces = false;
   for (size_t i = 2; i + 1 < args.size(); i++) {
@@ -215,7 +211,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .arity = 3,
      .flags = kWrite | kNoscript,
      .route = Route::kCustom,
-     .shards = first_shard,
+     .shards = script_change_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
@@ -238,7 +234,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .arity = -2,
      .flags = kWrite | kNoscript,
      .route = Route::kCustom,
-     .shards = first_shard,
+     .shards = script_change_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
@@ -282,7 +278,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom | kNoscript,
      .route = Route::kCustom,
-     .shards = first_shard,
+     .shards = script_change_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
@@ -295,7 +291,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom | kNoscript,
      .route = Route::kCustom,
-     .shards = first_shard,
+     .shards = script_change_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
