@@ -9,6 +9,9 @@
 
 namespace cobnut {
 
+// Whether the hook has begun to stop the script. Only then does it ask to be called at each line.
+inline bool is_being_stopped(lua_State* lua) { return (lua_gethookmask(lua) & LUA_MASKLINE) != 0; }
+
 class Pulse {
  public:
   explicit Pulse(lua_State* lua) : lua_(lua) {}

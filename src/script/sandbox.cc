@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "script/libraries.h"
+#include "script/pulse.h"
 
 namespace cobnut {
 namespace {
@@ -61,6 +62,26 @@ int change_unprotected(lua_State* lua) {
 int set_environment(lua_State* lua) {
   const bool of_all = lua_isnumber(lua, 1) != 0 && lua_tointeger(lua, 1) == 0;
   return of_all ? refuse_change(lua) : call_original(lua);
+}
+
+// Calls the script's error handler, which is its upvalue, unless the script is being stopped. The
+// hook raises that error, and Lua runs no hook inside a hook. So nothing could stop the handler.
+int handle_unless_stopped(lua_State* lua) {
+  lua_settop(lua, 1);
+  if (is_being_stopped(lua)) return 1;
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 1, 1);
+  return 1;
+}
+
+// xpcall()
+int call_with_handler(lua_State* lua) {
+  if (lua_isfunction(lua, 2)) {
+    lua_settop(lua, 2);
+    lua_pushcclosure(lua, handle_unless_stopped, 1);
+  }
+  return call_original(lua);
 }
 
 // For functions that read their first argument.
@@ -176,6 +197,7 @@ void wrap_builtins(lua_State* lua) {
   for (const char* reads : {"next", "rawget"}) wrap(lua, reads, read_behind);
   for (const char* changes : {"rawset", "setmetatable"}) wrap(lua, changes, change_unprotected);
   wrap(lua, "setfenv", set_environment);
+  wrap(lua, "xpcall", call_with_handler);
   lua_pushvalue(lua, -2);
   lua_getfield(lua, -2, "next");
   lua_pushcclosure(lua, get_pairs, 2);
