@@ -2,9 +2,10 @@
 // some, and runs them as one batch, so that they enter each shard once and their cache misses
 // overlap:
 //
-//   gather   takes up to 32 commands: parses them, finds their rows, hashes their keys and enters
+//   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and enters
 //            the shards. It never waits. A command with the name or the key of the one before it
-//            reuses what was found for that one.
+//            reuses what was found for that one. The last session may take the batch above 32, so
+//            that no other client's command runs inside its pipeline.
 //   warm     fetches into the cache what the commands will read: lines of the table, entries, and
 //            members of a large collection that several commands in a row use
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
@@ -114,9 +115,11 @@ class Executor {
   // True: run_turn() has more to do at once (it was cut to stay short).
   bool has_work() const { return ready_head_ != nullptr || !port_.idle(); }
 
-  // Commands in a batch. With 16 a lookup takes 40 % longer.
+  // A batch with so many commands takes no further session, and one session adds at most so many.
+  // With 16 a lookup takes 40 % longer.
   static constexpr size_t kBatchCommands = 32;
-  // Keys of a batch that are fetched into the cache ahead.
+  static constexpr size_t kBatchCommandsMax = 2 * kBatchCommands - 1;
+  // The same limit for keys. So many are fetched into the cache at a time.
   static constexpr size_t kBatchKeys = 128;
   // Bytes received in a turn. Above it the turn's commands run early, so that the arena stays in
   // the processor's cache.
@@ -226,8 +229,8 @@ class Executor {
   int64_t clock_ms_ = 0;        // monotonic; for the batch: never before that of an entered shard
   int64_t now_ms_ = 0;          // the same moment in Unix time
   int64_t active_ms_ = 0;       // monotonic; of the turn, for idle times
-  Request batch_[kBatchCommands];
-  Position positions_[kBatchCommands];  // of requests with one key
+  Request batch_[kBatchCommandsMax];
+  Position positions_[kBatchCommandsMax];  // of requests with one key
   struct Likely {
     const Keyspace* keyspace;
     Handle entry;

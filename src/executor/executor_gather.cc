@@ -32,8 +32,9 @@ size_t long_request_bytes(const Session& session) {
 
 }  // namespace
 
-// Adds the next commands of a session to the batch. False: the batch ends here, because it is full
-// or because the session's next command must run alone.
+// Adds the next commands of a session to the batch. The limits count only these commands, so that
+// the commands of other sessions never cause a cut in a short pipeline. False: the batch ends here,
+// because the session has reached a limit or its next command must run alone.
 bool Executor::gather_session(Session& session) {
   if (server_.pause.any() && server_.pause.refuses()) session.set_may_be_refused(true);
   struct Guard {
@@ -41,8 +42,10 @@ bool Executor::gather_session(Session& session) {
     Executor& self;
     Session& session;
   } const guard{*this, session};
+  DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
+  const size_t keys_end = batch_keys_ + kBatchKeys;
   for (size_t taken = 0;;) {
-    if (batch_size_ == kBatchCommands || batch_keys_ >= kBatchKeys) {
+    if (taken == kBatchCommands || batch_keys_ >= keys_end) {
       ready(session);  // at the end: the others' turn
       return false;
     }
@@ -411,8 +414,8 @@ void Executor::prefetch_likely(size_t count) {
   Bytes members[kBatchCommands];
   for (size_t begin = 0, end = 0; begin < batch_size_; begin = end) {
     const Request& first = batch_[begin];
-    while (end < batch_size_ && names_member(batch_[end]) &&
-           (end == begin || batch_[end].same_key)) {
+    const size_t end_max = std::min(batch_size_, begin + kBatchCommands);
+    while (end < end_max && names_member(batch_[end]) && (end == begin || batch_[end].same_key)) {
       members[end - begin] = batch_[end].args[batch_[end].spec->member];
       end++;
     }
