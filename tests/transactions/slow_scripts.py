@@ -1,0 +1,43 @@
+"""Scripts that would never end by themselves."""
+from talk import Node, as_text, eventually
+
+SOON_BUSY = ["--busy-reply-threshold", "20"]
+SPIN = "function() while true do end end"
+ENDLESS_HANDLERS = [f"xpcall(error, {SPIN})", f"xpcall({SPIN}, {SPIN})",
+                    f"while true do coroutine.resume(coroutine.create(function() xpcall(error, {SPIN}) end)) end"]
+
+
+def test_time(binary: str) -> None:
+    """TIME stands still until the script is busy. Keys never expire inside of a script."""
+    now = "local function now() local t = redis.call('TIME') return t[1] * 1000 + t[2] / 1000 end "
+    with Node(binary, ["--busy-reply-threshold", "1000000"]) as node:
+        client = node.client()
+        client.expect("EVAL", "0", now + "local began = now() for i = 1, 3e6 do end return now() - began", "0")
+        client.ok("CONFIG SET busy-reply-threshold 20")
+        waits = "redis.call('SET', 'k', 'v', 'PX', 5) local began = now() while now() < began + 50 do end "
+        client.expect("EVAL", "[v 5]", now + waits + "return {redis.call('GET', 'k'), redis.call('PTTL', 'k')}", "0")
+
+
+def test_endless_handler_is_killed(binary: str) -> None:
+    with Node(binary, SOON_BUSY) as node:
+        client, admin = node.client(), node.client()
+        for code in ENDLESS_HANDLERS:
+            client.expect("FUNCTION LOAD REPLACE", "lib",
+                          f"#!lua name=lib\nredis.register_function('f', function() {code} end)")
+            for request, kind in ((("EVAL", code, 0), "SCRIPT"), (("FCALL", "f", 0), "FUNCTION")):
+                client.send_requests([request])
+                eventually(lambda: admin.ask("PING").startswith("BUSY"), "the script is busy")
+                admin.ok(f"{kind} KILL")
+                assert as_text(client.read()).startswith(f"ERR Script killed by user with {kind} KILL")
+        client.expect("FUNCTION LOAD", "*timeout*", f"#!lua name=other\n{ENDLESS_HANDLERS[0]}")
+        client.expect("EVAL", "[None handled x]", "return {xpcall(function() error('x', 0) end, "
+                      "function(e) return 'handled ' .. e end)}", "0")
+
+
+def test_endless_handler_is_stopped(binary: str) -> None:
+    with Node(binary, SOON_BUSY) as node:
+        client, admin = node.client(), node.client()
+        client.send_requests([("EVAL", ENDLESS_HANDLERS[0], 0)])
+        eventually(lambda: admin.ask("PING").startswith("BUSY"), "the script is busy")
+        node.process.terminate()
+        eventually(lambda: node.process.poll() == 0, "the server has stopped")

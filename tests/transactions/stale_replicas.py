@@ -1,0 +1,26 @@
+"""Scripts and transactions on a replica that has no link to its master, with `replica-serve-stale-data no`."""
+from nodes import reserved_ports
+from talk import Node, as_text
+
+
+def test_master_down(binary: str) -> None:
+    library = ("#!lua name=lib\nredis.register_function{function_name = 'f', callback = function() return 1 end, "
+               "flags = {'no-writes'}}")
+    with Node(binary, ["--replica-serve-stale-data", "no"]) as node, reserved_ports(1) as nobody:
+        client, queueing = node.client(), node.client()
+        client.expect("FUNCTION LOAD", "lib", library)
+        sha = client.ask("SCRIPT LOAD", "return 1")
+        queueing.call_all([("MULTI",), ("GET", "k")])
+        client.ok(f"REPLICAOF 127.0.0.1 {nobody}")
+        queueing.expect("EXEC", "EXECABORT * MASTERDOWN *")
+        for command, what in (("EVAL", "return 1"), ("EVAL_RO", "return 1"), ("EVALSHA", sha), ("EVALSHA_RO", sha),
+                              ("EVAL", "#!lua flags=no-writes\nreturn 1"), ("FCALL", "f"), ("FCALL_RO", "f")):
+            client.expect(command, "MASTERDOWN *", what, "0")
+        assert as_text(client.call_all([("MULTI",), ("EVAL", "return 1", 0), ("EXEC",)])[-1]).startswith("[MASTERDOWN")
+        accepts_stale = "#!lua flags=no-writes,allow-stale\n"
+        client.expect("EVAL", "x", accepts_stale + "return redis.call('ECHO', 'x')", "0")
+        client.expect("EVAL", "ERR Can not execute the command on a stale replica *",
+                      accepts_stale + "return redis.call('GET', 'k')", "0")
+        client.expect("INCR k", "READONLY *")
+        client.ok("CONFIG SET replica-read-only no")
+        client.expect("INCR k", "MASTERDOWN *")
