@@ -382,6 +382,11 @@ set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/run --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)
 
+# Transactions stay whole when a condition that refuses writes comes about in their middle. It preloads disk_faults.
+add_test(NAME transactions COMMAND ${CMAKE_SOURCE_DIR}/tests/transactions/run --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(transactions PROPERTIES TIMEOUT 600 LABELS integration
+                     ENVIRONMENT COBNUT_DISK_LIBRARY=$<TARGET_FILE:disk_faults>)
+
 # Clients, replicas and a cluster over TLS, beside redis-server; with other servers: `make tls`.
 add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/run --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
