@@ -12,6 +12,9 @@
 #include <ctime>
 #include <utility>
 
+#include "base/clock.h"
+#include "loop/connect.h"
+
 namespace cobnut {
 namespace {
 
@@ -106,6 +109,45 @@ Status configure_context(SSL_CTX* context, const TlsSettings& settings,
   return use_authorities(context, settings);
 }
 
+// The Unix time at which the first certificate of a chain expires.
+int64_t expiry_of_chain(const STACK_OF(X509) * chain) {
+  int64_t first_s = INT64_MAX;
+  for (int i = 0; i < sk_X509_num(chain); i++) {
+    tm when{};
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &when) != 1) return 0;
+    first_s = std::min<int64_t>(first_s, timegm(&when));
+  }
+  return first_s;
+}
+
+// A resumed handshake checks no certificate, so a session must end when the peer's chain expires.
+// The timeout ends a session in the cache. A ticket carries the time itself, because each
+// resumption of TLS 1.3 issues a new ticket whose timeout begins again.
+int verify_and_limit_session(X509_STORE_CTX* store, void*) {
+  if (X509_verify_cert(store) != 1) return 0;
+  SSL_SESSION* const session = SSL_get0_session(
+      static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx())));
+  const int64_t expiry_s = expiry_of_chain(X509_STORE_CTX_get0_chain(store));
+  const int64_t left_s = expiry_s - 1 - SSL_SESSION_get_time(session);
+  SSL_SESSION_set_timeout(session,
+                          std::clamp<int64_t>(left_s, 0, SSL_SESSION_get_timeout(session)));
+  return SSL_SESSION_set1_ticket_appdata(session, &expiry_s, sizeof expiry_s);
+}
+
+// A ticket that is ignored leads to a full handshake, in which the peer may show a new certificate.
+SSL_TICKET_RETURN review_ticket(SSL*, SSL_SESSION* session, const unsigned char*, size_t,
+                                SSL_TICKET_STATUS status, void*) {
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW)
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  void* data = nullptr;
+  size_t size = 0;
+  SSL_SESSION_get0_ticket_appdata(session, &data, &size);
+  int64_t expiry_s = INT64_MAX;  // the peer has shown no certificate
+  if (size == sizeof expiry_s) memcpy(&expiry_s, data, size);
+  if (wall_clock_ms() / 1000 >= expiry_s) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
 void configure_accepting(SSL_CTX* context, const TlsSettings& settings) {
   const int required = settings.requires_clients ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
   SSL_CTX_set_verify(context, settings.asks_clients ? SSL_VERIFY_PEER | required : SSL_VERIFY_NONE,
@@ -118,6 +160,8 @@ void configure_accepting(SSL_CTX* context, const TlsSettings& settings) {
   if (!settings.resumes) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_sess_set_cache_size(context, settings.sessions_max);
   SSL_CTX_set_timeout(context, settings.session_seconds);
+  SSL_CTX_set_cert_verify_callback(context, verify_and_limit_session, nullptr);
+  SSL_CTX_set_session_ticket_cb(context, nullptr, review_ticket, nullptr);
 }
 
 // A session is resumed only under the name under which it began. So the ticket of a client that
