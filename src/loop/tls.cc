@@ -255,6 +255,13 @@ ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& contex
   return {fd, std::make_shared<TlsSession>(*context, role, fd)};
 }
 
+ConnectedSocket with_tls_to(const std::string& host, int fd,
+                            const std::shared_ptr<const TlsContext>& context) {
+  ConnectedSocket socket = with_tls(fd, context, TlsRole::kConnects);
+  if (socket.tls != nullptr) socket.tls->name_server(host);
+  return socket;
+}
+
 TlsSession::TlsSession(const TlsContext& context, TlsRole role, int fd)
     : ssl_(SSL_new((role == TlsRole::kConnects ? context.client_ : context.server_).get())),
       handshakes_per_turn_(role == TlsRole::kAcceptsClient ? context.handshakes_per_turn_
@@ -294,6 +301,13 @@ TlsSession::Outcome TlsSession::outcome_of(int returned) {
   if (const auto verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK)
     why.append(": ").append(X509_verify_cert_error_string(verdict));
   return fail(EPROTO, std::move(why));
+}
+
+// RFC 6066 allows no address here, and no dot at the end.
+void TlsSession::name_server(const std::string& host) {
+  const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
+  if (error_ != 0 || name.empty() || is_address(name)) return;
+  if (SSL_set_tlsext_host_name(ssl_, name.c_str()) != 1) fail(EINVAL, take_tls_reason());
 }
 
 TlsSession::Outcome TlsSession::shake_hands() {

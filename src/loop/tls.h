@@ -80,6 +80,9 @@ class TlsSession {
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
+  // Tells the server by which name it is reached (SNI). An address is not told. REQUIRES:
+  // connects(), and the handshake has not begun.
+  void name_server(const std::string& host);
   Outcome shake_hands();
   // -- REQUIRES: is_established()
   Step read(char* room, size_t size);  // at most one record
@@ -110,5 +113,8 @@ class TlsSession {
 
 // The socket with a new session, or a plain one if `context` is nullptr.
 ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& context, TlsRole role);
+// The same for a socket that was connected to `host`, a name or an address.
+ConnectedSocket with_tls_to(const std::string& host, int fd,
+                            const std::shared_ptr<const TlsContext>& context);
 
 }  // namespace cobnut
