@@ -125,6 +125,7 @@ struct Connect {
   LinkId link;
   std::string ip;  // a peer may also announce a hostname here
   uint16_t bus_port;
+  std::string seed_host = {};  // the name that `ip` was looked up for; empty: none
 };
 // A message for the subscribers of this node.
 struct Deliver {

@@ -23,8 +23,8 @@ MoveLink::MoveLink(Loop& loop, const ConnectedSocket& socket)
 
 MoveLink::MoveLink(Loop& loop, LoopPort& port, ConnectTo to)
     : loop_(loop), heard_ms_(monotonic_clock_ms()) {
-  auto connected = [this, tls = to.tls](Result<int> fd) {
-    fd.ok() ? open(with_tls(*fd, tls, TlsRole::kConnects)) : end(fd.error());
+  auto connected = [this, to](Result<int> fd) {
+    fd.ok() ? open(with_tls_to(to.host, *fd, to.tls)) : end(fd.error());
   };
   connecting_ = replication::Connecting::begin(std::move(to), port, std::move(connected));
 }

@@ -53,7 +53,8 @@ void BusSockets::on_accept(int fd, bool) {
   const Peer peer = peer_of(fd, false);
   const std::string ip = ip_of(peer.address);
   if (links_.size() < kLinksMax && !ip.empty())
-    return add(state_.accept(ip, ip_of(peer.local_address)), fd, false);
+    return add(state_.accept(ip, ip_of(peer.local_address)),
+               with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false);
   ::close(fd);
   if (!ip.empty() && may_warn())
     log::warning("cluster", "the bus has %zu links, so it refuses %s", links_.size(), ip.c_str());
@@ -89,18 +90,17 @@ void BusSockets::connect(const action::Connect& to) {
 }
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
-  if (fd.ok()) return add(to.link, *fd, true);
+  const std::string& host = to.seed_host.empty() ? to.ip : to.seed_host;
+  if (fd.ok()) return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true);
   log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
   state_.step(input::Closed{to.link});
 }
 
-void BusSockets::add(LinkId id, int fd, bool is_outgoing) {
-  tune_tcp(fd, rules_.keepalive_s);
+void BusSockets::add(LinkId id, ConnectedSocket socket, bool is_outgoing) {
+  tune_tcp(socket.fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
   auto link = std::make_unique<BusLink>(home, id, is_outgoing);
-  const TlsRole role = is_outgoing ? TlsRole::kConnects : TlsRole::kAcceptsNode;
-  if (!link->open(loop_, with_tls(fd, tls_.get().cluster, role)))
-    return state_.step(input::Closed{id});
+  if (!link->open(loop_, std::move(socket))) return state_.step(input::Closed{id});
   links_.emplace(id, std::move(link));
   facts_changed_ = true;
 }

@@ -59,7 +59,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void on_closed(BusLink& link) override { links_.erase(link.id()); }
 
   void add_outgoing(const action::Connect& to, Result<int> fd);
-  void add(LinkId id, int fd, bool is_outgoing);
+  void add(LinkId id, ConnectedSocket socket, bool is_outgoing);
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
   void rest(BusLink& link);

@@ -78,7 +78,7 @@ void SeedSearch::take(BusContext& bus, const input::LookedUp& found) {
     address.set_ports(bus.settings.has_tls, found.seed.port, 0);
     if (!needs_probe(bus, address)) continue;
     probes_[++bus.last_link] = {address, bus.now_ms};
-    bus.actions->connects.push_back({bus.last_link, address.ip, address.bus_port});
+    bus.actions->connects.push_back({bus.last_link, address.ip, address.bus_port, found.seed.host});
   }
 }
 
