@@ -14,9 +14,8 @@
 namespace cobnut {
 namespace {
 
-constexpr int64_t kLookMs = 50;       // how often a wait asks whether to give up
-constexpr int64_t kAttemptMs = 2000;  // of one attempt to connect, which nobody can interrupt
-constexpr size_t kLineMax = 4096;     // bytes
+constexpr int64_t kLookMs = 50;    // how often a wait asks whether to give up
+constexpr size_t kLineMax = 4096;  // bytes
 
 }  // namespace
 
@@ -27,25 +26,38 @@ void MigrateLink::close() {
   db = 0;
 }
 
-bool MigrateLink::open(ConnectTo to) {
+MigrateLink::Opening MigrateLink::open(const ConnectTo& to) {
+  using enum Opening;
   timeout_ms_ = to.timeout_ms;
   // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
   pollfd idle{.fd = fd_, .events = POLLIN};
   const bool is_same_kind = (tls_ == nullptr) == (to.tls == nullptr);
-  if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return true;
+  if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return kDone;
   close();
-  for (int64_t left_ms = timeout_ms_; left_ms > 0 && !gives_up_(); left_ms -= kAttemptMs) {
-    to.timeout_ms = std::min(left_ms, kAttemptMs);
-    const int64_t began_ms = monotonic_clock_ms();
-    if (Result<int> connected = connect_tcp(to); connected.ok()) {
-      fd_ = *connected;
-      tune_tcp(fd_, 0);
-      tls_ = with_tls(fd_, to.tls, TlsRole::kConnects).tls;
-      return shake_hands();
-    }
-    if (monotonic_clock_ms() - began_ms < to.timeout_ms) break;  // it was refused
+  Result<std::vector<std::string>> addresses = addresses_of(to.host);
+  if (!addresses.ok()) return kFailed;
+  Opening opening = kFailed;
+  for (const std::string& address : *addresses) {
+    opening = connect(to, address);
+    if (opening != kDone) continue;
+    tune_tcp(fd_, 0);
+    tls_ = with_tls_to(to.host, fd_, to.tls).tls;
+    return shake_hands() ? kDone : kFailed;
   }
-  return false;
+  return opening;
+}
+
+MigrateLink::Opening MigrateLink::connect(ConnectTo to, const std::string& address) {
+  to.host = address;
+  Result<int> begun = begin_connecting(to);
+  if (!begun.ok()) return Opening::kFailed;
+  fd_ = *begun;
+  if (!await(POLLOUT)) return close(), Opening::kFailed;
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0)
+    return Opening::kDone;
+  return close(), Opening::kRefused;
 }
 
 bool MigrateLink::shake_hands() {

@@ -24,8 +24,14 @@ class MigrateLink {
   MigrateLink(const MigrateLink&) = delete;
   MigrateLink& operator=(const MigrateLink&) = delete;
 
+  enum class Opening : uint8_t {
+    kDone,
+    kRefused,  // the network has answered that nobody is there
+    kFailed,   // the name is unknown, the time is over, or the handshake has failed
+  };
+
   // All three close the link if they fail.
-  bool open(ConnectTo to);                 // with to.tls; keeps a connection that is still good
+  Opening open(const ConnectTo& to);       // with to.tls; keeps a connection that is still good
   bool flush();                            // sends what was added
   std::optional<std::string> read_line();  // "+OK", or an error with its "-"
 
@@ -36,6 +42,7 @@ class MigrateLink {
   int64_t used_ms = 0;  // monotonic
 
  private:
+  Opening connect(ConnectTo to, const std::string& address);
   bool shake_hands();
   TlsSession::Step send_some(Bytes bytes);
   TlsSession::Step receive_some(std::span<char> room);

@@ -101,7 +101,11 @@ class Transfer {
 
   // It awaits each reply, so that no key goes into the wrong database.
   bool connect() {
-    if (!link_.open(order_.to)) return fail(err::kMigrateConnect);
+    using enum MigrateLink::Opening;
+    // Without TLS, Redis notices a refusal only when it writes. Tools know its words.
+    if (const MigrateLink::Opening opening = link_.open(order_.to); opening != kDone)
+      return fail(opening == kRefused && !order_.to.tls ? err::kMigrateWrite
+                                                        : err::kMigrateConnect);
     std::vector<Bytes> auth = {"AUTH"};
     auth.insert(auth.end(), order_.login.begin(), order_.login.end());
     if (!order_.login.empty() && !ask(auth)) return false;
