@@ -14,8 +14,8 @@
 namespace cobnut::acl {
 
 // If the selectors of a user refuse a request for several reasons, the last of these is told.
-enum class Reason : uint8_t { kAuth, kCommand, kKey, kChannel };
-constexpr size_t kReasons = 4;
+enum class Reason : uint8_t { kAuth, kCommand, kKey, kChannel, kCertificate };
+constexpr size_t kReasons = 5;
 
 class DenialLog {
  public:

@@ -20,7 +20,8 @@ enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class ScriptKeys : int { kAll, kDeclared };
 enum class NewChannels : int { kAll, kNone };
 enum class TlsAuth : int { kNo, kYes, kOptional };
-enum class Access : int { kNo, kLocal, kYes };  // kLocal: connections of this machine
+enum class TlsUser : int { kCommonName, kUri, kOff };  // what in a certificate names a user
+enum class Access : int { kNo, kLocal, kYes };         // kLocal: connections of this machine
 inline bool allows(Access access, bool local_client) {
   return access == Access::kYes || (access == Access::kLocal && local_client);
 }
@@ -67,6 +68,7 @@ struct Options {
   std::string tls_client_cert_file, tls_client_key_file, tls_client_key_file_pass;
   std::string tls_ca_cert_file, tls_ca_cert_dir;
   TlsAuth tls_auth_clients = TlsAuth::kYes;
+  TlsUser tls_auth_clients_user = TlsUser::kOff;
   bool tls_replication = false;
   bool tls_cluster = false;
   std::string tls_protocols, tls_ciphers, tls_ciphersuites;

@@ -10,6 +10,7 @@ namespace cobnut {
 namespace {
 
 constexpr std::array<Bytes, 3> kTlsAuthNames = {"no", "yes", "optional"};
+constexpr std::array<Bytes, 3> kTlsUserNames = {"CN", "URI", "off"};
 
 std::string check_tls_protocols(std::string& text) {
   for (const std::string& word : split_words(to_lower(text))) {
@@ -60,6 +61,13 @@ const Option kTlsRows[] = {
      .names = kTlsAuthNames,
      .runtime = true,
      .doc = "Whether a client needs a certificate; optional: only one that it shows is checked."},
+    {.table = "redis",
+     .name = "tls-auth-clients-user",
+     .field = enum_field<&Options::tls_auth_clients_user>(),
+     .names = kTlsUserNames,
+     .runtime = true,
+     .doc = "A client is logged in as the user that its certificate names: by the common name, or "
+            "by a URI among the alternative names."},
     {.table = "redis",
      .name = "tls-replication",
      .field = &Options::tls_replication,

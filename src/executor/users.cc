@@ -132,6 +132,21 @@ bool Users::log_in(Session& session, Bytes name, Bytes password, Bytes command) 
   return false;
 }
 
+void Users::log_in_by_certificate(Session& session, std::span<const std::string> names) {
+  ASSERT(!names.empty());
+  MutexLock guard(mutex_);
+  for (const std::string& name : names) {
+    if (acl::UserPointer user = look_up(name); user != nullptr && user->is_on()) {
+      session.client.authenticated = true;
+      return assign(session, std::move(user));
+    }
+  }
+  guard.unlock();
+  denials.add(acl::Reason::kCertificate, kTopLevel, "", names[0],
+              client_line(server_.clients, session.info(), &session, monotonic_clock_ms()),
+              wall_clock_ms());
+}
+
 void Users::begin_as_default(Session& session, bool authenticated) {
   session.client.authenticated = authenticated;
   const MutexLock guard(mutex_);

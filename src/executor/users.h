@@ -51,6 +51,9 @@ class Users {
   // -- the session's loop
   // False: the client stays what it was, and ACL LOG has an entry for `command`.
   bool log_in(Session& session, Bytes name, Bytes password, Bytes command);
+  // tls-auth-clients-user: the client becomes the first of these users that is on. If there is
+  // none, it stays what it was, and ACL LOG has an entry. REQUIRES: there is a name.
+  void log_in_by_certificate(Session& session, std::span<const std::string> names);
   // A new client, or RESET. REQUIRES: Clients lists it.
   void begin_as_default(Session& session, bool authenticated);
   // After kRightsChanged. The session closes if it has subscribed to what it may no longer use.

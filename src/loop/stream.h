@@ -41,6 +41,7 @@ class Stream {
     virtual void on_end(int error) = 0;
     virtual void on_writable() = 0;  // once after await_writable(), also when the socket failed
     virtual void on_closed() = 0;
+    virtual void on_handshake(const TlsSession&) {}  // it has succeeded; before the first read
   };
 
   explicit Stream(Owner& owner) : owner_(owner) {}

@@ -4,6 +4,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -171,6 +172,35 @@ void name_sessions(SSL* ssl, TlsRole role) {
   SSL_set_session_id_context(ssl, &name, sizeof name);
 }
 
+// The text keeps its whole length, so a zero byte cannot cut it down to the name of somebody else.
+void add_certificate_text(std::vector<std::string>& texts, const ASN1_STRING* text) {
+  unsigned char* utf8 = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&utf8, text);
+  if (size > 0) texts.emplace_back(reinterpret_cast<const char*>(utf8), static_cast<size_t>(size));
+  OPENSSL_free(utf8);
+}
+
+// Only the first one counts, as in Redis.
+std::vector<std::string> common_name_of(const X509* certificate) {
+  std::vector<std::string> names;
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
+  if (const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1); at >= 0)
+    add_certificate_text(names, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  return names;
+}
+
+std::vector<std::string> uris_of(const X509* certificate) {
+  std::vector<std::string> uris;
+  auto* const names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names, i);
+    if (name->type == GEN_URI) add_certificate_text(uris, name->d.uniformResourceIdentifier);
+  }
+  GENERAL_NAMES_free(names);
+  return uris;
+}
+
 // The bytes of several pieces, record by record.
 class RecordCutter {
  public:
@@ -210,10 +240,11 @@ class RecordCutter {
 
 // ---- contexts
 
-TlsContext::TlsContext(Handle server, Handle client, int64_t handshakes_per_turn)
+TlsContext::TlsContext(Handle server, Handle client, const TlsSettings& settings)
     : server_(std::move(server)),
       client_(std::move(client)),
-      handshakes_per_turn_(handshakes_per_turn) {}
+      handshakes_per_turn_(settings.handshakes_per_turn),
+      client_names_(settings.client_names) {}
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings) {
   // Threads may still use OpenSSL while the process exits.
@@ -229,7 +260,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& se
   ERR_clear_error();
   if (!made) return Error{made.error()};
   return std::shared_ptr<const TlsContext>(
-      new TlsContext(std::move(server), std::move(client), settings.handshakes_per_turn));
+      new TlsContext(std::move(server), std::move(client), settings));
 }
 
 std::string TlsContext::expiry() const {
@@ -266,6 +297,7 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, int fd)
     : ssl_(SSL_new((role == TlsRole::kConnects ? context.client_ : context.server_).get())),
       handshakes_per_turn_(role == TlsRole::kAcceptsClient ? context.handshakes_per_turn_
                                                            : kNodeHandshakesPerTurn),
+      peer_name_field_(context.client_names_),
       connects_(role == TlsRole::kConnects) {
   if (ssl_ == nullptr || SSL_set_fd(ssl_, fd) != 1) {
     fail(ENOMEM, take_tls_reason());
@@ -346,6 +378,16 @@ TlsSession::Step TlsSession::write(std::span<const iovec> pieces) {
 }
 
 bool TlsSession::has_unread() const { return SSL_has_pending(ssl_) == 1; }
+
+std::vector<std::string> TlsSession::peer_names() const {
+  if (peer_name_field_ == TlsNameField::kNone) return {};
+  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK) return {};
+  std::vector<std::string> names =
+      peer_name_field_ == TlsNameField::kUri ? uris_of(certificate) : common_name_of(certificate);
+  ERR_clear_error();
+  return names;
+}
 
 void TlsSession::say_goodbye() {
   if (!is_established_ || error_ != 0) return;

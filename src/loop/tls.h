@@ -8,6 +8,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "loop/connected_socket.h"
@@ -22,10 +23,14 @@ struct TlsIdentity {
   std::string cert_file, key_file, key_password;
 };
 
+// A part of a certificate that says whose it is.
+enum class TlsNameField : uint8_t { kNone, kCommonName, kUri };
+
 struct TlsSettings {
   TlsIdentity server, client;  // of connections that are accepted, and of those that are opened
   std::string ca_file, ca_folder;
   bool asks_clients = true, requires_clients = true;  // for a certificate
+  TlsNameField client_names = TlsNameField::kNone;    // for TlsSession::peer_names()
   bool allows_1_2 = true, allows_1_3 = true;
   std::string ciphers, ciphersuites;  // empty: those of the system
   bool prefers_own_ciphers = false;
@@ -46,10 +51,11 @@ class TlsContext {
  private:
   friend class TlsSession;
   using Handle = std::unique_ptr<ssl_ctx_st, void (*)(ssl_ctx_st*)>;
-  TlsContext(Handle server, Handle client, int64_t handshakes_per_turn);
+  TlsContext(Handle server, Handle client, const TlsSettings& settings);
 
   const Handle server_, client_;
   const int64_t handshakes_per_turn_;
+  const TlsNameField client_names_;
 };
 
 enum class TlsRole : uint8_t {
@@ -90,6 +96,8 @@ class TlsSession {
   // already, so the next call must begin with the same ones.
   Step write(std::span<const iovec> pieces);
   bool has_unread() const;  // bytes that have left the socket, so that no poll tells of them
+  // What the peer's verified certificate has in the field TlsSettings::client_names.
+  std::vector<std::string> peer_names() const;
 
   void say_goodbye();                        // before the socket closes; it does not wait
   Outcome fail(int error, std::string why);  // returns kFailed
@@ -105,6 +113,7 @@ class TlsSession {
 
   ssl_st* const ssl_;  // nullptr: there was no memory
   const int64_t handshakes_per_turn_;
+  const TlsNameField peer_name_field_;
   const bool connects_;
   bool is_established_ = false;
   int error_ = 0;

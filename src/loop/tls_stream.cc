@@ -69,6 +69,7 @@ void TlsStream::shake_hands() {
   if (session_->is_established()) {
     turns_.shaking_.erase(number_);
     has_unread_ = session_->has_unread();
+    stream_.owner_.on_handshake(*session_);
   }
   poll();
 }

@@ -12,6 +12,11 @@
 namespace cobnut {
 namespace {
 
+TlsNameField name_field_of(TlsUser user) {
+  if (user == TlsUser::kOff) return TlsNameField::kNone;
+  return user == TlsUser::kUri ? TlsNameField::kUri : TlsNameField::kCommonName;
+}
+
 TlsSettings tls_settings_of(const Options& options) {
   const TlsIdentity server{"tls-", options.tls_cert_file, options.tls_key_file,
                            options.tls_key_file_pass};
@@ -26,6 +31,7 @@ TlsSettings tls_settings_of(const Options& options) {
           .ca_folder = options.tls_ca_cert_dir,
           .asks_clients = options.tls_auth_clients != TlsAuth::kNo,
           .requires_clients = options.tls_auth_clients == TlsAuth::kYes,
+          .client_names = name_field_of(options.tls_auth_clients_user),
           .allows_1_2 = names_1_2 || !names_1_3,
           .allows_1_3 = names_1_3 || !names_1_2,
           .ciphers = options.tls_ciphers,
@@ -83,6 +89,11 @@ Status TlsKeeper::follow(const Options& options) {
     next.for_cluster = options.tls_cluster;
     next.reload_ms = options.tls_reload_seconds * 1000;
     if (Status loaded = load(next); !loaded.ok()) return loaded;
+    if (next.settings.client_names != TlsNameField::kNone && !next.settings.asks_clients) {
+      log::warning("tls",
+                   "tls-auth-clients-user has no effect, because tls-auth-clients is no: "
+                   "no client is asked for a certificate");
+    }
   }
   state_ = std::move(next);
   in_force_.set(state_.contexts);

@@ -165,7 +165,7 @@ void cmd_acl_save(Context& cx, Args) {
 // -- ACL LOG
 
 void reply_denial(Reply& reply, const acl::DenialLog::Entry& entry, int64_t now_ms) {
-  constexpr Bytes kReasonNames[acl::kReasons] = {"auth", "command", "key", "channel"};
+  constexpr Bytes kReasonNames[acl::kReasons] = {"auth", "command", "key", "channel", "tls-cert"};
   const auto number_field = [&](Bytes name, auto number) {
     reply.bulk(name);
     reply.integer(static_cast<int64_t>(number));
