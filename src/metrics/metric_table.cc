@@ -459,6 +459,8 @@ const Metric kTable[] = {
      "requests whose user may not use a key"},
     {"Stats", "acl_access_denied_channel", kCounter, field<&Facts::denied_channels>,
      "requests whose user may not use a channel"},
+    {"Stats", "acl_access_denied_tls_cert", kCounter, field<&Facts::denied_certificates>,
+     "certificates of clients that name no user who is on"},
     {"Stats", "cobnut_returned_keys", kCounter, field<&Facts::returned_keys>,
      "about how many keys were stored again soon after they had gone, while maxmemory evicts"},
     {"Stats", "cobnut_accepts_failed", kCounter, field<&Facts::accepts_failed>,

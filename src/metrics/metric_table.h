@@ -73,6 +73,7 @@ struct MetricFacts {
   // counters, of all loops and shards
   uint64_t connections_received = 0, connections_rejected = 0, accepts_failed = 0;
   uint64_t denied_logins = 0, denied_commands = 0, denied_keys = 0, denied_channels = 0;
+  uint64_t denied_certificates = 0;
   uint64_t commands = 0, errors = 0, commands_queued = 0, transactions_queued = 0;
   uint64_t net_input_bytes = 0, net_output_bytes = 0, reads = 0, writes = 0;
   double commands_per_s = 0, input_bytes_per_s = 0, output_bytes_per_s = 0;

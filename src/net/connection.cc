@@ -185,6 +185,11 @@ void Connection::close() {
   loop_.executor().server().clients.remove(info().id);
 }
 
+void Connection::on_handshake(const TlsSession& tls) {
+  if (const std::vector<std::string> names = tls.peer_names(); !names.empty() && !closing)
+    loop_.executor().server().users.log_in_by_certificate(*this, names);
+}
+
 void Connection::on_closed() {
   handle_closed_ = true;
   output.clear();

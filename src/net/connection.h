@@ -47,6 +47,7 @@ class Connection final : private Stream::Owner, public Session {
   void on_end(int error) override;
   void on_writable() override;
   void on_closed() override;
+  void on_handshake(const TlsSession& tls) override;
   bool on_completed() override;
   void on_waiting() override;
   void on_pushed() override;

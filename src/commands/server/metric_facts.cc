@@ -269,6 +269,7 @@ void gather_loops(const Server& server, MetricFacts& facts) {
   facts.denied_commands = server.users.denials.count(acl::Reason::kCommand);
   facts.denied_keys = server.users.denials.count(acl::Reason::kKey);
   facts.denied_channels = server.users.denials.count(acl::Reason::kChannel);
+  facts.denied_certificates = server.users.denials.count(acl::Reason::kCertificate);
   facts.commands = server.commands_run();
   facts.errors = server.sum(&LoopCounters::errors);
   facts.commands_queued = server.sum(&LoopCounters::commands_queued);
