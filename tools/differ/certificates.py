@@ -1,8 +1,10 @@
 """Certificates for tests and benches, made by the `openssl` program. They are valid for two days."""
 
 import os
+import pathlib
 import ssl
 import subprocess
+import time
 from typing import NamedTuple
 
 ECDSA = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
@@ -40,10 +42,31 @@ class Authority:
                 "-out", made.cert, "-keyout", made.key, *options)
         return made
 
-    def sign(self, name: str) -> Identity:
+    def sign(self, name: str, other_names: str = "DNS:localhost,IP:127.0.0.1") -> Identity:
         """For a server on this machine, or a client."""
         return self.make(name, "-CA", self.own.cert, "-CAkey", self.own.key, "-addext", "basicConstraints=CA:false",
-                         "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1")
+                         "-addext", f"subjectAltName={other_names}")
+
+    def sign_until(self, name: str, unix_seconds: int) -> Identity:
+        """It may sign others too. Only `openssl ca` can set the end to the second."""
+        made, rules = self.make(name), pathlib.Path(self.folder, "ca.cnf")
+        pathlib.Path(self.folder, "index").write_text("", encoding="ascii")
+        rules.write_text(f"[rules]\ndatabase={self.folder}/index\nserial={self.folder}/serial\npolicy=names\n"
+                         "[names]\nCN=supplied\n[signs]\nbasicConstraints=CA:true\n", encoding="ascii")
+        request = os.path.join(self.folder, f"{name}.csr")
+        openssl("req", "-new", "-key", made.key, "-subj", f"/CN={name}", "-out", request)
+        openssl("ca", "-batch", "-notext", "-config", str(rules), "-name", "rules", "-extensions", "signs",
+                "-md", "sha256", "-rand_serial", "-cert", self.own.cert, "-keyfile", self.own.key,
+                "-outdir", self.folder, "-in", request,
+                "-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(unix_seconds)), "-out", made.cert)
+        return made
+
+    def sign_through(self, signer: Identity, name: str) -> Identity:
+        """Its file has the certificate of the intermediate authority `signer` too."""
+        made = self.make(name, "-CA", signer.cert, "-CAkey", signer.key, "-addext", "basicConstraints=CA:false")
+        with open(made.cert, "a", encoding="ascii") as file:
+            file.write(pathlib.Path(signer.cert).read_text(encoding="ascii"))
+        return made
 
     def server_flags(self) -> list[str]:
         return ["--tls-cert-file", self.server.cert, "--tls-key-file", self.server.key,
