@@ -14,7 +14,7 @@ static std::string spelled(const uint8_t* data, size_t size) {
   const std::vector<Bytes> pieces = rule_words(
       "$on $off $nopass $reset $>a $<a $+get $-get $+config $-config|set $+select|0 $-@fast "
       "$+@string $+@all $-@all $~a $%R~ $%W~ $~ $& $resetkeys $allchannels $clearselectors $( $) "
-      "$(~b) ) * ? a b | \\ [");
+      "$alldbs $-@array $+ft. $(~b) ) * ? a b | \\ [");
   std::string text;
   for (size_t i = 0; i < size; i++) {
     text += data[i] < 240 ? pieces[data[i] % pieces.size()]

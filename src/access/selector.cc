@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/absent_commands.h"
 #include "base/quoting.h"
 
 namespace cobnut::acl {
@@ -16,6 +17,9 @@ constexpr Bytes kAfterAllKeys =
 constexpr Bytes kAfterAllChannels =
     "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not "
     "have any effect. Try 'resetchannels' to start with an empty list of channels";
+// A user whom Valkey keeps out of a database must not get in here.
+constexpr Bytes kNoDatabaseRules =
+    "Syntax error. There are no permissions for single databases: only 'alldbs' is accepted";
 
 void append_word(std::string& text, Bytes word) {
   if (!text.empty() && !word.empty()) text += ' ';
@@ -43,6 +47,10 @@ Bytes Selector::apply(Bytes rule, const Catalog& catalog) {
     reset_commands(true);
   } else if (lower == "nocommands" || lower == "-@all") {
     reset_commands(false);
+  } else if (lower == "alldbs") {
+    return {};  // every user has all databases
+  } else if (lower == "resetdbs" || lower.starts_with("db=")) {
+    return kNoDatabaseRules;
   } else if (rule[0] == '~' || rule[0] == '%') {
     return add_keys(rule);
   } else if (rule[0] == '&') {
@@ -86,13 +94,13 @@ Bytes Selector::add_channels(Bytes pattern) {
 Bytes Selector::change_commands(const std::string& rule, const Catalog& catalog) {
   const bool allows = rule[0] == '+';
   const Bytes name = Bytes(rule).substr(1);
-  if (name.starts_with('@')) {
-    const auto category = catalog.categories.find(name.substr(1));
-    if (category == catalog.categories.end()) return kUnknownName;
+  const auto category =
+      name.starts_with('@') ? catalog.categories.find(name.substr(1)) : catalog.categories.end();
+  if (category != catalog.categories.end()) {
     set_commands(category->second, allows);
   } else if (const auto command = catalog.commands.find(name); command != catalog.commands.end()) {
     set_commands(command->second.family, allows);
-  } else {
+  } else if (!is_absent(name, catalog)) {
     return allows ? allow_first_argument(rule, catalog) : kUnknownName;
   }
   remember(rule);

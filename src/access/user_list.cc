@@ -18,6 +18,17 @@ Bytes take_line(Bytes& text) {
   return line;
 }
 
+// What an editor or the habits of another format have done to an aclfile's line, or nothing.
+Bytes slip_in_line(Bytes line, std::span<const Bytes> words) {
+  if (words.size() < 2 || !equal_ignore_case(words[0], "user")) {
+    return line.find(kNoBreakSpace) != Bytes::npos
+               ? "it has a no-break space (U+00A0): type a plain blank"
+               : "a line has the form: user NAME RULES...";
+  }
+  const auto is_quoted = [](Bytes rule) { return rule[0] == '"' || rule[0] == '\''; };
+  return std::ranges::any_of(words.subspan(2), is_quoted) ? "write the rules without quotes" : "";
+}
+
 }  // namespace
 
 Status change_user(UserList& users, Bytes name, std::span<const Bytes> rules,
@@ -45,21 +56,23 @@ void UserReader::add(Bytes name, std::span<const Bytes> rules, const std::string
     return fail(place, "Duplicate user '" + printable(name, kNameShownMax) +
                            "' found: give each user one line");
   }
+  if (std::ranges::find(rules, "#") != rules.end())
+    return fail(place, "a comment needs a line of its own");
   const Status changed = change_user(users_, name, rules, context_, false);
   if (!changed.ok()) fail(place, changed.error());
 }
 
 void UserReader::add_file(Bytes text, const std::string& path) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return fail(path, "is written in UTF-16: save it as UTF-8");
   if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
   for (size_t number = 1; !text.empty(); number++) {
     const Bytes line = take_line(text);
     const std::vector<Bytes> words = rule_words(line);
     if (words.empty() || words[0].starts_with('#')) continue;
     const std::string place = path + ":" + std::to_string(number);
-    if (words.size() < 2 || !equal_ignore_case(words[0], "user")) {
-      fail(place, line.find(kNoBreakSpace) != Bytes::npos
-                      ? "it has a no-break space (U+00A0): type a plain blank"
-                      : "a line has the form: user NAME RULES...");
+    if (const Bytes slip = slip_in_line(line, words); !slip.empty()) {
+      fail(place, slip);
     } else {
       add(words[1], std::span(words).subspan(2), place);
     }

@@ -48,8 +48,11 @@ void include(const std::string& name, const Setting& written, ConfigReading& rea
 // "port=6379" and "port: 6379", as other formats write it, and a blank that does not break lines.
 std::string known_before_sign(Bytes name) {
   const size_t end = std::min(name.find_first_of("=:"), name.find(kUnbrokenBlank));
-  if (end == Bytes::npos || end == 0 || find_option(name.substr(0, end)) == nullptr) return {};
-  return std::string(name.substr(0, end));
+  if (end == Bytes::npos || end == 0) return {};
+  const Bytes known = name.substr(0, end);
+  const bool is_directive =
+      known == kUserDirective || known == "include" || known == "rename-command";
+  return std::string(is_directive || find_option(known) != nullptr ? known : Bytes());
 }
 
 std::string unknown_option(const std::string& name, Setting::Syntax syntax) {

@@ -5,8 +5,10 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <vector>
 
+#include "access/absent_commands.h"
 #include "command/introspection.h"
 #include "metrics/command_stats.h"
 
@@ -15,7 +17,8 @@ namespace {
 
 static_assert(kCommandsMax <= acl::kCommandBits);
 
-constexpr size_t kAclFileMiBMax = 64;  // 6 KiB for each of 10,000 users
+constexpr size_t kAclFileMiBMax = 64;   // 6 KiB for each of 10,000 users
+constexpr size_t kNamesShownMax = 600;  // bytes
 
 Error aclfile_error(Bytes verb, const std::string& path, const std::string& why) {
   return Error{"cannot " + std::string(verb) + " the aclfile '" + printable(path) + "': " + why};
@@ -34,6 +37,14 @@ Result<std::string> text_of_aclfile(const std::string& path) {
   }
   if (ferror(file.get())) return aclfile_error("read", path, strerror(errno));
   return text;
+}
+
+void add_absent_names(std::set<std::string>& names, const acl::Selector& selector,
+                      const acl::Catalog& catalog) {
+  const std::string rules = selector.commands_text();
+  for (const Bytes rule : acl::rule_words(rules)) {
+    if (acl::is_absent(rule.substr(1), catalog)) names.emplace(rule.substr(1));
+  }
 }
 
 }  // namespace
@@ -71,6 +82,30 @@ Result<acl::UserList> configured_users(const CommandTable& table, const Options&
                line.written.where());
   }
   return reader.finish();
+}
+
+std::vector<std::string> doubts_about_rules(const acl::UserList& users,
+                                            const acl::Catalog& catalog) {
+  std::set<std::string> absent, with_odd_blank;
+  for (const auto& [name, user] : users) {
+    add_absent_names(absent, user->root(), catalog);
+    for (const acl::Selector& selector : user->selectors())
+      add_absent_names(absent, selector, catalog);
+    if (user->text().find(kUnbrokenBlank) != Bytes::npos) with_odd_blank.insert(name);
+  }
+  std::vector<std::string> doubts;
+  const auto tell = [&](const std::string& doubt, const std::set<std::string>& names) {
+    if (names.empty()) return;
+    doubts.push_back(
+        doubt + printable(join(std::vector(names.begin(), names.end()), ", "), kNamesShownMax));
+  };
+  tell("ACL rules about commands and categories that Cobnut lacks are kept, but have no effect: ",
+       absent);
+  tell(
+      "a no-break space (U+00A0) does not separate ACL rules, so it is part of a pattern of these "
+      "users: ",
+      with_odd_blank);
+  return doubts;
 }
 
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,

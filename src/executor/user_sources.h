@@ -3,6 +3,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "access/user_list.h"
 #include "command/table.h"
@@ -20,6 +21,10 @@ acl::RuleContext rule_context_of(const acl::Catalog& catalog, const Options& opt
 // REQUIRES: the process has not entered `dir` yet.
 Result<acl::UserList> configured_users(const CommandTable& table, const Options& options,
                                        std::span<const UserSetting> lines);
+
+// Lines for the log about rules that may not do what their writer thinks.
+std::vector<std::string> doubts_about_rules(const acl::UserList& users,
+                                            const acl::Catalog& catalog);
 
 // ACL LOAD and ACL SAVE.
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,

@@ -48,6 +48,45 @@ def test_flags(binary: str) -> None:
     assert "keep them all in one place" in problems(binary, "--user", "a", "--aclfile", "users.acl")
 
 
+def test_rules_of_other_servers(binary: str) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        file = pathlib.Path(folder, "users.acl")
+        flags = ["--dir", folder, "--aclfile", "users.acl"]
+        kept = "+@all -module|load -@array +hotkeys -json.set -get"
+        file.write_text(f"user default on nopass sanitize-payload ~* &* alldbs +@all\n"
+                        f"user app on >pw ~* alldbs {kept} (alldbs -@all +hotkeys|get)\n")
+        with Node(binary, flags) as node:
+            assert "have no effect: @array, hotkeys, hotkeys|get, json.set, module|load\n" in node.log(), node.log()
+            admin, app = node.client(), node.client("app")
+            app.ok("SET k 1")
+            app.expect("GET k", "NOPERM*")
+            app.expect("MODULE LOAD x", "ERR*")
+            admin.ok("ACL SETUSER new +vadd", "ACL SAVE")
+            assert f"{kept} (resetchannels -@all +hotkeys|get)\n" in file.read_text(), file.read_text()
+            file.write_text("user default on nopass +@all -@search\n")
+            admin.ok("ACL LOAD")
+            assert "have no effect: vadd\n" in node.log() and "have no effect: @search\n" in node.log(), node.log()
+        for rule, why in (("db=0,1", "single databases"), ("resetdbs", "single databases"), ("(db=0)", "single databases"),
+                          ("-flushal", "Unknown command"), ("-@dangerus", "Unknown command")):
+            file.write_text(f"user app on +@all {rule}\n")
+            assert why in problems(binary, *flags), rule
+
+
+def test_slips_of_editors(binary: str) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        file = pathlib.Path(folder, "users")
+        for text, why in (("user a on\n".encode("utf-16"), "save it as UTF-8"),
+                          (b"user a on # ours\n", "a comment needs a line of its own"),
+                          (b'user a on ">secret"\n', "without quotes")):
+            file.write_bytes(text)
+            assert why in problems(binary, "--aclfile", str(file)), text
+        file.write_text("user\u00a0a\u00a0on\u00a0>secret\n", encoding="utf-8")
+        assert ":1: user...: write user, a blank and the value\n" in problems(binary, str(file))
+        file.write_text("user a on +@all ~a\u00a0-flushall\n", encoding="utf-8")
+        with Node(binary, ["--aclfile", str(file)]) as node:
+            assert "it is part of a pattern of these users: a\n" in node.log(), node.log()
+
+
 def test_aclfile(binary: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")

@@ -127,9 +127,18 @@ void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
   if (server.lifecycle.has_data()) wanted.add_all();
 }
 
+void log_doubts_about_rules(Server& server, const acl::UserList& users) {
+  const acl::RuleContext context = server.users.rule_context(server.options.current());
+  for (const std::string& doubt : doubts_about_rules(users, context.catalog))
+    log::warning("config", "%s", doubt.c_str());
+}
+
 void cmd_acl_setuser(Context& cx, Args args) {
   const Status changed = cx.server.users.change(*cx.session, args[2], args.words().subspan(3));
-  changed.ok() ? cx.reply.ok() : cx.reply.error("ERR " + changed.error());
+  if (!changed.ok()) return cx.reply.error("ERR " + changed.error());
+  if (const acl::UserPointer user = cx.server.users.find(args[2]))
+    log_doubts_about_rules(cx.server, {{user->name(), user}});
+  cx.reply.ok();
 }
 
 void cmd_acl_deluser(Context& cx, Args args) {
@@ -149,6 +158,7 @@ void cmd_acl_load(Context& cx, Args) {
     for (const char c : users.error()) problems += c == '\n' ? Bytes(". ") : Bytes(&c, 1);
     return cx.reply.error("ERR " + problems + ". No user was changed");
   }
+  log_doubts_about_rules(cx.server, *users);
   cx.server.users.replace(cx.session, std::move(*users));
   cx.reply.ok();
 }
