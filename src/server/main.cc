@@ -36,6 +36,8 @@ int refuse_configuration(const std::string& problems) {
 }
 
 void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
+  for (std::string& doubt : doubts_about_rules(users, catalog_of(commands())))
+    line.notes.push_back(std::move(doubt));
   const std::string& password = line.options.requirepass;
   const acl::User& user = *users.find(acl::kDefaultUser)->second;
   if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
