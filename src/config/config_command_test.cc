@@ -88,7 +88,7 @@ constexpr Bytes kRedisNames =
     "tracking-table-max-keys unixsocket unixsocketperm zset-max-listpack-entries "
     "zset-max-listpack-value zset-max-ziplist-entries zset-max-ziplist-value ";
 
-// What Redis 7.2, 7.4 and 8.4 and Valkey 8.0 and 8.1 have beyond.
+// What Redis 7.2, 7.4, 8.4 and 8.8 and Valkey 8.0, 8.1 and 9.1 have beyond.
 constexpr Bytes kLaterNames =
     "aof-load-corrupt-tail-max-size aof-rewrite-cpulist bgsave-cpulist bio-cpulist server-cpulist "
     "client-default-resp "
@@ -103,7 +103,19 @@ constexpr Bytes kLaterNames =
     "rdma-completion-vector commandlog-slow-execution-max-len "
     "commandlog-large-request-max-len commandlog-large-reply-max-len "
     "commandlog-execution-slower-than commandlog-request-larger-than "
-    "commandlog-reply-larger-than cluster-manual-failover-timeout ";
+    "commandlog-reply-larger-than cluster-manual-failover-timeout "
+    "array-slice-size array-sparse-kmax array-sparse-kmin cluster-compatibility-sample-ratio "
+    "cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-write-pause-timeout "
+    "cluster-slot-migration-max-archived-tasks cluster-slot-migration-sync-buffer-drain-timeout "
+    "key-memory-histograms lookahead replica-full-sync-buffer-limit repl-rdb-channel "
+    "slowlog-entry-max-argc slowlog-entry-max-string-len stream-idmp-duration stream-idmp-maxsize "
+    "tls-auth-clients-user vset-force-single-threaded-execution lazyexpire-nested-arbitrary-keys "
+    "cluster-announce-client-port cluster-announce-client-tls-port cluster-config-save-behavior "
+    "cluster-databases cluster-slot-migration-log-max-len hash-seed mptcp repl-mptcp "
+    "slot-migration-max-failover-repl-bytes tls-auto-reload-interval cluster-message-gossip-perc "
+    "io-threads-always-active lua-enable-deprecated-api lua-enable-insecure-api "
+    "min-io-threads-avoid-copy-reply min-string-size-avoid-copy-reply "
+    "min-string-size-avoid-copy-reply-threaded ";
 
 }  // namespace
 

@@ -226,7 +226,8 @@ std::string check_oom_values(std::string& text) {
 }
 
 std::string check_shutdown_words(std::string& text) {
-  constexpr std::array<Bytes, 5> kWords = {"default", "save", "nosave", "now", "force"};
+  // "failover" is Valkey's. Its "safe" is refused, since whoever sets it relies on it.
+  constexpr std::array<Bytes, 6> kWords = {"default", "save", "nosave", "now", "force", "failover"};
   const std::vector<std::string> words = split_words(to_lower(text));
   const auto has = [&](Bytes word) { return std::ranges::find(words, word) != words.end(); };
   if (words.empty() || !std::ranges::all_of(words, [&](Bytes word) {

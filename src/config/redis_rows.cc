@@ -1,6 +1,7 @@
 // The options of Redis and Valkey that have no effect here, or whose use is refused: those of Redis
-// 7.0 to 7.4 and of Valkey 8. A feature that comes takes its rows to option_rows.cc. Names, ranges,
-// defaults and what CONFIG SET may change are those of the first release that has the option.
+// 7.0 to 8.8, and of Valkey 8 to 9.1. A feature that comes takes its rows to option_rows.cc. Names,
+// ranges, defaults and what CONFIG SET may change are those of the first release that has the
+// option.
 #include <array>
 #include <climits>
 
@@ -41,17 +42,31 @@ constexpr Bytes kOneLogFormat = "the log has one format";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
 constexpr Bytes kNoZone = "nothing asks for the zone";
 constexpr Bytes kRepliesAsRedis = "replies are always those of Redis";
+constexpr Bytes kOwnMoves = "slots move at a pace and with limits of their own";
+constexpr Bytes kSavesNodes = "nodes.conf is always on disk before other nodes hear of a change";
+constexpr Bytes kOwnGossip = "gossip sets its own pace";
+constexpr Bytes kNoSampling = "commands and keys are not sampled for statistics";
+constexpr Bytes kOwnReload = "the option tls-reload-seconds decides";
+constexpr Bytes kNoArrays = "there are no arrays and no vector sets";
+constexpr Bytes kNoIdempotence = "XADD has no IDMP";
+constexpr Bytes kOwnSlowlog = "the slow log always cuts a command at the same length";
+constexpr Bytes kOneLua = "scripts always have the same Lua functions";
+constexpr Bytes kNoMultipath = "there is no Multipath TCP";
 constexpr Bytes kOwnTests = "it serves the tests of Redis itself";
 
 // Why a value is refused: who asks for it relies on it.
 constexpr Bytes kNoImport = "there is no import mode: keys expire as always";
+constexpr Bytes kOneDatabase = "a cluster has only database 0";
+constexpr Bytes kOwnSeed = "the order of SCAN cannot be chosen";
 constexpr Bytes kNoRdma = "there is no RDMA";
 
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
-constexpr std::array<Bytes, 3> kDisklessLoad = {"disabled", "on-empty-db", "swapdb"};
-constexpr std::array<Bytes, 2> kLogFormats = {"legacy", "logfmt"};
+constexpr std::array<Bytes, 4> kDisklessLoad = {"disabled", "on-empty-db", "swapdb",
+                                                "flush-before-load"};
+constexpr std::array<Bytes, 3> kLogFormats = {"legacy", "logfmt", "json"};
 constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
 constexpr std::array<Bytes, 2> kVersionCheck = {"strict", "relaxed"};
+constexpr std::array<Bytes, 2> kSaveBehaviors = {"sync", "best-effort"};
 constexpr std::array<Bytes, 4> kOomScore = {"no", "yes", "relative", "absolute"};
 
 // What a row has beside its name, its default and the reason.
@@ -131,15 +146,45 @@ const Option kTable[] = {
     yes_no("repl-diskless-sync", "yes", kOneSync),
     number("repl-diskless-sync-delay", "5", 0, INT_MAX, kOneSync),
     number("repl-diskless-sync-max-replicas", "0", 0, INT_MAX, kOneSync),
+    yes_no("repl-mptcp", "no", kNoMultipath),
+    yes_no("repl-rdb-channel", "yes", kOneSync, {.hidden = true}),
+    memory("replica-full-sync-buffer-limit", "0", 0, INT64_MAX, kOneSync),
     yes_no("replica-ignore-disk-write-errors", "no", kRestsForDisk),
     yes_no("replica-ignore-maxmemory", "yes", kFollowsMaster, {.alias = "slave-ignore-maxmemory"}),
     yes_no("replica-lazy-flush", "no", kOneSync, {.alias = "slave-lazy-flush"}),
     // -- redis: cluster
     text("cluster-announce-client-ipv4", "", kOneAddress, {.check = check_ip4}),
     text("cluster-announce-client-ipv6", "", kOneAddress, {.check = check_ip6}),
+    number("cluster-announce-client-port", "0", 0, 65535, kOneAddress),
+    number("cluster-announce-client-tls-port", "0", 0, 65535, kOneAddress),
+    number("cluster-compatibility-sample-ratio", "0", 0, 100, kNoSampling),
+    name_of(kSaveBehaviors, "cluster-config-save-behavior", "sync", kSavesNodes),
+    refused(number("cluster-databases", "1", 1, INT_MAX, kOneDatabase)),
+    number("cluster-message-gossip-perc", "10", 1, 100, kOwnGossip, {.hidden = true}),
+    memory("cluster-slot-migration-handoff-max-lag-bytes", "1048576", 0, INT64_MAX, kOwnMoves),
+    number("cluster-slot-migration-log-max-len", "1000", 0, INT64_MAX, kOwnMoves),
+    number("cluster-slot-migration-max-archived-tasks", "32", 1, INT_MAX, kOwnMoves,
+           {.hidden = true}),
+    number("cluster-slot-migration-sync-buffer-drain-timeout", "60000", 0, INT64_MAX, kOwnMoves,
+           {.hidden = true}),
+    number("cluster-slot-migration-write-pause-timeout", "10000", 0, INT64_MAX, kOwnMoves),
+    text("slot-migration-max-failover-repl-bytes", "0", kOwnMoves),  // a size, or -1
     // -- redis: TLS and users
+    number("tls-auto-reload-interval", "0", 0, INT_MAX, kOwnReload),
     text("tls-dh-params-file", "", kOwnDhGroups),
+    // -- redis: types and scripts
+    number("array-slice-size", "4096", 256, 65536, kNoArrays),
+    number("array-sparse-kmax", "10", 0, 256, kNoArrays),
+    number("array-sparse-kmin", "5", 0, 256, kNoArrays),
+    yes_no("vset-force-single-threaded-execution", "no", kNoArrays),
+    number("stream-idmp-duration", "100", 1, 86400, kNoIdempotence),
+    number("stream-idmp-maxsize", "100", 1, 10000, kNoIdempotence),
+    refused(text("hash-seed", "", kOwnSeed)),
+    yes_no("lua-enable-insecure-api", "no", kOneLua,
+           {.alias = "lua-enable-deprecated-api", .hidden = true}),
     // -- redis: memory, expiry and eviction
+    yes_no("key-memory-histograms", "no", kNoSampling),
+    yes_no("lazyexpire-nested-arbitrary-keys", "yes", kOwnPace, {.hidden = true}),
     number("maxmemory-samples", "5", 1, INT_MAX, kNoSamples),
     number("active-defrag-max-scan-fields", "1000", 1, INT64_MAX, kWholeEntries),
     yes_no("lazyfree-lazy-eviction", "no", kFreedInSlices),
@@ -157,6 +202,8 @@ const Option kTable[] = {
     yes_no("hide-user-data-from-log", "no", kNoUserData),
     name_of(kLogFormats, "log-format", "legacy", kOneLogFormat),
     name_of(kLogTimes, "log-timestamp-format", "legacy", kOneLogFormat),
+    number("slowlog-entry-max-argc", "32", 2, INT_MAX, kOwnSlowlog),
+    memory("slowlog-entry-max-string-len", "128", 1, INT64_MAX, kOwnSlowlog),
     // -- redis: process and network
     yes_no("always-show-logo", "no", kOwnBanner, {.start_only = true}),
     text("availability-zone", "", kNoZone),
@@ -171,9 +218,16 @@ const Option kTable[] = {
     yes_no("extended-redis-compatibility", "no", kRepliesAsRedis),
     text("ignore-warnings", "", kNoSystemCheck),
     number("io-threads", "1", 1, 128, kOwnThreads, {.start_only = true}),
+    yes_no("io-threads-always-active", "no", kOwnThreads, {.hidden = true}),
     yes_no("io-threads-do-reads", "no", kOwnThreads, {.start_only = true}),
     text("locale-collate", "", kByteOrder),
+    number("lookahead", "16", 1, INT_MAX, kOwnThreads),
     number("max-new-connections-per-cycle", "10", 1, 1000, kAcceptsAll),
+    number("min-io-threads-avoid-copy-reply", "7", 0, INT_MAX, kOwnThreads, {.hidden = true}),
+    number("min-string-size-avoid-copy-reply", "16384", 0, INT_MAX, kOwnThreads, {.hidden = true}),
+    number("min-string-size-avoid-copy-reply-threaded", "65536", 0, INT_MAX, kOwnThreads,
+           {.hidden = true}),
+    yes_no("mptcp", "no", kNoMultipath),
     name_of(kOomScore, "oom-score-adj", "no", kNoOomScore),
     text("oom-score-adj-values", "0 200 800", kNoOomScore,
          {.words = true, .check = check_oom_values}),
