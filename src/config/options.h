@@ -159,6 +159,7 @@ struct Options {
   bool replica_announced = true;
   std::string replica_announce_ip;    // empty: that of the connection
   int64_t replica_announce_port = 0;  // 0: `port`
+  std::string availability_zone;      // empty: none
   PropagationErrors propagation_error_behavior = PropagationErrors::kIgnore;
 
   // cluster

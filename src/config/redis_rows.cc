@@ -40,7 +40,6 @@ constexpr Bytes kByteOrder = "texts are compared byte by byte, on every machine"
 constexpr Bytes kNoUserData = "the log holds no keys and no values";
 constexpr Bytes kOneLogFormat = "the log has one format";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
-constexpr Bytes kNoZone = "nothing asks for the zone";
 constexpr Bytes kRepliesAsRedis = "replies are always those of Redis";
 constexpr Bytes kOwnMoves = "slots move at a pace and with limits of their own";
 constexpr Bytes kSavesNodes = "nodes.conf is always on disk before other nodes hear of a change";
@@ -206,7 +205,6 @@ const Option kTable[] = {
     memory("slowlog-entry-max-string-len", "128", 1, INT64_MAX, kOwnSlowlog),
     // -- redis: process and network
     yes_no("always-show-logo", "no", kOwnBanner, {.start_only = true}),
-    text("availability-zone", "", kNoZone),
     text("bio_cpulist", "", kOwnThreads, {.alias = "bio-cpulist", .start_only = true}),
     yes_no("crash-log-enabled", "yes", kNoCrashLog),
     yes_no("crash-memcheck-enabled", "yes", kNoCrashLog),

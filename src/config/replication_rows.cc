@@ -140,6 +140,12 @@ const Option kTable[] = {
      .alias = "slave-announce-port",
      .doc = "Port by which others reach this replica; 0: `port`."},
     {.table = "redis",
+     .name = "availability-zone",
+     .field = &Options::availability_zone,
+     .runtime = true,
+     .doc = "Zone that INFO and HELLO show, so that clients can read from a replica near them; "
+            "empty: none."},
+    {.table = "redis",
      .name = "propagation-error-behavior",
      .field = enum_field<&Options::propagation_error_behavior>(),
      .names = kPropagation,

@@ -122,7 +122,8 @@ void cmd_hello(Context& cx, Args args) {
   if (options->name) cx.server.clients.set_name(cx.session->info(), std::string(*options->name));
   if (resp) set_protocol(cx, static_cast<int>(*resp));
 
-  cx.reply.map(7);
+  const std::string& zone = cx.server.options.current().availability_zone;
+  cx.reply.map(zone.empty() ? 7 : 8);
   cx.reply.bulk("server");
   cx.reply.bulk("redis");  // clients look at it
   cx.reply.bulk("version");
@@ -134,9 +135,12 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk("mode");
   cx.reply.bulk(cx.server.cluster.enabled() ? "cluster" : "standalone");
   cx.reply.bulk("role");
-  cx.reply.bulk("master");
+  cx.reply.bulk(cx.server.replication.is_replica.load() ? "replica" : "master");
   cx.reply.bulk("modules");
   cx.reply.array(0);
+  if (zone.empty()) return;
+  cx.reply.bulk("availability_zone");
+  cx.reply.bulk(zone);
 }
 
 bool hello_word_secret(Args args, size_t word) {
