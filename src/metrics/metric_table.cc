@@ -145,6 +145,7 @@ const Metric kTable[] = {
     {"Server", "io_threads_active", kGauge,
      [](const Facts& f) -> Value { return uint64_t{f.loops > 1}; },
      "1 when more than one thread serves connections"},
+    {"Server", "availability_zone", kInfo, field<&Facts::availability_zone>, "empty: none"},
     {"Server", "cobnut_loops", kGauge, field<&Facts::loops>, "threads that serve connections"},
     {"Server", "cobnut_shards", kGauge, field<&Facts::shards>,
      "parts of the keyspace that are locked separately"},

@@ -21,6 +21,7 @@ namespace cobnut {
 struct MetricFacts {
   // the process
   std::string os, executable, config_file, run_id, build_id;
+  std::string availability_zone;
   bool supervised = false;  // by systemd
   int64_t started_s = 0;    // Unix time
   int64_t process_id = 0;

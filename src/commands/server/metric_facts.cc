@@ -10,6 +10,7 @@
 #include "base/build_id.h"
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "command/table.h"
 #include "config/option_table.h"
 #include "executor/cluster.h"
@@ -254,6 +255,7 @@ void gather_memory(Server& server, MetricFacts& facts) {
 void gather_options(const Server& server, MetricFacts& facts) {
   const Options& options = server.options.current();
   facts.tcp_port = options.port != 0 ? options.port : options.tls_port;
+  facts.availability_zone = printable(options.availability_zone);
   facts.clients_max = options.maxclients;
   facts.maxmemory = options.maxmemory;
   facts.maxmemory_policy = options.maxmemory_policy;
