@@ -3,10 +3,11 @@ import contextlib
 import os
 import re
 import shlex
+import socket
 
 import peers
 import resp
-from nodes import Cluster, Node, tag_of, until
+from nodes import THIRDS, Cluster, Node, tag_of, until
 
 REPLIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "replies.txt")
 MESSAGES = [b"", b"\0\r\n\xff", b"long" * 100_000, *(b"%d" % n for n in range(20))]
@@ -55,6 +56,33 @@ def replies(cluster: Cluster) -> str:
                 wrong.append(f"{who} {request}\n  expected {expected}\n  got      {shown(reply)}")
     assert not wrong, "\n".join(wrong)
     return f"{len(steps)} requests"
+
+
+def descriptions(cluster: Cluster) -> None:
+    """HELLO tells the role and the zone, CLUSTER LINKS has its order, and MIGRATE its words for a closed port"""
+    nodes = cluster.form(replicas=1)
+
+    def hello(node: Node) -> dict[bytes, object]:
+        reply = connect(cluster, node).call("HELLO")
+        return dict(zip(reply[::2], reply[1::2]))
+
+    assert [hello(node)[b"role"] for node in nodes] == [b"master"] * 3 + [b"replica"]
+    for node in nodes:
+        client = connect(cluster, node)
+        until("all links are up", lambda: len(client.call("CLUSTER", "LINKS")) == 6)
+        links = [(link[1], link[3]) for link in client.call("CLUSTER", "LINKS")]
+        assert links == [(way, peer) for _, peer in links[::2] for way in (b"to", b"from")], f"{node.name}: {links}"
+    for node in filter(lambda node: node.is_cobnut, nodes):
+        for zone, in_info in (("eu-1a", "eu-1a"), ("a\r\nrole:x", "a\\r\\nrole:x"), ("", "")):
+            node.order("CONFIG", "SET", "availability-zone", zone)
+            assert hello(node).get(b"availability_zone") == (zone.encode() or None)
+            assert node.info("server")["availability_zone"] == in_info
+    for node, slots in zip(nodes, THIRDS):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            node.order("SET", tag_of(slots[0]), 1)
+            reply = node.ask("MIGRATE", *closed.getsockname(), tag_of(slots[0]), 0, 60000)
+        assert reply == "IOERR error or timeout writing to target instance", f"{node.name}: {reply!r}"
 
 
 def messages(cluster: Cluster) -> None:

@@ -182,6 +182,9 @@ void cmd_cluster_info(Context& cx, Args) { cx.reply.verbatim(cluster_info_text(c
 void cmd_cluster_links(Context& cx, Args) {
   std::vector<BusFacts::Link> links = cluster_of(cx).bus_facts().links;
   std::erase_if(links, [](const BusFacts::Link& link) { return link.node.empty(); });
+  std::ranges::stable_sort(links, {}, [](const BusFacts::Link& link) {
+    return std::pair(Bytes(link.node), !link.is_outgoing);
+  });
   cx.reply.array(links.size());
   for (const BusFacts::Link& link : links) {
     cx.reply.map(6);
