@@ -1,4 +1,5 @@
-// The rows of the options about clusters. TOML files have them in the table of redis_rows.cc.
+// The rows of the options about clusters. TOML files have them in [cluster], or in the table that
+// the row names.
 #include <array>
 #include <climits>
 

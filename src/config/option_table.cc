@@ -1,6 +1,7 @@
 #include "config/option_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 
@@ -24,15 +25,32 @@ size_t distance(Bytes a, Bytes b) {
   return row[y.size()];
 }
 
+// After the last row of its table, so that the rows of a table stand together.
+void add_row(std::vector<Option>& all, const Option& row) {
+  const auto last = std::ranges::find(all.rbegin(), all.rend(), row.table, &Option::table);
+  all.insert(last == all.rend() ? all.end() : last.base(), row);
+}
+
+// Files that have these options in the table that their rows name go on working.
+void add_topic(std::vector<Option>& all, Bytes table, std::span<const Option> rows) {
+  for (Option row : rows) {
+    if (row.table != table) row.second_table = std::exchange(row.table, table);
+    add_row(all, row);
+  }
+}
+
 }  // namespace
 
 std::span<const Option> option_table() {
   static const std::vector<Option> table = [] {
     std::vector<Option> all;
-    for (const std::span<const Option> rows :
-         {effective_rows(), persistence_rows(), backup_rows(), user_rows(), replication_rows(),
-          cluster_rows(), tls_rows(), redis_rows()})
+    for (const std::span<const Option> rows : {effective_rows(), persistence_rows(), backup_rows()})
       all.insert(all.end(), rows.begin(), rows.end());
+    add_topic(all, "security", user_rows());
+    add_topic(all, "replication", replication_rows());
+    add_topic(all, "cluster", cluster_rows());
+    add_topic(all, "tls", tls_rows());
+    for (const Option& row : redis_rows()) add_row(all, row);
     return all;
   }();
   return table;

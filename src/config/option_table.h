@@ -63,6 +63,7 @@ struct Option {
   bool hidden = false;   // CONFIG GET shows it only when it is named
   bool words = false;    // redis.conf writes it as several words
   Bytes alias;           // a second name for the same, or empty
+  Bytes second_table;    // in which TOML files may have it too, or empty; option_table() sets it
   Bytes missing;         // of an option without effect: "there is no crash report"
   Bytes refused;         // why it cannot have another value than its default, or empty
   // Of texts, lists and stored options: what is wrong with it in Redis's words, or empty; it may
@@ -90,8 +91,8 @@ struct Option {
 std::span<const Option> option_table();  // grouped by table
 const Option* find_option(Bytes name);   // by redis.conf name, any case; nullptr: unknown
 
-// The rows that have an effect, and the other ones of redis-server 7.0.15. option_table() is all of
-// them.
+// The rows that have an effect, and the other ones of Redis and Valkey. option_table() is all of
+// them. It gives those about users, replication, clusters and TLS the table of their topic.
 std::span<const Option> effective_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> backup_rows();

@@ -1,5 +1,5 @@
-// The rows of the options about replicas. Their table is that of redis_rows.cc, in which files have
-// them from the time when they had no effect.
+// The rows of the options about replicas. TOML files have them in [replication], or in the table
+// that the row names.
 #include <array>
 #include <climits>
 

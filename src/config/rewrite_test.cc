@@ -166,6 +166,20 @@ TEST_CASE("a TOML file keeps its lines, comments and order") {
   CHECK(rewritten(odd, other, true) == "network.port = 2\n[\"log\"]\n\"logfile\" = \"y\"\n");
 }
 
+TEST_CASE("a TOML file keeps an option in the one of its two tables that it uses") {
+  Options options;
+  set(options, "repl-timeout", "5");
+  set(options, "cluster-node-timeout", "6");
+  CHECK(rewritten("", options, true) ==
+        "[replication]\nrepl-timeout = 5\n\n[cluster]\ncluster-node-timeout = 6\n");
+  CHECK(rewritten("[redis]\nrepl-timeout = 1\n", options, true) ==
+        "[redis]\nrepl-timeout = 5\ncluster-node-timeout = 6\n");
+  CHECK(rewritten("[redis]\nrepl-timeout = 1\n[tls]\ntls-port = 0\n", options, true) ==
+        "[redis]\nrepl-timeout = 5\n[tls]\ntls-port = 0\n\n[cluster]\ncluster-node-timeout = 6\n");
+  CHECK(rewritten("replication = {}\ncluster = {}\n", options, true) ==
+        "replication = {repl-timeout = 5}\ncluster = {cluster-node-timeout = 6}\n");
+}
+
 TEST_CASE("a share of the memory stays one") {
   for (const bool toml : {false, true}) {
     CAPTURE(toml);

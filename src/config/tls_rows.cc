@@ -1,4 +1,5 @@
-// The rows of the options about TLS. TOML files have them in the table of redis_rows.cc.
+// The rows of the options about TLS. TOML files have them in [tls], or in the table that the
+// row names.
 #include <array>
 #include <climits>
 

@@ -1,6 +1,7 @@
 #include "config/toml.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -105,6 +106,7 @@ struct Reader {
   const std::string& path;
   ConfigReading& reading;
   std::vector<std::pair<uint32_t, std::string>> no_toml;  // line, problem
+  std::map<const Option*, Entry> entries_read = {};
 
   std::string place(uint32_t line) const { return path + ":" + std::to_string(line); }
   void add(uint32_t line, const std::string& text) const {
@@ -119,11 +121,18 @@ struct Reader {
     no_toml.erase(no_toml.begin(), end);
   }
 
-  void read_value(const Entry& entry) const {
+  void read_value(const Entry& entry) {
     const std::string name = entry.table + "." + entry.key;
     const Option* option = find_option(entry.key);
-    if (option == nullptr || option->full_name() != name)
+    if (option == nullptr || option->name != entry.key ||
+        (entry.table != option->table && entry.table != option->second_table))
       return add(entry.at.line, "unknown option " + name + did_you_mean(name, NameForm::kFull));
+    if (const auto [first, is_first] = entries_read.emplace(option, entry); !is_first) {
+      return add(entry.at.line, entry.key + " stands in [" + entry.table + "], and in [" +
+                                    first->second.table + "] in line " +
+                                    std::to_string(first->second.at.line) + ": keep the one in [" +
+                                    std::string(option->table) + "]");
+    }
     const toml::node& node = *entry.node;
     const std::optional<std::string> text = redis_text(*option, node);
     Setting written{Setting::Syntax::kToml, place(entry.at.line),

@@ -1,6 +1,7 @@
 // Options back into TOML. toml++ drops comments when it prints, so the text is edited where its
 // parser found the values.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -70,8 +71,7 @@ class Editor {
     for (const auto& [key, value] : *table) end = std::max(end, offset_of(value.source().end));
     if (table->is_inline()) {
       const size_t at = end == 0 ? begin + 1 : end;
-      const bool first = end == 0 && !added_to_empty_;
-      added_to_empty_ = added_to_empty_ || end == 0;
+      const bool first = end == 0 && were_empty_.insert(table_name).second;
       return edits_.push_back({at, at, (first ? "" : ", ") + line});
     }
     const bool headed = begin < text_.size() && text_[begin] == '[';
@@ -125,8 +125,24 @@ class Editor {
   std::vector<Edit> edits_;
   std::string new_tables_;
   Bytes last_new_;
-  bool added_to_empty_ = false;  // to an empty inline table: the next one needs a comma
+  std::set<Bytes> were_empty_;  // inline tables that have got a value: the next one needs a comma
 };
+
+const toml::node* value_in(const toml::table& root, Bytes table, const Option& option) {
+  return table.empty() ? nullptr : root[table][option.name].node();
+}
+
+// Whether the file has the options that may stand in two tables only in the second one. Such a file
+// gets more of them there, so that earlier releases can still read it.
+bool uses_second_tables(const toml::table& root) {
+  bool uses = false;
+  for (const Option& option : option_table()) {
+    if (option.second_table.empty()) continue;
+    if (value_in(root, option.table, option) != nullptr) return false;
+    uses = uses || value_in(root, option.second_table, option) != nullptr;
+  }
+  return uses;
+}
 
 }  // namespace
 
@@ -152,13 +168,18 @@ std::string rewritten_toml(Bytes text, const Options& options) {
   const toml::parse_result parsed = toml::parse(text);
   ASSERT(reading.problems.empty() && parsed);
   Editor editor(text, parsed.table());
+  const bool adds_to_second = uses_second_tables(parsed.table());
   for (const Option& option : option_table()) {
     if (option_file_text(reading.options, option) == option_file_text(options, option)) continue;
-    const toml::node* value = parsed.table()[option.table][option.name].node();
-    if (value != nullptr)
+    const toml::node* value = value_in(parsed.table(), option.table, option);
+    if (value == nullptr) value = value_in(parsed.table(), option.second_table, option);
+    if (value != nullptr) {
       editor.replace(*value, toml_value(options, option));
-    else
-      editor.add(option.table, std::string(option.name) + " = " + toml_value(options, option));
+    } else {
+      const bool in_second = adds_to_second && !option.second_table.empty();
+      editor.add(in_second ? option.second_table : option.table,
+                 std::string(option.name) + " = " + toml_value(options, option));
+    }
   }
   return editor.result();
 }

@@ -130,11 +130,33 @@ TEST_CASE("unknown names") {
         "c.toml:1: option port is in no table: did you mean network.port?");
   const std::string tables =
       ": there are [network] [security] [threads] [keyspace] [types] [memory] [scripts] [process] "
-      "[monitoring] [log] [persistence] [backups] [redis] [rename-command] [user]";
-  CHECK(toml_error("[cluster]\n") == "c.toml:1: unknown table [cluster]" + tables);
+      "[monitoring] [log] [persistence] [backups] [replication] [cluster] [tls] [redis] "
+      "[rename-command] [user]";
+  CHECK(toml_error("[ssl]\n") == "c.toml:1: unknown table [ssl]" + tables);
   CHECK(toml_error("[[network]]\nport = 1") ==
         "c.toml:1: [[network]]: write it once, as [network]");
   CHECK(toml_error("[[map]]\nname = 'x'") == "c.toml:1: unknown table [map]" + tables);
+}
+
+TEST_CASE("options of a topic stand in its table or in [redis], but not in both") {
+  const std::string lines[][3] = {{"tls", "tls-session-cache-size", "7"},
+                                  {"cluster", "cluster-node-timeout", "7"},
+                                  {"replication", "repl-timeout", "7"},
+                                  {"security", "acllog-max-len", "7"}};
+  for (const auto& [table, name, value] : lines) {
+    for (const std::string& heading : {table, std::string("redis")}) {
+      ConfigReading reading;
+      read_toml(join(std::vector{"[" + heading, "]\n" + name, "=" + value}, ""), "c.toml", reading);
+      CHECK(reading.problem_text() == "");
+      CHECK(option_text(reading.options, *find_option(name)) == value);
+    }
+  }
+  CHECK(toml_error("[tls]\ntls-port = 0\n[redis]\ntls-port = 0") ==
+        "c.toml:4: tls-port stands in [redis], and in [tls] in line 2: keep the one in [tls]");
+  CHECK(toml_error("[cluster]\ntls-cluster = false") ==
+        "c.toml:2: unknown option cluster.tls-cluster: did you mean tls.tls-cluster?");
+  CHECK(toml_error("[redis]\nrequirepass = 'x'") ==
+        "c.toml:2: unknown option redis.requirepass: did you mean security.requirepass?");
 }
 
 TEST_CASE("bad files") {

@@ -1,4 +1,5 @@
-// The rows of the options about users. TOML files have them in the table of redis_rows.cc.
+// The rows of the options about users. TOML files have them in [security], or in the table that
+// the row names.
 #include <array>
 
 #include "config/enum_field.h"
