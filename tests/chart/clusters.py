@@ -95,7 +95,7 @@ def writing(kube: Kubernetes) -> Iterator[Writer]:
 
 def release(kube: Kubernetes, masters: int, **more: object) -> None:
     values = {"cluster": {"enabled": True, "masters": masters},
-              "config": {"redis": {"cluster-node-timeout": NODE_TIMEOUT_MS}}}
+              "config": {"cluster": {"cluster-node-timeout": NODE_TIMEOUT_MS}}}
     kube.release(manifests.render(values | more))
     await_backups(kube, masters)
 

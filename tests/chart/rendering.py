@@ -28,6 +28,7 @@ REFUSED: list[tuple[Values, str]] = [
     ({"config": {"security": {"requirepass": "x"}}}, "no password belongs in a ConfigMap"),
     ({"config": {"user": {"alice": "on >x"}}}, "users.secret"),
     ({"config": {"network": {"port": 7000}}}, "the chart sets it"),
+    ({"config": {"tls": {"tls-port": 7000}}}, "left out"),
     ({"config": {"network]\n[log": {}}}, "pattern"),
     ({"config": {"memory": {"maxmemory": 2 ** 60}}}, "rounds larger numbers"),
     ({"config": {"memory": {"maxmemory": {"a": 1}}}}, "maxmemory"),
@@ -62,6 +63,15 @@ def check_selectors(manifests: list[Manifest]) -> None:
         (service,) = [one for one in of_kind(manifests, "Service")
                       if selects(monitor["spec"]["selector"]["matchLabels"], one["metadata"]["labels"])]
         assert monitor["spec"]["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
+
+
+def tables(_: Kubernetes) -> None:
+    """an option that the user may override stands in the file once, in the user's table"""
+    name = "cluster-preferred-endpoint-type"
+    for table in ("cluster", "redis"):
+        manifests = parse(render({**EVERYTHING, "config": {table: {name: "ip"}}}))
+        read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])
+        assert {title: options[name] for title, options in read.items() if name in options} == {table: "ip"}, read
 
 
 def refusals(_: Kubernetes) -> None:

@@ -1,4 +1,7 @@
-{{/* The options that the chart sets, as YAML. values.schema.json refuses them in `config`. */}}
+{{/*
+The options that the chart sets, as YAML. values.schema.json refuses them in `config`. Those of TLS and the cluster stand
+in [redis], which every release reads: during an upgrade, a pod with the old image may restart with the new file.
+*/}}
 {{- define "cobnut.ownOptions" -}}
 network:
   bind: ["*", "-::*"]
@@ -29,7 +32,8 @@ redis:
 {{- if .Values.cluster.enabled }}
   cluster-port: 16379
   cluster-seeds: {{ include "cobnut.podsDomain" . }}:6379@16379
-  {{- if and .Values.tls.secret (not (dig "redis" "cluster-preferred-endpoint-type" "" .Values.config)) }}
+  {{- $type := "cluster-preferred-endpoint-type" }}
+  {{- if and .Values.tls.secret (not (or (dig "cluster" $type "" .Values.config) (dig "redis" $type "" .Values.config))) }}
   cluster-preferred-endpoint-type: hostname  # certificates name hosts, not the changing addresses of pods
   {{- end }}
 backups:
