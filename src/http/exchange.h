@@ -28,6 +28,7 @@ enum class HttpStatus : unsigned {
   kForbidden = 403,
   kNotFound = 404,
   kMethodNotAllowed = 405,
+  kHeadersTooLarge = 431,
   kUnavailable = 503,
 };
 

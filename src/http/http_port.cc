@@ -20,7 +20,12 @@ namespace cobnut::http {
 namespace {
 
 constexpr int64_t kBacklog = 128;
-constexpr size_t kRequestBytesMax = 16 << 10;  // with all headers
+// With all headers. Browsers send the cookies of every port of a host.
+constexpr size_t kRequestBytesMax = 64 << 10;
+constexpr char kRequestTooLarge[] =
+    "The request is larger than 64 KiB. Delete some of the browser's cookies for this host.\n";
+// The library keeps a request, a copy of its cookies, an index of both and the answer's headers.
+constexpr size_t kConnectionMemory = 3 * kRequestBytesMax;
 constexpr unsigned kSilenceMaxS = 5;
 constexpr int64_t kExchangeMaxMs = 30'000;  // of a request and its answer, however they trickle
 constexpr int64_t kAcceptRestMs = 100;      // after a failure, such as a lack of descriptors
@@ -134,7 +139,7 @@ Status HttpPort::Daemon::open(const Options& options) {
       MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, nullptr, nullptr, &on_request, this,
       MHD_OPTION_NOTIFY_CONNECTION, &on_connection, this, MHD_OPTION_CONNECTION_LIMIT,
       static_cast<unsigned>(2 * kConnectionsMax), MHD_OPTION_CONNECTION_TIMEOUT, kSilenceMaxS,
-      MHD_OPTION_CONNECTION_MEMORY_LIMIT, kRequestBytesMax, MHD_OPTION_END);
+      MHD_OPTION_CONNECTION_MEMORY_LIMIT, kConnectionMemory, MHD_OPTION_END);
   if (daemon_ == nullptr) return Error{"libmicrohttpd does not start"};
   return Ok{};
 }
@@ -210,6 +215,10 @@ MHD_Result HttpPort::Daemon::on_request(void* self, MHD_Connection* connection, 
   Daemon& daemon = *static_cast<Daemon*>(self);
   const auto open = std::ranges::find(daemon.open_, connection, &Open::connection);
   if (open == daemon.open_.end() || *body_bytes > 0) return MHD_NO;
+  if (MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size >
+      kRequestBytesMax) {
+    return send_answer(connection, {HttpStatus::kHeadersTooLarge, kRequestTooLarge});
+  }
   if (std::exchange(*state, self) == nullptr && only_reads(method)) return MHD_YES;
   HttpRequest request = request_of(connection, method, path);
   request.is_local = open->is_local;

@@ -90,7 +90,11 @@ def limits(stage: Stage) -> None:
         until("the port closes the connections above its limit", lambda: len(closed(silent)) > len(oldest))
         assert closed(silent) > oldest
         assert [read_to_end(connection) for connection in silent] == [b""] * len(silent)
-    for wrong in (b"GET / HTTP/1.1\r\nLong: " + b"x" * 20000 + b"\r\n\r\n", b"*1\r\n$4\r\nPING\r\n",
+    for count, size in ((1, 6000), (15, 4000), (180, 350)):  # browsers keep up to 180 for a host
+        cookies = "; ".join(f"c{number}={'x' * size}" for number in range(count))
+        assert statuses(server, ["/", "/console/now.json", "/metrics"], Cookie=cookies) == {200}, len(cookies)
+    assert statuses(server, ["/"], Cookie="c=" + "x" * 66000) == {431}
+    for wrong in (b"GET / HTTP/1.1\r\nLong: " + b"x" * 66000 + b"\r\n\r\n", b"*1\r\n$4\r\nPING\r\n",
                   b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nabc"):
         with connect(server) as connection:
             connection.sendall(wrong)
