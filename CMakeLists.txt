@@ -370,7 +370,7 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
-         move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
+         descriptions move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
@@ -412,6 +412,10 @@ if(NOT SANITIZE)
   add_test(NAME chart COMMAND ${CMAKE_SOURCE_DIR}/tests/chart/run --quick --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(chart PROPERTIES TIMEOUT 900 LABELS install)
 endif()
+
+# tools/setup, with stand-ins for apt.
+add_test(NAME setup COMMAND ${CMAKE_SOURCE_DIR}/tests/setup_test.py)
+set_tests_properties(setup PROPERTIES LABELS install)
 
 # Installs and packages the built server, and starts what came out. Sanitized servers are not for installing.
 if(NOT SANITIZE)
