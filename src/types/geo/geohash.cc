@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numbers>
+#include <utility>
 
 namespace cobnut::geo {
 namespace {
@@ -69,6 +70,11 @@ Cell neighbour(const Cell& cell, int dx, int dy, uint32_t steps) {
 
 // The smallest box of degrees that holds the shape.
 Edges bounds_of(const Shape& shape) {
+  if (!shape.vertices.empty()) {
+    const auto [west, east] = std::ranges::minmax(shape.vertices, {}, &Position::longitude);
+    const auto [south, north] = std::ranges::minmax(shape.vertices, {}, &Position::latitude);
+    return {west.longitude, east.longitude, south.latitude, north.latitude};
+  }
   const double height = shape.is_box ? shape.height_m / 2 : shape.radius_m;
   const double width = shape.is_box ? shape.width_m / 2 : shape.radius_m;
   const double up = degrees(height / kEarthRadius);
@@ -78,6 +84,34 @@ Edges bounds_of(const Shape& shape) {
   const double aside = degrees(width / kEarthRadius / std::cos(radians(nearer_pole)));
   return {shape.center.longitude - aside, shape.center.longitude + aside, latitude - up,
           latitude + up};
+}
+
+// The distance from the center of the shape to its farthest part, in meters.
+double reach_of(const Shape& shape, const Edges& bounds) {
+  if (!shape.vertices.empty()) {
+    return std::max({distance_m(shape.center, {bounds.west, bounds.north}),
+                     distance_m(shape.center, {bounds.east, bounds.north}),
+                     distance_m(shape.center, {bounds.west, bounds.south}),
+                     distance_m(shape.center, {bounds.east, bounds.south})});
+  }
+  if (!shape.is_box) return shape.radius_m;
+  return std::sqrt(shape.width_m / 2 * (shape.width_m / 2) +
+                   shape.height_m / 2 * (shape.height_m / 2));
+}
+
+// The even-odd rule: a ray from a point inside crosses an odd number of edges. The ray goes east.
+bool is_in_polygon(const Position& point, const std::vector<Position>& vertices) {
+  bool is_inside = false;
+  Position to = vertices.back();
+  for (const Position& from : vertices) {
+    if ((from.latitude > point.latitude) != (to.latitude > point.latitude)) {
+      const double aside = (to.longitude - from.longitude) * (point.latitude - from.latitude) /
+                           (to.latitude - from.latitude);
+      is_inside ^= point.longitude < from.longitude + aside;
+    }
+    to = from;
+  }
+  return is_inside;
 }
 
 // As many steps as leave the cell and its neighbours large enough to hold the radius.
@@ -153,7 +187,24 @@ void write_geohash(const Position& position, char* out) {
   }
 }
 
+Shape Shape::polygon(std::vector<Position> vertices) {
+  double x = 0, y = 0, z = 0;
+  for (const Position& vertex : vertices) {
+    const double longitude = radians(vertex.longitude), latitude = radians(vertex.latitude);
+    x += std::cos(latitude) * std::cos(longitude);
+    y += std::cos(latitude) * std::sin(longitude);
+    z += std::sin(latitude);
+  }
+  return {.center = {degrees(std::atan2(y, x)), degrees(std::atan2(z, std::sqrt(x * x + y * y)))},
+          .vertices = std::move(vertices)};
+}
+
 bool Shape::contains(const Position& point, double* distance) const {
+  if (!vertices.empty()) {
+    if (!is_in_polygon(point, vertices)) return false;
+    *distance = distance_m(center, point);
+    return true;
+  }
   if (!is_box) {
     // The way along a meridian is the shortest between two latitudes. Without a sine, it spares
     // most of what is outside the rest; a hair more, since both are rounded.
@@ -168,11 +219,11 @@ bool Shape::contains(const Position& point, double* distance) const {
 }
 
 Cover cover_of(const Shape& shape) {
+  // The center of a polygon may lie too near to a pole for any cell. Valkey finds nothing then, and
+  // its replica has to store the same.
+  if (!is_valid(shape.center)) return {};
   const Edges bounds = bounds_of(shape);
-  const double radius = shape.is_box ? std::sqrt(shape.width_m / 2 * (shape.width_m / 2) +
-                                                 shape.height_m / 2 * (shape.height_m / 2))
-                                     : shape.radius_m;
-  uint32_t steps = steps_for(radius, shape.center.latitude);
+  uint32_t steps = steps_for(reach_of(shape, bounds), shape.center.latitude);
   Cell middle = cell_of(shape.center, steps);
   if (steps > 1 && !reaches(middle, steps, bounds)) {
     steps--;

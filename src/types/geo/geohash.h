@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "base/bytes.h"
 
@@ -33,12 +34,16 @@ double distance_m(const Position& a, const Position& b);
 constexpr size_t kGeohashLetters = 11;
 void write_geohash(const Position& position, char* out);
 
-// What a search covers: a circle, or a box as wide and high as that at its middle.
+// What a search covers: a circle, a box as wide and high as that at its middle, or a polygon. The
+// edges of a polygon are straight lines between pairs of degrees, as on Valkey.
 struct Shape {
   Position center;
   bool is_box = false;
   double radius_m = 0, width_m = 0, height_m = 0;
+  std::vector<Position> vertices = {};  // empty: it is no polygon
 
+  // Its center is the mean of the vertices, taken in space. REQUIRES: there is a vertex.
+  static Shape polygon(std::vector<Position> vertices);
   // Whether it holds a point; then sets the distance from the center.
   bool contains(const Position& point, double* distance) const;
 };
