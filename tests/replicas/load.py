@@ -13,8 +13,6 @@ DATABASES = [0, 0, 0, 0, 1, 2, 9, 15]
 TYPES = [name for name in generators.TYPES if name != "server"]
 # They end the connection, or are for the test itself. FLUSHALL and FLUSHDB come too often otherwise.
 LEFT_OUT = (b"QUIT", b"SHUTDOWN", b"DEBUG", b"FLUSHALL", b"FLUSHDB", b"WAIT")
-# Words of newer masters that Cobnut does not take.
-NOT_KNOWN = {b"BITOP": {b"DIFF", b"DIFF1", b"ANDOR", b"ONE"}, b"GEOSEARCHSTORE": {b"BYPOLYGON"}}
 TOO_LATE = b"281474976710656"  # as a deadline of a field
 ODD_KEYS = [b"\x00\r\n\xff", b"*1\r\n$4\r\nPING\r\n", b"key with blanks", b"\xf0\x9f\x8c\xb0", b"k" * 300]
 
@@ -106,9 +104,7 @@ class Requests:
             return True
         if not self.all_sent and is_not_sent(words):
             return True
-        if name.startswith(b"H") and TOO_LATE in words:
-            return True
-        return not NOT_KNOWN.get(name, set()).isdisjoint(word.upper() for word in words)
+        return name.startswith(b"H") and TOO_LATE in words
 
     def batch(self) -> list[Words]:
         chance = self.chance

@@ -271,6 +271,28 @@ TEST_CASE("a search holds just what a look at every point finds") {
   }
 }
 
+// The replies are those of valkey-server 9.1.
+TEST_CASE("geo: searches in a polygon") {
+  TestServer server;
+  constexpr Step kSteps[] = {
+      {"geoadd g 1 1 a 2 1.5 b 4.5 4.5 outside", ":3"},
+      {"geosearch g bypolygon 3 0 0 5 0 2 5 withdist asc",
+       R"([["b", "41500.2376"], ["a", "165831.3423"]])"},
+      {"geosearchstore to g bypolygon 3 0 0 5 0 2 5 count 1", ":1"},
+      {"zrange to 0 -1", R"(["b"])"},
+      {"geosearch g bypolygon 3 0 0 5 0 2 5 frommember a", "-ERR syntax error"},
+      {"geosearch g fromlonlat 1 1 bypolygon 3 0 0 5 0 2 5", "-ERR syntax error"},
+      {"geosearch g byradius 1 m bypolygon 3 0 0 5 0 2 5", "-ERR syntax error"},
+      {"geosearch g bypolygon x 0 0 1 1", "-ERR invalid number of vertices"},
+      {"geosearch g bypolygon 2 0 0 1 1", "-ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"},
+      {"geosearch g bypolygon 4 0 0 5 0 2 5",
+       "-ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"},
+      {"geosearch g bypolygon 3 0 0 5 0 2 95",
+       "-ERR invalid longitude,latitude pair 2.000000,95.000000"},
+  };
+  replay(server, kSteps);
+}
+
 TEST_CASE("geo: scores that no position has are read as on redis-server") {
   TestServer server;
   constexpr Step kSteps[] = {

@@ -1,6 +1,7 @@
-// Geo: searches around a point.
+// Geo: searches around a point, or in a polygon.
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/numbers.h"
@@ -27,6 +28,7 @@ struct Search {
   geo::Shape shape;
   double unit = 1;  // meters
   bool from_member = false, from_position = false, by_radius = false, by_box = false;
+  bool by_polygon = false;
   bool with_distance = false, with_hash = false, with_position = false;
   bool store_distance = false;
   bool any = false;
@@ -71,6 +73,26 @@ bool parse_box(Context& cx, Bytes width, Bytes height, Bytes unit, Search* searc
   search->shape.width_m = *wide * *meters;
   search->shape.height_m = *high * *meters;
   search->by_box = true;
+  return true;
+}
+
+// `words` follow BYPOLYGON: a count, and that many positions. A polygon has its own center.
+bool parse_polygon(Context& cx, std::span<const Bytes> words, Search* search) {
+  constexpr int64_t kVerticesMin = 3;
+  const std::optional<int64_t> count = parse_int(words[0]);
+  const bool is_number = count && *count >= INT32_MIN && *count <= INT32_MAX;
+  if (!is_number || *count < kVerticesMin || *count > (std::ssize(words) - 1) / 2) {
+    cx.reply.error(is_number ? err::kGeoFewVertices : err::kGeoVertexCount);
+    return false;
+  }
+  std::vector<geo::Position> vertices;
+  for (size_t i = 1; std::ssize(vertices) < *count; i += 2) {
+    const auto vertex = position_argument(cx, words[i], words[i + 1]);
+    if (!vertex) return false;
+    vertices.push_back(*vertex);
+  }
+  search->shape = geo::Shape::polygon(std::move(vertices));
+  search->by_polygon = true;
   return true;
 }
 
@@ -143,7 +165,13 @@ std::optional<size_t> take_option(Context& cx, const Zset& zset, std::span<const
     search->store_distance = word.size() > 5;
     return 1;
   }
-  if (search->has_from_and_by) {
+  const bool has_center = search->from_member || search->from_position;
+  if (search->has_from_and_by && behind >= 2 && !has_center && !search->by_radius &&
+      !search->by_box && equal_ignore_case(word, "bypolygon")) {
+    if (!parse_polygon(cx, words.subspan(1), search)) return std::nullopt;
+    return 1 + 2 * search->shape.vertices.size();
+  }
+  if (search->has_from_and_by && !search->by_polygon) {
     if (behind >= 1 && !search->from_position && equal_ignore_case(word, "frommember"))
       return taken(center_on_member(cx, zset, words[1], search), 1);
     if (behind >= 2 && !search->from_member && equal_ignore_case(word, "fromlonlat"))
@@ -170,11 +198,12 @@ bool parse_search_options(Context& cx, const Zset& zset, std::span<const Bytes> 
     cx.reply.error(search->has_from_and_by ? err::kGeoSearchStoreWith : err::kGeoRadiusStoreWith);
     return false;
   }
-  if (search->has_from_and_by && !search->from_member && !search->from_position) {
+  const bool needs_from_and_by = search->has_from_and_by && !search->by_polygon;
+  if (needs_from_and_by && !search->from_member && !search->from_position) {
     cx.reply.error_format(err::kGeoNoCenter, shown_size(name), name.data());
     return false;
   }
-  if (search->has_from_and_by && !search->by_radius && !search->by_box) {
+  if (needs_from_and_by && !search->by_radius && !search->by_box) {
     cx.reply.error_format(err::kGeoNoShape, shown_size(name), name.data());
     return false;
   }
@@ -419,12 +448,15 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchCost,
-     .summary = "Finds the members in a circle or a box.",
-     .syntax = "key from{FROMMEMBER member | FROMLONLAT fromlonlat{longitude:double "
-               "latitude:double}} by{circle{BYRADIUS radius:double unit{M | KM | FT | MI}} | "
-               "box{BYBOX width:double height:double unit{M | KM | FT | MI}}} [order{ASC | DESC}] "
-               "[count-block{COUNT count [ANY]}] [WITHCOORD] [WITHDIST] [WITHHASH]",
-     .history = "7.0.0 Units in upper case.\n"},
+     .summary = "Finds the members in a circle, a box or a polygon.",
+     .syntax =
+         "key [from{FROMMEMBER member | FROMLONLAT fromlonlat{longitude:double latitude:double}}] "
+         "by{circle{BYRADIUS radius:double unit{M | KM | FT | MI}} | box{BYBOX width:double "
+         "height:double unit{M | KM | FT | MI}} | "
+         "polygon@9.0.0{BYPOLYGON num-vertices:integer vertices{longitude:double "
+         "latitude:double}...}} "
+         "[order{ASC | DESC}] [count-block{COUNT count [ANY]}] [WITHCOORD] [WITHDIST] [WITHHASH]",
+     .history = "7.0.0 Units in upper case.\n9.0.0 BYPOLYGON.\n"},
     {.name = "geosearchstore",
      .run = cmd_geosearchstore,
      .arity = -8,
@@ -436,12 +468,15 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchCost,
-     .summary = "Stores the members in a circle or a box in another key.",
-     .syntax = "destination:key source:key#1 from{FROMMEMBER member | FROMLONLAT "
-               "fromlonlat{longitude:double latitude:double}} by{circle{BYRADIUS radius:double "
-               "unit{M | KM | FT | MI}} | box{BYBOX width:double height:double unit{M | KM | FT | "
-               "MI}}} [order{ASC | DESC}] [count-block{COUNT count [ANY]}] [STOREDIST]",
-     .history = "7.0.0 Units in upper case.\n"},
+     .summary = "Stores the members in a circle, a box or a polygon in another key.",
+     .syntax = "destination:key source:key#1 [from{FROMMEMBER member | FROMLONLAT "
+               "fromlonlat{longitude:double latitude:double}}] "
+               "by{circle{BYRADIUS radius:double unit{M | KM | FT | MI}} | box{BYBOX width:double "
+               "height:double unit{M | KM | FT | MI}} | "
+               "polygon@9.0.0{BYPOLYGON num-vertices:integer vertices{longitude:double "
+               "latitude:double}...}} "
+               "[order{ASC | DESC}] [count-block{COUNT count [ANY]}] [STOREDIST]",
+     .history = "7.0.0 Units in upper case.\n9.0.0 BYPOLYGON.\n"},
 };
 static_assert(well_formed(kGeoSearchRows));
 
