@@ -113,6 +113,13 @@ const CommandSpec* CommandTable::find(Bytes name) const {
   return probe(name, packed, bucket(packed));
 }
 
+const CommandSpec* CommandTable::find_by_either_name(Bytes name) const {
+  for (const auto& [spec, new_name] : renamed_) {
+    if (equal_ignore_case(spec->name, name)) return spec;
+  }
+  return find(name);
+}
+
 const CommandSpec* CommandTable::probe(Bytes name, const Packed& packed, size_t at) const {
   for (; buckets_[at].spec != nullptr; at = (at + 1) % kBuckets) {
     if (buckets_[at].name != packed) continue;

@@ -23,9 +23,16 @@ class CommandTable {
 
   // The row of a top-level command, any case; nullptr: unknown.
   const CommandSpec* find(Bytes name) const;
+  // The same for a name in a log or from another server, which may be the one before
+  // rename-command. If both fit, the original name wins.
+  const CommandSpec* find_by_either_name(Bytes name) const;
+  // The rows that rename-command has changed, with their new names.
+  const std::map<const CommandSpec*, std::string>& renamed() const { return renamed_; }
   // The row that runs for these words: a subcommand's where the command is a container. For an
   // unknown subcommand the container's row (its run is null).
   const CommandSpec* resolve(std::span<const Bytes> words) const;
+  // The row of a subcommand, any case; the container's own row: unknown.
+  static const CommandSpec* subcommand(const CommandSpec& container, Bytes name);
   // Top-level rows, in the order of their names.
   std::span<const CommandSpec* const> all() const { return sorted_; }
   // Every row, subcommands too, by its number.
@@ -51,7 +58,6 @@ class CommandTable {
   void add(Bytes name, const CommandSpec* spec);
   Bytes called(const CommandSpec* spec) const;  // what clients write
   const CommandSpec* probe(Bytes name, const Packed& packed, size_t at) const;  // from bucket `at`
-  static const CommandSpec* subcommand(const CommandSpec& container, Bytes name);
 
   std::vector<CommandSpec> rows_;  // never grows after construction
   std::vector<Bucket> buckets_;
