@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "command/effects.h"
 #include "command/table.h"
 #include "executor/call.h"
 #include "rdb/codec.h"
@@ -27,6 +28,11 @@ bool removes_members(const CommandSpec& spec) {
 bool may_be_written(const CommandSpec& spec) {
   return spec.run != nullptr && (spec.flags & (kWrite | kReadonly)) != 0 &&
          (spec.flags & (kAtHome | kRests)) == 0;
+}
+
+bool is_script_command(const CommandSpec& spec) {
+  return spec.name == "eval" || spec.name == "evalsha" || spec.name == "script|load" ||
+         spec.name == "script|flush";
 }
 
 // Whether the request stores the present, or a time that counts from it. Streams store when an
@@ -49,8 +55,23 @@ std::string text_of(const Output& output) {
   std::string text;
   for (const Output::Segment* at = output.segments(); at != nullptr; at = at->next)
     text.append(at->data, at->size);
-  return text.substr(0, text.find('\r'));
+  return text;
 }
+
+class LaterMessage final : public Message {
+ public:
+  LaterMessage(Channels& channels, ChannelKind kind, Bytes channel, Bytes message)
+      : channels_(channels), kind_(kind), channel_(channel), message_(message) {}
+  void deliver() override {
+    channels_.publish(kind_, channel_, message_);
+    delete this;
+  }
+
+ private:
+  Channels& channels_;
+  const ChannelKind kind_;
+  const std::string channel_, message_;
+};
 
 }  // namespace
 
@@ -81,7 +102,6 @@ Replay::Replay(Server& server, size_t first, size_t count)
       first_(first),
       shards_(server.shards.all().subspan(first, count)),
       now_s_(moment_at(monotonic_clock_ms()).unix_ms / 1000) {
-  for (const CommandSpec& row : command_table().rows()) rows_.emplace(row.name, &row);
   client_.over_limit = client_.replays = client_.never_waits = true;
 }
 
@@ -91,15 +111,19 @@ Keyspace* Replay::home_of(const Key& key) {
 }
 
 const CommandSpec* Replay::row_of(std::span<const Bytes> words) {
-  if (words[0] == last_name_) return last_row_;
-  auto row = rows_.find(to_lower(words[0]));
-  if (row == rows_.end()) return nullptr;
-  if (!row->second->subcommands.empty() && words.size() > 1) {
-    row = rows_.find(row->first + "|" + to_lower(words[1]));
-    return row == rows_.end() ? nullptr : row->second;
-  }
-  last_name_ = words[0];
-  return last_row_ = row->second;
+  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
+  if (row == nullptr || row->subcommands.empty() || words.size() < 2) return row;
+  const CommandSpec* const subcommand = CommandTable::subcommand(*row, words[1]);
+  return subcommand == row ? nullptr : subcommand;
+}
+
+std::span<const Bytes> Replay::with_original_name(std::span<const Bytes> words) {
+  if (command_table().renamed().empty()) return words;
+  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
+  if (row == nullptr || equal_ignore_case(row->name, words[0])) return words;
+  renamed_request_.assign(words.begin(), words.end());
+  renamed_request_[0] = row->name;
+  return renamed_request_;
 }
 
 Status Replay::apply(const Record& record, int64_t now_ms) {
@@ -188,7 +212,9 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     return std::string();
   }
   const CommandSpec* const spec = row_of(words);
-  if (spec == nullptr || !may_be_written(*spec) || !routable(spec, words))
+  const bool may_run =
+      spec != nullptr && (may_be_written(*spec) || (accepts_scripts_ && is_script_command(*spec)));
+  if (!may_run || !routable(spec, words))
     return Error{"the command " + printable(words[0], kNameShown) + " cannot be repeated here"};
   const KeyRange range = spec->route == Route::kKeys ? key_range(*spec, words) : KeyRange{};
   std::vector<Position> positions;
@@ -203,11 +229,29 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   return execute_here(*spec, args, db, now_ms, server_.shards.all(), effects);
 }
 
-// The error that it replied, or nothing.
+Result<std::string> Replay::run_for_script(std::span<const Bytes> words, int db, Effects* effects,
+                                           int resp) {
+  client_.in_script = true;
+  client_.resp = resp;
+  Result<std::string> reply = run_request(words, db, effects);
+  client_.in_script = false;
+  return reply;
+}
+
+void Replay::publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects) {
+  if (effects == nullptr) {
+    server_.channels.publish(kind, channel, message);
+  } else {
+    effects->post_later(*server_.loops[0],
+                        new LaterMessage(server_.channels, kind, channel, message));
+  }
+}
+
+// Returns the error that the command replied, or nothing. A script gets the whole reply.
 std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int64_t now_ms,
                                  std::span<Shard* const> shards, Effects* effects) {
   client_.db = db;
-  std::string error;
+  std::string reply;
   {
     Output output;
     output.open(&arena_);
@@ -216,10 +260,11 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
     call.keys.narrow(shards);
     const Outcome outcome = call.run(Way::kReplay);
     output.close();
-    if (outcome != Outcome::kRan || call.reply.failed()) error = text_of(output);
+    if (client_.in_script || outcome != Outcome::kRan || call.reply.failed())
+      reply = text_of(output);
   }
   if (arena_.used() > kArenaKept) arena_.reset();
-  return error;
+  return client_.in_script ? reply : reply.substr(0, reply.find('\r'));
 }
 
 // The command and its key, for people.

@@ -2,8 +2,8 @@
 //
 // Each record runs at the time at which it was written, also where that is before the time of the
 // record before it, so that what was due then is due now. No limit of clients applies: neither
-// maxmemory nor proto-max-bulk-len. Commands are found by the names of their rows, whatever the
-// administrator has renamed.
+// maxmemory nor proto-max-bulk-len. A command is found by its original name, and also by the name
+// that rename-command has given it, which Redis and Valkey write.
 //
 // Owner: the thread that holds the shards.
 #pragma once
@@ -12,9 +12,10 @@
 #include <functional>
 #include <span>
 #include <string>
-#include <unordered_map>
+#include <vector>
 
 #include "base/arena.h"
+#include "clients/channels.h"
 #include "command/command.h"
 #include "command/record.h"
 #include "executor/server.h"
@@ -44,7 +45,19 @@ class Replay {
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of all shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
   Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
+  // The same for a request of a replayed script. Returns the whole reply, in this version of RESP.
+  Result<std::string> run_for_script(std::span<const Bytes> words, int db, Effects* effects,
+                                     int resp);
+  // From now on run_request() also takes what Redis wrote before 7.0: EVAL, EVALSHA, SCRIPT LOAD
+  // and SCRIPT FLUSH.
+  void accept_scripts() { accepts_scripts_ = true; }
+  // Subscribers get the message after the notifications of all changes before it.
+  void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
+
   const CommandSpec* row_of(std::span<const Bytes> words);  // nullptr: there is no such command
+  // The request, with the name that its command had before rename-command. The result is valid
+  // until the next call.
+  std::span<const Bytes> with_original_name(std::span<const Bytes> words);
 
   // Whether what is applied next ran when nothing was due, whatever its time.
   void set_nothing_due(bool nothing_due) { nothing_due_ = nothing_due; }
@@ -74,9 +87,8 @@ class Replay {
   const std::span<Shard* const> shards_;
   const int64_t now_s_;  // Unix time, from which idle times count
   Client client_;
-  std::unordered_map<std::string, const CommandSpec*> rows_;  // by their names
-  std::string last_name_;
-  const CommandSpec* last_row_ = nullptr;
+  std::vector<Bytes> renamed_request_;
+  bool accepts_scripts_ = false;
   bool nothing_due_ = false;
   Arena arena_;  // of replies
 };
