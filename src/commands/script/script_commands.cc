@@ -4,6 +4,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "script/script_replay.h"
 #include "script/script_running.h"
 
 namespace cobnut {
@@ -26,6 +27,7 @@ std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
 }
 
 void cmd_eval(Context& cx, Args args) {
+  if (cx.client.replays) return replay_script(cx, args);
   show_script_to_monitors(cx, args);
   std::shared_ptr<const Script> script = script_store().find(script_sha(args[1]));
   if (script == nullptr) script = add_script(cx, args[1], false);
@@ -33,6 +35,7 @@ void cmd_eval(Context& cx, Args args) {
 }
 
 void cmd_evalsha(Context& cx, Args args) {
+  if (cx.client.replays) return replay_script(cx, args);
   show_script_to_monitors(cx, args);
   const std::shared_ptr<const Script> script = script_store().find(to_lower(args[1]));
   script != nullptr ? run_script(cx, args, *script) : cx.reply.error(err::kNoScript);
