@@ -107,6 +107,10 @@ std::optional<std::vector<std::vector<std::string>>> in_known_words(const Server
   if (is(words[0], "xnack")) return xnack_in_known_words(server, db, words);
   // What a stream knows of its producers has no place here.
   if (is(words[0], "xcfgset") || is(words[0], "xidmprecord")) return Requests{};
+  // They tell how far a slot migration is, and change no key.
+  if (is(words[0], "cluster") && words.size() > 1 &&
+      (is(words[1], "setslot") || is(words[1], "syncslots")))
+    return Requests{};
   return std::nullopt;
 }
 

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "executor/held_shards.h"
 #include "executor/replay.h"
+#include "executor/slot_purge.h"
 #include "persist/dump/aof_dialect.h"
 #include "persist/dump/dump_file.h"
 #include "persist/file_bytes.h"
@@ -145,7 +146,9 @@ class Requests {
 
 class Importer {
  public:
-  Importer(Server& server, const AofHow& how) : server_(server), how_(how), replay_(server) {}
+  Importer(Server& server, const AofHow& how) : server_(server), how_(how), replay_(server) {
+    replay_.accept_scripts();
+  }
 
   Status add(const std::string& path, bool is_last) {
     auto opened = FileBytes::open(path);
@@ -189,6 +192,7 @@ class Importer {
           next == Requests::Next::kTorn || (next == Requests::Next::kEnd && in_transaction_);
       if (torn) return note_torn_end(is_last);
       if (next == Requests::Next::kEnd) return Ok{};
+      words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
     }
   }
@@ -228,6 +232,11 @@ class Importer {
       db_ = static_cast<int>(*db);
       return Ok{};
     }
+    if (std::optional<SlotPurge> purge = SlotPurge::of(words)) {
+      while (purge->step(server_, nullptr)) {
+      }
+      return Ok{};
+    }
     const auto others = in_known_words(server_, db_, words);
     if (!others) return run_here(words);
     for (const std::vector<std::string>& other : *others) {
@@ -243,6 +252,9 @@ class Importer {
     if (failed.ok() && *failed == kSyntaxError) {
       failed = Error{"the command " + printable(words[0], kNameShown) + " has an unknown option"};
     }
+    // Nobody knows which writes of a script are missing after an error.
+    if (failed.ok() && !failed->empty() && to_lower(words[0]).starts_with("eval"))
+      failed = Error{"a script fails with " + printable(*failed, kNameShown)};
     if (!failed.ok()) {
       std::string key = words.size() > 1 ? " (" + quoted(words[1].substr(0, kNameShown)) + ")" : "";
       return Error{failed.error() + key +
