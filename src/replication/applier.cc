@@ -15,14 +15,12 @@
 #include "executor/held_shards.h"
 #include "executor/key_waits.h"
 #include "persist/dump/aof_dialect.h"
+#include "replication/converter.h"
 
 namespace cobnut::replication {
 namespace {
 
 bool is(Bytes word, Bytes name) { return equal_ignore_case(word, name); }
-
-// A command that only Cobnut knows comes as an ECHO of one word, which others pass over.
-constexpr Bytes kWrapped("\0cobnut", 7);
 
 // Alerts look for Redis's mark.
 void tell_failure(const std::string& failure) {
@@ -35,6 +33,7 @@ void tell_failure(const std::string& failure) {
 Applier::Applier(Server& server, LoopPort& home, Done done)
     : server_(server), home_(home), done_(std::move(done)), replay_(server) {
   for (Shard* shard : server.shards) locks.push_back(&shard->lock);
+  replay_.accept_scripts();
 }
 
 void Applier::begin(int64_t offset, int db) {
@@ -48,6 +47,7 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
   idle_ = false;
   part_ = std::move(part);
   next_ = 0;
+  purge_.reset();
   epoch_ = epoch;
   problem_.clear();
   server_.loops[0]->post(this);
@@ -86,9 +86,10 @@ void Applier::run_slice(Effects* effects) {
   const uint64_t scale = tick_scale();
   uint64_t began = ticks();
   for (size_t ran = 1; next_ < part_.requests.size(); ran++) {
-    const StreamPart::Request& request = part_.requests[next_++];
-    take(part_.words_of(request), effects);
-    if (!problem_.empty()) return;
+    const StreamPart::Request& request = part_.requests[next_];
+    if (!purge_) take(replay_.with_original_name(part_.words_of(request)), effects);
+    if (!problem_.empty() || (purge_ && !finish_purge(effects, until_us))) return;
+    next_++;
     const uint64_t ended = std::max(ticks(), began);
     count(part_.words_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
     offset_.store(request.end, std::memory_order_relaxed);
@@ -100,8 +101,7 @@ void Applier::run_slice(Effects* effects) {
 
 void Applier::take(std::span<const Bytes> words, Effects* effects) {
   const Bytes name = words[0];
-  // They change no key. Valkey sends CLUSTER SETSLOT and its kin.
-  if (is(name, "ping") || is(name, "replconf") || is(name, "cluster")) return;
+  if (is(name, "ping") || is(name, "replconf")) return;
   if (is(name, "multi")) {
     in_transaction_ = true;
     if (effects != nullptr) effects->begin_transaction();
@@ -118,12 +118,13 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
     }
   } else if ((is(name, "publish") || is(name, "spublish")) && words.size() == 3) {
     const bool to_shard = is(name, "spublish");
-    publish(to_shard ? ChannelKind::kShardChannel : ChannelKind::kChannel, words[1], words[2],
-            effects);
+    replay_.publish(to_shard ? ChannelKind::kShardChannel : ChannelKind::kChannel, words[1],
+                    words[2], effects);
   } else if (is(name, "echo")) {
-    if (words.size() == 2 && words[1].starts_with(kWrapped))
-      run_wrapped(words[1].substr(kWrapped.size()), effects);
-  } else {
+    constexpr Bytes kMark = Converter::kHiddenMark;
+    if (words.size() == 2 && words[1].starts_with(kMark))
+      run_wrapped(words[1].substr(kMark.size()), effects);
+  } else if (purge_ = SlotPurge::of(words); !purge_) {
     const auto others = in_known_words(server_, db_, words);
     if (!others) return repeat(words, effects);
     for (const std::vector<std::string>& other : *others)
@@ -131,27 +132,13 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
   }
 }
 
-// Subscribers hear of the changes before it first.
-void Applier::publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects) {
-  class Letter final : public Message {
-   public:
-    Letter(Channels& channels, ChannelKind kind, Bytes channel, Bytes message)
-        : channels_(channels), kind_(kind), channel_(channel), message_(message) {}
-    void deliver() override {
-      channels_.publish(kind_, channel_, message_);
-      delete this;
-    }
-
-   private:
-    Channels& channels_;
-    const ChannelKind kind_;
-    const std::string channel_, message_;
-  };
-  if (effects == nullptr) {
-    server_.channels.publish(kind, channel, message);
-  } else {
-    effects->post_later(*server_.loops[0], new Letter(server_.channels, kind, channel, message));
+// False: the slice is over, and keys are left. A transaction is never cut.
+bool Applier::finish_purge(Effects* effects, int64_t until_us) {
+  while (purge_->step(server_, effects)) {
+    if (!in_transaction_ && monotonic_clock_us() >= until_us) return false;
   }
+  purge_.reset();
+  return true;
 }
 
 void Applier::run_wrapped(Bytes text, Effects* effects) {

@@ -2,6 +2,8 @@
 // and then lets clients have their turn. So a client sees each transaction of the master as a whole
 // or not at all.
 //
+// Each command is applied, or is known to change no data, or counts as a failure.
+//
 // Nothing is due for these commands: a replica deletes a key only when its master says so. Their
 // changes go to the data log, to notifications and to client tracking, as those of clients do.
 // INFO counts them with the commands of the loop on which they ran.
@@ -12,12 +14,14 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "command/effects.h"
 #include "executor/replay.h"
 #include "executor/server.h"
+#include "executor/slot_purge.h"
 #include "replication/incoming_stream.h"
 #include "shard/shard_lock.h"
 
@@ -63,8 +67,8 @@ class Applier final : private MultiShardJob {
   void end_part();
   void run_slice(Effects* effects);
   void take(std::span<const Bytes> words, Effects* effects);
+  bool finish_purge(Effects* effects, int64_t until_us);
   void run_wrapped(Bytes text, Effects* effects);
-  void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
   void repeat(std::span<const Bytes> words, Effects* effects);
   void failed(std::span<const Bytes> words, Bytes reply);
   void count(std::span<const Bytes> words, uint64_t ns);
@@ -80,6 +84,7 @@ class Applier final : private MultiShardJob {
   size_t next_ = 0;  // request of part_
   int db_ = 0;       // that the master has selected
   bool in_transaction_ = false;
+  std::optional<SlotPurge> purge_;  // of the request next_, which has begun
   uint64_t epoch_ = 0;
   size_t loop_ = 0;         // on which the slice runs
   std::string error_code_;  // of the request that has just run; empty: it has not failed
