@@ -150,6 +150,7 @@ struct Options {
   uint64_t repl_backlog_size = 1 << 20;   // bytes
   int64_t repl_backlog_ttl = 3600;        // seconds; 0: for ever
   bool repl_disable_tcp_nodelay = false;
+  std::string repl_field_ttl_replicas;
   int64_t min_replicas_to_write = 0;  // 0: none
   int64_t min_replicas_max_lag = 10;  // seconds; 0: writes never depend on replicas
   int64_t shutdown_timeout = 10;      // seconds

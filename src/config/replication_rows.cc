@@ -146,6 +146,14 @@ const Option kTable[] = {
      .doc = "Zone that INFO and HELLO show, so that clients can read from a replica near them; "
             "empty: none."},
     {.table = "redis",
+     .name = "repl-field-ttl-replicas",
+     .field = &Options::repl_field_ttl_replicas,
+     .runtime = true,
+     .ours = true,
+     .words = true,
+     .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
+            "patterns of address:port. It holds from their next connection on."},
+    {.table = "redis",
      .name = "propagation-error-behavior",
      .field = enum_field<&Options::propagation_error_behavior>(),
      .names = kPropagation,
