@@ -29,7 +29,7 @@ Known who_knows(Bytes command) {
                              "spexpireat", "zpexpireat", "grouprecord"};
   const auto is = [command](Bytes name) { return equal_ignore_case(command, name); };
   if (std::ranges::any_of(kOurs, is)) return Known::kByCobnut;
-  return is("hpersist") || is("hpexpireat") ? Known::kByNewer : Known::kByAll;
+  return Converter::is_field_ttl_command(command) ? Known::kByNewer : Known::kByAll;
 }
 
 // Whether it does the same in every database: FLUSHALL, SWAPDB, FUNCTION.
@@ -88,6 +88,10 @@ ExpiryWords expiry_words(Bytes body) {
 
 }  // namespace
 
+bool Converter::is_field_ttl_command(Bytes name) {
+  return equal_ignore_case(name, "hpexpireat") || equal_ignore_case(name, "hpersist");
+}
+
 // -- records
 
 // The next record that says something to replicas. False: there is none.
@@ -136,16 +140,16 @@ void Converter::write_words(std::span<const Bytes> words) {
     const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
     return is_of_zset ? write_with_scores(words) : command(words);
   }
-  if (known == Known::kByCobnut || !know_field_deadlines_)
-    return command({"ECHO", std::string(kHiddenMark) + in_resp(words)});
-  bare_field_deadlines_++;
-  command(words);
+  bare_field_deadlines_ += known == Known::kByNewer && know_field_deadlines_;
+  if (known == Known::kByNewer && know_field_deadlines_) return command(words);
+  if (known == Known::kByNewer) leave_room(words[0]);
+  command({"ECHO", std::string(kHiddenMark) + in_resp(words)});
 }
 
 void Converter::write_with_scores(std::span<const Bytes> words) {
   const ScoreWords scores = score_words(words);
-  count('*', words.size());
-  for (size_t i = 0; i < words.size(); i++) {
+  begin_command(words[0], words.size());
+  for (size_t i = 1; i < words.size(); i++) {
     const std::string other = scores.has(i) ? respelled(words[i]) : std::string();
     word(other.empty() ? words[i] : other);
   }
@@ -156,8 +160,7 @@ void Converter::write_value(const Record& record, Bytes body) {
   const uint16_t version = rdb::kVersionWritten;
   const Bytes version_bytes(reinterpret_cast<const char*>(&version), sizeof version);
   const uint64_t sum = rdb::crc64(rdb::crc64(0, body), version_bytes);
-  count('*', 6);
-  word("RESTORE");
+  begin_command("RESTORE", 6);
   word(record.key);
   word(record.expiry_ms < 0 ? "0" : to_text(std::max<int64_t>(record.expiry_ms, 1)));
   count('$', body.size() + rdb::kFooterBytes);
@@ -203,8 +206,18 @@ void Converter::select(int db) {
 }
 
 void Converter::command(std::span<const Bytes> words) {
-  count('*', words.size());
-  for (const Bytes each : words) word(each);
+  begin_command(words[0], words.size());
+  for (const Bytes each : words.subspan(1)) word(each);
+}
+
+void Converter::begin_command(Bytes name, size_t words) {
+  leave_room(name);
+  count('*', words);
+  word(name);
+}
+
+void Converter::leave_room(Bytes name) {
+  if (!renames_.is_empty()) raw(std::string(renames_.growth_of(name), '\n'));
 }
 
 // "$12\r\n" or "*3\r\n"

@@ -9,6 +9,10 @@
 //   what only Cobnut knows     ECHO, whose word is kHiddenMark and the command in RESP. Cobnut runs
 //                              that, and other servers ignore it. They would drop a whole
 //                              transaction for one command that they do not know.
+//   field TTLs                 hidden in the same way. translator.h takes them out for the replicas
+//                              that know them.
+//   a renamed command          its original name, after as many empty lines as the new name is
+//                              longer. translator.h needs that room.
 //   scores like 0x10           in decimal, since Valkey 9 reads no other spelling
 //   copies of the log's cycles nothing
 //
@@ -23,11 +27,13 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "command/record.h"
 #include "replication/byte_sink.h"
+#include "replication/renames.h"
 
 namespace cobnut::replication {
 
@@ -36,7 +42,9 @@ class Converter {
   // What the word of a hidden command begins with.
   static constexpr Bytes kHiddenMark{"\0cobnut", 7};
 
-  explicit Converter(ByteSink& to) : to_(to) {}
+  static bool is_field_ttl_command(Bytes name);
+
+  explicit Converter(ByteSink& to, Renames renames = {}) : to_(to), renames_(std::move(renames)) {}
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
@@ -55,9 +63,8 @@ class Converter {
   void forget_database() { db_ = kNone; }
   int database() const { return db_ == kNone ? 0 : db_; }  // that readers have selected
 
-  // Whether all replicas know HPEXPIREAT and HPERSIST. Otherwise these are hidden.
+  // For a single reader that knows HPEXPIREAT and HPERSIST, so that they need not be hidden.
   void set_know_field_deadlines(bool know) { know_field_deadlines_ = know; }
-  // How many of them were not hidden. Who does not know them cannot read across them.
   uint64_t bare_field_deadlines() const { return bare_field_deadlines_; }
 
  private:
@@ -76,6 +83,8 @@ class Converter {
   void select(int db);
   void command(std::span<const Bytes> words);
   void command(Words words) { command(std::span(words.begin(), words.size())); }
+  void begin_command(Bytes name, size_t words);
+  void leave_room(Bytes name);
   void count(char what, size_t number);
   void word(Bytes text);
   void raw(Bytes bytes);
@@ -83,6 +92,7 @@ class Converter {
   void flush();
 
   ByteSink& to_;
+  const Renames renames_;
   // Short words wait here for the sink. Longer ones are not copied.
   static constexpr size_t kBufferBytes = 64 << 10;
   const std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);

@@ -1,0 +1,70 @@
+// Rewrites the stream of commands for one replica that is not Cobnut.
+//
+// The backlog holds one stream for all replicas, in the form that Cobnut reads (converter.h). Two
+// things differ for other servers:
+//
+//   field TTLs        HPEXPIREAT and HPERSIST come out of their ECHO, if the replica knows them
+//   rename-command    a command gets its new name
+//
+// A rewritten command ends at the same offset as the original. So offsets mean the same on all
+// servers, and a partial resync works between any two of them. A command that gets shorter has
+// empty lines before it, which every replica skips. A command that gets longer takes the place of
+// empty lines that the converter has left there. Without that room it keeps its original name.
+//
+// Only the head of each command is read. Owner: the replication thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "replication/backlog.h"
+#include "replication/renames.h"
+
+namespace cobnut::replication {
+
+class Translator {
+ public:
+  struct Target {
+    std::string name;  // for the log
+    bool knows_field_ttls = false;
+    bool counts_offsets = true;  // false: it has sent SYNC, and gets no empty lines
+    Renames renames;
+  };
+  explicit Translator(Target target) : target_(std::move(target)) {}
+
+  // Appends the translation of the next bytes of the stream, which may end anywhere. The first
+  // bytes begin with a command. If they do not, the rest of the stream is only copied.
+  void translate(Bytes bytes, std::string& out);
+  // Translates from the backlog until `out` has something, or nothing is left. REQUIRES:
+  // !reader.is_lost()
+  void translate(Backlog::Reader& reader, std::string& out);
+
+ private:
+  // "*3\r\n$3\r\nSET\r\n"
+  struct Head {
+    uint64_t words;
+    Bytes name;
+  };
+  class Scanner;
+
+  // Each takes something from `bytes`. False: it needs more of them.
+  bool take_word(Bytes& bytes, std::string& out);
+  bool take_command(Bytes& bytes, std::string& out);
+  bool give_up(const Scanner& scanner, std::string& out);
+
+  void write_head(const Head& head, size_t room, std::string& out);
+  void warn_of_lost_ttls();
+
+  const Target target_;
+  std::string held_;         // an incomplete head or length
+  size_t empty_lines_ = 0;   // bytes, before the next command
+  uint64_t to_copy_ = 0;     // bytes
+  size_t to_drop_ = 0;       // bytes, after those
+  uint64_t words_left_ = 0;  // of the command, after those
+  bool has_warned_ = false;
+};
+
+}  // namespace cobnut::replication
