@@ -42,6 +42,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
+    says_version = true;
     const std::optional<int64_t> major = parse_int(value.substr(0, value.find('.')));
     if (major.value_or(0) >= kValkeyWithFieldDeadlines) kind = std::min(kind, Kind::kValkey);
   } else if (is("rdb-only")) {

@@ -23,6 +23,7 @@ struct ReplicaPeer {
   std::string address;           // ip-address; empty: that of its socket
   std::string user = "default";  // that it has logged in as
   Kind kind = Kind::kOlder;
+  bool says_version = false;
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
   bool knows_continue = false;   // that its master may have got a new id
   bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
@@ -33,6 +34,8 @@ struct ReplicaPeer {
   // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.
   std::string say(std::span<const Bytes> words);
 
+  // Whether it has said nothing that tells its kind.
+  bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
   // Whether it knows HPEXPIREAT and HPERSIST.
   bool knows_field_deadlines() const { return kind != Kind::kOlder; }
   rdb::Deadlines deadlines() const;

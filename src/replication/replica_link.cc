@@ -111,6 +111,8 @@ void ReplicaLink::send() {
 bool ReplicaLink::write_some() {
   if (text_at_ == text_.size()) fill();
   if (stream_.closing()) return false;
+  if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())
+    translator_->translate(*reader_, text_);
   iovec pieces[kPiecesMax];
   size_t count = 0;
   const bool is_text = text_at_ < text_.size();
@@ -123,7 +125,7 @@ bool ReplicaLink::write_some() {
       close("it is too far behind");
       return false;
     }
-    count = reader_->next(pieces);
+    if (!translator_) count = reader_->next(pieces);
   }
   if (count == 0) return false;
   int error = 0;

@@ -23,6 +23,7 @@
 #include "replication/backlog.h"
 #include "replication/copy_keeper.h"
 #include "replication/peer.h"
+#include "replication/translator.h"
 #include "resp/parser.h"
 
 namespace cobnut::replication {
@@ -47,6 +48,10 @@ class ReplicaLink final : private Stream::Owner {
 
   // Takes the socket. False: it is closed, and the object is to be destroyed.
   bool open(Loop& loop, const ConnectedSocket& connected);
+
+  // -- before the answer, for a replica that is not Cobnut
+  void assume_kind(ReplicaPeer::Kind kind) { peer_.kind = kind; }
+  void translate_for(Translator::Target target) { translator_.emplace(std::move(target)); }
 
   // -- the answer, once
   void go_on(const std::string& id, Backlog& backlog, uint64_t offset);  // without a snapshot
@@ -93,7 +98,7 @@ class ReplicaLink final : private Stream::Owner {
   bool write_some();
 
   Owner& owner_;
-  const ReplicaPeer peer_;
+  ReplicaPeer peer_;
   const bool by_sync_;
   std::string address_, name_;
   Loop* loop_ = nullptr;
@@ -107,6 +112,7 @@ class ReplicaLink final : private Stream::Owner {
   uint64_t snapshot_at_ = 0;
   std::string mark_;  // the end of the snapshot; empty: its length stands before it
   std::optional<Backlog::Reader> reader_;
+  std::optional<Translator> translator_;  // the stream goes through it, and then through text_
 
   uint64_t acknowledged_ = 0, on_disk_ = 0;
   CopyReport report_;
