@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/log.h"
+#include "command/table.h"
+#include "config/option_table.h"
 #include "executor/held_shards.h"
 #include "persist/log/log_format.h"
 #include "rdb/origin.h"
@@ -43,7 +45,18 @@ ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
       on_news_(std::move(on_news)),
       reader_(parts.feed.stream(), parts.port, Pause::Behind::kReplicas),
       backlog_(Backlog::Limits(), 0, "."),
-      replicas_(parts.loop, *this, backlog_) {}
+      converter_(backlog_, Renames::of(command_table())),
+      replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
+
+void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+                         const std::vector<std::string>& request) {
+  {
+    const ReadsOptions reads(parts_.server.options, PublishedOptions::Other::kReplication);
+    replicas_.set_field_ttl_patterns(
+        split_words(parts_.server.options.current().repl_field_ttl_replicas));
+  }
+  replicas_.adopt(socket, peer, request);
+}
 
 // ---- the stream of a master
 
@@ -114,10 +127,8 @@ void ChangeSender::convert(data_log::Chunk chunk) {
   while (take_frame(&chunk, &frame)) {
     if (frame.end <= began_at_.load()) continue;
     if (is_begun_at(position_)) begin_sync();
-    const uint64_t hidden = converter_.bare_field_deadlines();
     const bool has_changes = !(frame.flags & data_log::FrameHeader::kCollector);
     if (counts_ && has_changes) converter_.convert(frame.records);
-    if (converter_.bare_field_deadlines() != hidden) replicas_.note_field_deadlines();
     position_ = frame.end;
   }
 }
@@ -248,8 +259,6 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
 // ---- CLIENT LIST and CLIENT KILL
 
 void ChangeSender::on_replicas_changed() {
-  // At once: one that has just come may not know what the others do.
-  converter_.set_know_field_deadlines(replicas_.know_field_deadlines());
   list_replicas();
   on_news_();
 }
@@ -277,7 +286,6 @@ void ChangeSender::close_killed() {
 
 void ChangeSender::tick(const Options& options, int64_t now_ms) {
   backlog_.set_size(options.repl_backlog_size);
-  converter_.set_know_field_deadlines(replicas_.know_field_deadlines());
   if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
   // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
   const bool rests = parts_.server.pause.is_behind(Pause::Behind::kHandover) ||

@@ -54,9 +54,7 @@ class ChangeSender final : private Replicas::Host {
   ChangeSender(const Parts& parts, std::function<void()> on_news);
 
   void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
-             const std::vector<std::string>& request) {
-    replicas_.adopt(socket, peer, request);
-  }
+             const std::vector<std::string>& request);
   void set_history(const History& history) { replicas_.set_history(history); }
   void close_replicas(const char* why) { replicas_.close_all(why); }
   void tick(const Options& options, int64_t now_ms);
@@ -128,7 +126,7 @@ class ChangeSender final : private Replicas::Host {
   const std::function<void()> on_news_;
   data_log::StreamReader reader_;
   Backlog backlog_;
-  Converter converter_{backlog_};
+  Converter converter_;
   Replicas replicas_;
   std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed_;
   Replicas::Counts published_;

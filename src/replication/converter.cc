@@ -140,7 +140,6 @@ void Converter::write_words(std::span<const Bytes> words) {
     const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
     return is_of_zset ? write_with_scores(words) : command(words);
   }
-  bare_field_deadlines_ += known == Known::kByNewer && know_field_deadlines_;
   if (known == Known::kByNewer && know_field_deadlines_) return command(words);
   if (known == Known::kByNewer) leave_room(words[0]);
   command({"ECHO", std::string(kHiddenMark) + in_resp(words)});

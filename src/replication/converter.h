@@ -65,7 +65,6 @@ class Converter {
 
   // For a single reader that knows HPEXPIREAT and HPERSIST, so that they need not be hidden.
   void set_know_field_deadlines(bool know) { know_field_deadlines_ = know; }
-  uint64_t bare_field_deadlines() const { return bare_field_deadlines_; }
 
  private:
   static constexpr int kNone = -1;
@@ -101,7 +100,6 @@ class Converter {
   int db_ = kNone;  // that is selected
   bool in_transaction_ = false;
   bool know_field_deadlines_ = false;
-  uint64_t bare_field_deadlines_ = 0;
 };
 
 }  // namespace cobnut::replication

@@ -130,11 +130,9 @@ TEST_CASE("converter: commands that others may not know are hidden") {
   to.add({"HPERSIST", "h", "fields", "1", "f"}, 0, kJoined);
   const std::string records = to.records;
   CHECK(to.run() == "MULTI; ECHO [hpexpireat h 5 fields 1 f]; ECHO [HPERSIST h fields 1 f]; EXEC");
-  CHECK(to.converter.bare_field_deadlines() == 0);
   to.converter.set_know_field_deadlines(true);
   to.records = records;
   CHECK(to.run() == "MULTI; hpexpireat h 5 fields 1 f; HPERSIST h fields 1 f; EXEC");
-  CHECK(to.converter.bare_field_deadlines() == 2);
 }
 
 TEST_CASE("converter: values are payloads with the sum that Redis computes") {

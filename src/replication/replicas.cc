@@ -15,19 +15,21 @@ Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
   return {peer.kind, !peer.filters, peer.wants_functions};
 }
 
-// Cobnut also takes these commands when they are hidden.
-void Replicas::look_at_kinds() {
-  const auto is_there = [this](ReplicaPeer::Kind kind) {
-    return std::ranges::any_of(links_, [&](const auto& link) { return link->peer().kind == kind; });
-  };
-  if (is_there(ReplicaPeer::Kind::kOlder)) {
-    know_field_deadlines_ = false;
-  } else if (is_there(ReplicaPeer::Kind::kValkey) || is_there(ReplicaPeer::Kind::kRedis)) {
-    know_field_deadlines_ = true;
-  }
-}
-
 // -- a new one
+
+// Redis 7.4 says no more about itself than Redis 7.0 does, so only the operator can tell them
+// apart.
+void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
+  const ReplicaPeer& peer = link.peer();
+  if (peer.kind == ReplicaPeer::Kind::kCobnut) return;
+  const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
+  if (peer.is_unknown() && std::ranges::any_of(field_ttl_patterns_, names_link))
+    link.assume_kind(ReplicaPeer::Kind::kRedis);
+  link.translate_for({.name = link.name(),
+                      .knows_field_ttls = peer.knows_field_deadlines(),
+                      .counts_offsets = !by_sync,
+                      .renames = renames_});
+}
 
 void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
                      const std::vector<std::string>& request) {
@@ -37,7 +39,7 @@ void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
   ReplicaLink& link = *links_.back();
   if (!link.open(loop_, socket)) return links_.pop_back();
   log::info("replication", "Replica %s asks for synchronization", link.name().c_str());
-  look_at_kinds();
+  choose_dialect(link, by_sync);
   host_.on_replicas_changed();
   // It names the first byte that it lacks, and counts from 1.
   const std::optional<uint64_t> first = request.size() >= 3 ? parse_uint(request[2]) : std::nullopt;
@@ -57,8 +59,7 @@ bool Replicas::go_on(ReplicaLink& link, const std::string& id, uint64_t offset) 
               "for '%s' at %llu, my replication IDs are '%s' and '%s')",
               name, printable(id, 64).c_str(), shown, history_.id.c_str(),
               history_.second_id.c_str());
-  } else if (!backlog_.has(offset) ||
-             (offset < field_deadlines_end_ && !link.peer().knows_field_deadlines())) {
+  } else if (!backlog_.has(offset)) {
     log::info("replication",
               "Unable to partial resync with replica %s for lack of backlog (Replica request was: "
               "%llu)",
@@ -120,7 +121,6 @@ void Replicas::send() {
 
 void Replicas::tick(int64_t timeout_ms, uint64_t free_disk_least) {
   constexpr int64_t kSecondMs = 1000;
-  look_at_kinds();  // not when each one leaves: all may be leaving
   drop_useless_sync();
   give_snapshots();
   if (loop_.now_ms() - second_ms_ < kSecondMs) return;

@@ -19,6 +19,7 @@
 #include "replication/backlog.h"
 #include "replication/history.h"
 #include "replication/peer.h"
+#include "replication/renames.h"
 #include "replication/replica_link.h"
 
 namespace cobnut::replication {
@@ -39,14 +40,19 @@ class Replicas final : private ReplicaLink::Owner {
     uint64_t sent_bytes = 0;
   };
 
-  Replicas(Loop& loop, Host& host, Backlog& backlog)
-      : loop_(loop), host_(host), backlog_(backlog) {}
+  Replicas(Loop& loop, Host& host, Backlog& backlog, Renames renames = {})
+      : loop_(loop), host_(host), backlog_(backlog), renames_(std::move(renames)) {}
   ~Replicas() override;  // REQUIRES: is_empty()
   Replicas(const Replicas&) = delete;
   Replicas& operator=(const Replicas&) = delete;
 
   void set_history(const History& history) { history_ = history; }
   const History& history() const { return history_; }
+
+  // repl-field-ttl-replicas, for the replicas that come from now on.
+  void set_field_ttl_patterns(std::vector<std::string> globs) {
+    field_ttl_patterns_ = std::move(globs);
+  }
 
   // A client's connection becomes that of a replica. `request`: the words of its PSYNC or SYNC. It
   // takes the descriptor, from which nobody else may read.
@@ -67,13 +73,6 @@ class Replicas final : private ReplicaLink::Owner {
 
   const std::vector<std::unique_ptr<ReplicaLink>>& links() const { return links_; }
   const Counts& counts() const { return counts_; }
-  // Whether HPEXPIREAT and HPERSIST may be sent as they are: some replica needs that, and all of
-  // them know these commands. While nobody is there, it stays as it was, since those who have lost
-  // their link want to go on.
-  bool know_field_deadlines() const { return know_field_deadlines_; }
-  // The backlog has such a command right before its end. Who does not know it cannot go on from
-  // before it.
-  void note_field_deadlines() { field_deadlines_end_ = backlog_.end(); }
 
  private:
   // What a snapshot depends on.
@@ -93,7 +92,7 @@ class Replicas final : private ReplicaLink::Owner {
 
   static Form form_of(const ReplicaPeer& peer);
   bool go_on(ReplicaLink& link, const std::string& id, uint64_t offset);
-  void look_at_kinds();
+  void choose_dialect(ReplicaLink& link, bool by_sync);
   void drop_useless_sync();
   void give_snapshots();
   void on_sent(uint64_t bytes) override { counts_.sent_bytes += bytes; }
@@ -103,14 +102,14 @@ class Replicas final : private ReplicaLink::Owner {
   Loop& loop_;
   Host& host_;
   Backlog& backlog_;
+  const Renames renames_;
+  std::vector<std::string> field_ttl_patterns_;
   History history_;
   std::vector<std::unique_ptr<ReplicaLink>> links_;
   std::vector<ReplicaLink*> waiting_;  // for a snapshot
   std::optional<Form> ordered_;
   std::optional<Sync> sync_;
-  bool know_field_deadlines_ = false;
-  uint64_t field_deadlines_end_ = 0;  // an offset
-  int64_t second_ms_ = 0;             // when the links were looked at last
+  int64_t second_ms_ = 0;  // when the links were looked at last
   Counts counts_;
 };
 

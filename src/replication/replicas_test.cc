@@ -161,28 +161,6 @@ TEST_CASE("replicas: a short break is mended from the backlog") {
   CHECK(master.holds([&] { return master.replicas.counts().partial_refused == 2; }));
 }
 
-TEST_CASE("replicas: an older one does not go on across a command that it may not know") {
-  Master master;
-  master.wait([&] {
-    master.replicas.note_field_deadlines();
-    return true;
-  });
-  master.append("678");
-  Sockets older, newer, after;
-  master.adopt(newer, {"PSYNC", master.id, "3"}, {"version", "9.0.1"});
-  CHECK(newer.read_line() == "+CONTINUE");
-  CHECK(master.holds([&] { return master.replicas.know_field_deadlines(); }));
-  master.adopt(older, {"PSYNC", master.id, "3"});
-  CHECK(master.orders.size() == 1);
-  master.adopt(after, {"PSYNC", master.id, "6"});
-  CHECK(after.read_line() == "+CONTINUE " + master.id);
-  CHECK(master.holds([&] { return !master.replicas.know_field_deadlines(); }));
-  master.close_all();
-  master.wait([&] { return master.replicas.is_empty(); });
-  CHECK(
-      master.holds([&] { return !master.replicas.know_field_deadlines(); }));  // they may come back
-}
-
 TEST_CASE("replicas: those of one kind share a snapshot, and others wait for the next one") {
   Master master;
   Sockets first, joins, other;
