@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/numbers.h"
 #include "base/sync_folder.h"
 #include "base/unnamed_file.h"
@@ -122,6 +123,7 @@ Status FileWriter::add(int db, const KeyRecords& records) {
   Status written = write_out(out_.written());
   out_.clear();
   keys_ += records.keys();
+  hashes_without_ttls_ += records.hashes_without_ttls();
   version_ = std::max(version_, records.version());
   return written;
 }
@@ -145,6 +147,12 @@ Status FileWriter::raise_version() {
 }
 
 Status FileWriter::finish() {
+  if (hashes_without_ttls_ > 0) {
+    log::warning("replication",
+                 "a snapshot leaves out the field TTLs of %llu hashes, because its reader has not "
+                 "said that it knows them. If it does, name it in repl-field-ttl-replicas",
+                 static_cast<unsigned long long>(hashes_without_ttls_));
+  }
   out_.fixed(Opcode::kEnd);
   Status done = write_out(out_.written());
   out_.clear();

@@ -60,6 +60,7 @@ class FileWriter {
   uint64_t written_ = 0, sync_begun_ = 0;  // bytes
   uint64_t sum_ = 0;
   uint64_t keys_ = 0;
+  uint64_t hashes_without_ttls_ = 0;
   int db_ = -1;  // of the keys that were written last
   uint16_t version_ = kVersionWritten;
 };

@@ -43,6 +43,7 @@ bool save_hash(Writer& out, const Entry& entry, int64_t now_ms) {
   if (fields == 0) return false;
   const int64_t earliest_ms = earliest_deadline(hash);
   const bool deadlines = earliest_ms != kNoDeadline && out.deadlines() != Deadlines::kNone;
+  if (earliest_ms != kNoDeadline && !deadlines) out.note_lost_field_ttls();
   if (deadlines && out.deadlines() == Deadlines::kValkeyFields) {
     save_hash2(out, hash, fields);
     return true;

@@ -36,6 +36,7 @@ class KeyRecords {
 
   size_t size() const { return out_.written().size(); }  // bytes, about
   uint64_t keys() const { return keys_; }
+  uint64_t hashes_without_ttls() const { return out_.hashes_without_ttls(); }
   uint16_t version() const { return out_.version(); }  // that a reader of these records needs
   void write_to(Writer& out) const;  // with its long texts compressed, if they are to be
 

@@ -58,6 +58,10 @@ class Writer {
   // Readers of an older version do not know what was written.
   void needs_version(uint16_t version) { version_ = version > version_ ? version : version_; }
 
+  // A hash was written without the TTLs of its fields, which the reader does not know.
+  void note_lost_field_ttls() { hashes_without_ttls_++; }
+  uint64_t hashes_without_ttls() const { return hashes_without_ttls_; }  // since clear()
+
   // The payload, ended by version and checksum; nothing is written after that.
   const std::string& finish();
   const std::string& written() const { return out_; }
@@ -65,6 +69,7 @@ class Writer {
   void clear() {
     out_.clear();
     left_.clear();
+    hashes_without_ttls_ = 0;
   }
   void cut(size_t bytes);  // of which so many stay: a record that is not to be
   const std::vector<Left>& left() const { return left_; }
@@ -78,6 +83,7 @@ class Writer {
   std::string out_;
   std::vector<Left> left_;
   std::optional<Bytes> name_;
+  uint64_t hashes_without_ttls_ = 0;
   uint16_t version_ = kVersionWritten;
   LongTexts long_texts_;
   Deadlines deadlines_;
