@@ -493,8 +493,9 @@ TEST_CASE("codec: members that are there twice are refused") {
   CHECK(!shard.restore(body(ValueType::kSetListpack, raw_text(listpack_of({"7", "7"})))));
   CHECK(!shard.restore(body(ValueType::kZsetListpack, raw_text(listpack_of({"a", "x"})))));
   CHECK(!shard.restore(body(ValueType::kZsetListpack, raw_text(listpack_of({"a", "nan"})))));
-  // Modules' values, numbers that were never used, arrays of Redis 8.8 and what may come.
-  for (const int type : {6, 7, 8, 23, 28, 29, 62, 63, 64, 255})
+  // Modules' values, numbers that were never used, arrays of Redis 8.8, hashes whose template
+  // only a file has, and what may come.
+  for (const int type : {6, 7, 8, 23, 28, 30, 32, 33, 62, 63, 64, 255})
     CHECK(!shard.restore(static_cast<char>(type) + std::string("\x01\x01"
                                                                "a")));
 }

@@ -8,6 +8,7 @@
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
 #include "rdb/format.h"
+#include "rdb/hash_templates.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -16,6 +17,7 @@ constexpr uint16_t kVersionWithSum = 5;
 constexpr uint64_t kKeysBetweenProgress = 1024;
 constexpr size_t kBytesBetweenProgress = 4 << 20;
 constexpr size_t kSummedAtOnce = 256 << 10;  // bytes, which stay in the cache
+constexpr size_t kModulesNamedMax = 64;
 
 class FileParser {
  public:
@@ -101,8 +103,10 @@ class FileParser {
     next_.has_origin = facts_.origin.is_whole();
     next_.name = in_.text(&name_);
     if (in_.failed()) return Ok{};
-    if (!is_known_type(type)) return unknown_type();
-    if (!read_key_(next_, in_)) return Error{shown_key() + " can't be read"};
+    const bool has_template = refers_to_template(static_cast<ValueType>(type));
+    if (!has_template && !is_known_type(type)) return unknown_type();
+    if (!(has_template ? read_templated_hash() : read_key_(next_, in_)))
+      return Error{shown_key() + " can't be read"};
     next_ = {.db = next_.db};
     const size_t read = offset();
     if (++facts_.keys % kKeysBetweenProgress == 0 || read - facts_.bytes >= kBytesBetweenProgress) {
@@ -111,6 +115,15 @@ class FileParser {
       file_.forget(file_.all().data() + read);
     }
     return Ok{};
+  }
+
+  // Only this parser has the templates, so the caller gets a plain hash.
+  bool read_templated_hash() {
+    const auto plain = templates_.expand(in_, static_cast<ValueType>(next_.type));
+    if (!plain) return false;
+    next_.type = static_cast<uint8_t>(ValueType::kHash);
+    Reader fields(*plain);
+    return read_key_(next_, fields);
   }
 
   std::string shown_key() const {
@@ -138,6 +151,27 @@ class FileParser {
     for (unsigned i = 1; i <= kNameLetters; i++)
       name += kLetters[id >> (64 - i * kLetterBits) & 63];
     return name;
+  }
+
+  // Each field of a module's data begins with its kind, so the data can be skipped without the
+  // module.
+  Status skip_module_data() {
+    enum Field : uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
+    std::string module = module_type();
+    for (uint64_t field = in_.length(); field != kEnd; field = in_.length()) {
+      if (field == kSigned || field == kUnsigned) {
+        in_.length();
+      } else if (field == kFloat || field == kDouble) {
+        in_.raw(field == kFloat ? sizeof(float) : sizeof(double));
+      } else if (field == kString) {
+        in_.skip_text();
+      } else {
+        in_.fail();
+      }
+    }
+    if (facts_.skipped_modules.size() < kModulesNamedMax)
+      facts_.skipped_modules.insert(std::move(module));
+    return Ok{};
   }
 
   // A move of slots to the server that wrote the file: its name, and its ranges.
@@ -182,9 +216,10 @@ class FileParser {
         facts_.libraries.emplace_back(in_.text(&name_));
         return Ok{};
       case Opcode::kModuleData:
-        return Error{"it holds data of the module type " + module_type() +
-                     ", and there are no modules here: delete what that module keeps, or unload "
-                     "it, and save again"};
+        return skip_module_data();
+      case Opcode::kHashTemplate:
+        templates_.read(in_);
+        return Ok{};
       default:
         return Error{"it has a part of type " + std::to_string(code) + ", which is not known here"};
     }
@@ -219,6 +254,7 @@ class FileParser {
   uint16_t version_ = 0;
   FileKey next_;
   std::string name_;
+  HashTemplates templates_;
   FileFacts facts_;
 };
 

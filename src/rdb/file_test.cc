@@ -13,6 +13,7 @@
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
 #include "rdb/test_file.h"
+#include "rdb/test_packs.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -189,19 +190,62 @@ TEST_CASE("file: a move of slots that Valkey 9 has noted is passed over") {
   CHECK(!read_keys("VALKEY080" + end).starts_with("error"));
 }
 
+TEST_CASE("file: the auxiliary data of a module are skipped, and the module is named") {
+  using namespace std::string_literals;
+  const std::string head = "REDIS0004\xf7\x81\xbd\xe7\x2d\xa2\xbb\x1e\xb4\x00"s;
+  const std::string fields = "\x02\x01\x01\x40\x80\x03"s + std::string(4, 0) + "\x04" +
+                             std::string(8, 0) + "\x05\x02xy\x05\xc0\x07\x00"s;
+  const std::string rest = "\x00\x01k\x01v\xff"s;
+  CHECK(read_keys(head + fields + rest) == "0:k=v@-1 ");
+  TestFile file(head + fields + "\xff");
+  CHECK(read_file(file, {})->skipped_modules == std::set<std::string>{"vectorset"});
+  CHECK(read_keys(head + "\x06\x00"s + rest) == "error: it is damaged or cut at byte 9");
+  for (size_t size = 0; size < fields.size(); size++)
+    CHECK(read_keys(head + fields.substr(0, size)).starts_with("error: "));
+}
+
+TEST_CASE("file: hashes with the templates of Redis 8.10 become plain hashes") {
+  using namespace std::string_literals;
+  const auto read = [](const std::string& parts) {
+    return read_keys("REDIS0015" + parts + "\xff" + std::string(8, 0));
+  };
+  const auto packed = [](const std::vector<std::string>& texts) {
+    return raw_text(listpack_of(texts));
+  };
+  const std::string names = "\x02" + raw_text("id") + raw_text("name");
+  const std::string values = "\xc0\x2a" + raw_text("Ann"), template_7 = "\xf2\x07" + names;
+  const std::string plain = "0:k=" + listpack_of({"id", "42", "name", "Ann"}) + "@-1 ";
+  CHECK(read(template_7 + "\x1e\x01k" + packed({"7", "42", "Ann"})) == plain);
+  CHECK(read(template_7 + "\x20\x01k\x07" + values) == plain);
+  CHECK(read("\x1d\x01k\x00"s + packed({"id", "name"}) + packed({"9", "42", "Ann"})) == plain);
+  CHECK(read("\x1f\x01k\x01" + names + values) == plain);
+
+  for (const std::string& bad : {
+           template_7 + "\x20\x01k\x08" + values,                  // an unknown id
+           template_7 + "\x1e\x01k" + packed({"x", "42", "Ann"}),  // no id
+           template_7 + "\x1e\x01k" + packed({"7", "42"}),         // too few values
+           template_7 + "\x1e\x01k" + packed({}),
+           "\x1f\x01k\x02" + names + values,        // an unknown form of names
+           "\x1f\x01k\x01\x02\x01x\x01x" + values,  // a name twice
+           "\x1f\x01k\x01\x00"s,
+       }) {
+    CHECK(read(bad) == "error: key \"k\" of database 0 can't be read");
+  }
+  CHECK(read(template_7 + template_7).starts_with("error: it is damaged"));
+  CHECK(read("\xf2\x07\x00"s).starts_with("error: it is damaged"));
+}
+
 // What only the server that wrote it can mend: the message has all that its user needs.
 TEST_CASE("file: a value that has no place here is named with its key") {
   const std::string head = "REDIS0004\xfe\x03";
   CHECK(read_keys(head + "\x1c\x04list\x01") ==
         "error: key \"list\" of database 3 holds an array, which this server does not have: delete "
         "the key on the server that wrote the file, and save again");
-  CHECK(read_keys(head + "\x1d\x01k").find("key \"k\" of database 3 holds a value of type 29,") !=
+  CHECK(read_keys(head + "\x21\x01k").find("key \"k\" of database 3 holds a value of type 33,") !=
         std::string::npos);
   // The name of a vector set's type, as redis-server 8.8 writes it.
   const std::string module("\x81\xbd\xe7\x2d\xa2\xbb\x1e\xb4\x00", 9);
   CHECK(read_keys(head + "\x07\x01v" + module).find("of the module type vectorset,") !=
-        std::string::npos);
-  CHECK(read_keys(head + "\xf7" + module).find("data of the module type vectorset,") !=
         std::string::npos);
   CHECK(read_keys(head + "\xf3\x01").find("a part of type 243,") != std::string::npos);
 }

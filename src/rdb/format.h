@@ -30,11 +30,15 @@ enum class ValueType : uint8_t {
   kStreamListpacks2 = 19,
   kSetListpack = 20,
   kStreamListpacks3 = 21,
-  kHash2 = 22,             // Valkey 9.0: a deadline for each field
-  kHashMetadata = 24,      // Redis 7.4: the same
-  kHashListpackEx = 25,    // Redis 7.4: field, value, deadline in a listpack
-  kStreamListpacks4 = 26,  // Redis 8.6: producers whose entries are added once
-  kStreamListpacks5 = 27,  // Redis 8.8: pending entries without a consumer
+  kHash2 = 22,                    // Valkey 9.0: a deadline for each field
+  kHashMetadata = 24,             // Redis 7.4: the same
+  kHashListpackEx = 25,           // Redis 7.4: field, value, deadline in a listpack
+  kStreamListpacks4 = 26,         // Redis 8.6: producers whose entries are added once
+  kStreamListpacks5 = 27,         // Redis 8.8: pending entries without a consumer
+  kHashTemplateListpack = 29,     // Redis 8.10: see hash_templates.h
+  kHashTemplateListpackRef = 30,  //
+  kHashTemplateArray = 31,        //
+  kHashTemplateArrayRef = 32,     //
   // Ours, which no other server reads: members with their deadlines (Unix ms, -1: none).
   kSetDeadlines = 60,
   kZsetDeadlines = 61,
@@ -44,14 +48,15 @@ enum class ValueType : uint8_t {
 constexpr uint16_t kVersionWritten = 10;
 constexpr uint16_t kVersionFieldDeadlines = 12;  // where only Redis 7.4 can read the value
 
-// Redis's numbers up to 8.8, then Valkey's own.
+// Redis's numbers up to 8.10, then Valkey's own.
 constexpr bool readable_version(uint16_t version) {
-  return version <= 14 || version == 80 || version == 81;
+  return version <= 15 || version == 80 || version == 81;
 }
 
 // What stands before a key in a dump.rdb, besides the types of values. All of it is known from 245
 // on.
 enum class Opcode : uint8_t {
+  kHashTemplate = 242,    // Redis 8.10: field names that hashes share
   kSlotInfo = 244,        // Valkey 8: slot, keys, keys with an expiry
   kFunctions = 245,       // a library of functions
   kModuleData = 247,      // of no key

@@ -5,6 +5,7 @@
 
 #include "rdb/codec.h"
 #include "rdb/elements.h"
+#include "rdb/hash_templates.h"
 #include "types/hash/hash_builder.h"
 #include "types/member_table/forecast.h"
 
@@ -207,7 +208,7 @@ bool load_fields(Reader& in, ValueType type, const HashLimits& limits, HashBuild
   }
 }
 
-bool load_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
+bool load_plain_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
   // What comes packed stays so, however long its texts are, as on Redis.
   const bool packed = type == ValueType::kHashListpack || type == ValueType::kHashZiplist;
   const HashLimits limits{static_cast<size_t>(options.hash_max_listpack_entries),
@@ -223,13 +224,24 @@ bool load_hash(Reader& in, ValueType type, const Options& options, Loaded& loade
   return true;
 }
 
+bool load_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
+  if (holds_own_template(type)) {
+    const std::optional<std::string> plain = expand_own_template(in, type);
+    if (!plain) return false;
+    Reader fields(*plain);
+    return load_plain_hash(fields, ValueType::kHash, options, loaded);
+  }
+  return load_plain_hash(in, type, options, loaded);
+}
+
 }  // namespace
 
 const Codec kHashCodec = {
     .type = Type::kHash,
     .reads = reads({ValueType::kHash, ValueType::kHashZipmap, ValueType::kHashZiplist,
                     ValueType::kHashListpack, ValueType::kHash2, ValueType::kHashMetadata,
-                    ValueType::kHashListpackEx}),
+                    ValueType::kHashListpackEx, ValueType::kHashTemplateListpack,
+                    ValueType::kHashTemplateArray}),
     .save = save_hash,
     .digest = digest_hash,
     .load = load_hash,

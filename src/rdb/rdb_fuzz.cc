@@ -66,9 +66,11 @@ bool check_load(Shard& shard, Bytes body) {
   return true;
 }
 
-// As the only part of a file without a sum.
+constexpr char kTemplateId = 1;
+
+// As a part of a file without a sum, after a hash template with two names.
 void check_file(Shard& shard, const std::string& part) {
-  TestFile file("REDIS0004" + part + '\xff');
+  TestFile file(std::string("REDIS0004\xf2") + kTemplateId + "\x02\x01x\x01y" + part + '\xff');
   const auto key = [&](const FileKey& file_key, Reader& in) {
     Loaded loaded(shard.keyspace);
     return load(in, file_key.type, Options(), loaded) || loaded.empty;
@@ -134,6 +136,16 @@ std::string whole_value(ValueType type, const std::string& input) {
     case ValueType::kListQuicklist2:
       return head + length(2) + length(kNodePacked) + raw_text(listpack_of(texts)) +
              length(kNodePlain) + raw_text(input);
+    case ValueType::kHashTemplateListpack:
+      return head + length(0) + raw_text(listpack_of({"a", "7"})) +
+             raw_text(listpack_of({"0", input, "b"}));
+    case ValueType::kHashTemplateArray:
+      for (const std::string& text : texts) body += raw_text(text);
+      return head + length(1) + length(texts.size() / 2) + body;
+    case ValueType::kHashTemplateListpackRef:
+      return head + raw_text(listpack_of({std::to_string(kTemplateId), input, "b"}));
+    case ValueType::kHashTemplateArrayRef:
+      return head + length(kTemplateId) + raw_text(input) + raw_text("b");
     case ValueType::kStreamListpacks4:
     case ValueType::kStreamListpacks5: {
       const bool older = type == ValueType::kStreamListpacks4;
@@ -152,7 +164,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
   std::minstd_rand random(data[0] + 1u);
   check_load(shard, input);
-  const auto type = static_cast<ValueType>(data[0] % 28);
+  const auto type = static_cast<ValueType>(data[0] % 33);
   check_load(shard, static_cast<char>(type) + input.substr(1));
   check_load(shard, static_cast<char>(type) + raw_text(input.substr(1)));
   const std::string whole = whole_value(type, input.substr(1));
@@ -165,6 +177,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (!damaged.empty()) check_file(shard, damaged.substr(0, 1) + "\x01k" + damaged.substr(1));
   }
   check_file(shard, input);
+  for (const Opcode opcode : {Opcode::kModuleData, Opcode::kHashTemplate})
+    check_file(shard, static_cast<char>(opcode) + input);
   if (checked_payload(input)) {
     uint64_t checksum = 0;
     memcpy(&checksum, input.data() + size - sizeof(checksum), sizeof(checksum));
