@@ -165,6 +165,12 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   auto facts = rdb::read_file(file, key, progress, follows);
   if (!has_database.ok()) return Error{has_database.error()};
   if (!facts.ok()) return facts;
+  for (const std::string& module : facts->skipped_modules) {
+    log::warning("save",
+                 "the auxiliary data of the module type %s are left out, because this "
+                 "server has no modules",
+                 module.c_str());
+  }
   server.saving.keys_expired.store(tally.expired);
   server.saving.keys_loaded.store(facts->keys - tally.expired);
   if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
