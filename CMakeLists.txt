@@ -368,6 +368,10 @@ add_test(NAME replicas COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/run --binary $
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
+# What real servers send to a replica, and expect from a master; with newer ones: `make replicas`.
+add_test(NAME dialects COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/dialects --binary $<TARGET_FILE:cobnut> --peers redis)
+set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
+
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          descriptions move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)

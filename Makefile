@@ -138,6 +138,7 @@ mixed:          ## 50 rounds of all features at once, and whether every key come
 replicas:       ## 200 rounds of replication with Redis and Valkey, under load; REPLICAS="--master /path/to/redis-server"
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
+	@tests/replicas/dialects
 	@tests/replicas/run $(REPLICAS)
 
 cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
