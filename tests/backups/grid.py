@@ -1,28 +1,46 @@
 """A cluster with backups, whose links a test can cut."""
 import contextlib
-from collections.abc import Sequence
+import itertools
+import shutil
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 import history
 import network
 import peers
 import resp
-from nodes import SLOTS, THIRDS, Cluster, Node, until
+from nodes import SLOTS, Cluster, Node, until
 
 DISKS = {"always": ["--appendonly", "yes", "--appendfsync", "always"],
          "everysec": ["--appendonly", "yes", "--appendfsync", "everysec"],
          "none": ["--appendonly", "no"]}
 
 
+def within(seconds: float, holds: Callable[[], object]) -> bool:
+    """Waits for something that need not come, and tells whether it came."""
+    end = time.monotonic() + seconds
+    while not holds():
+        if time.monotonic() > end:
+            return False
+        time.sleep(0.02)  # between two looks
+    return True
+
+
 class Shape(NamedTuple):
-    masters: int  # 1 or 3. Only three can vote on a dead master, and be witnesses
+    masters: int  # Only three or more can vote on a dead master, and be witnesses
     followed: Sequence[int]  # the number of each replica's master
     backups: int
     async_backups: int = 0
+    has_seeds: bool = False  # then the nodes pick their roles and balance the slots
+
+    def ranges(self) -> list[range]:
+        ends = [round(number * SLOTS / self.masters) for number in range(self.masters + 1)]
+        return [range(first, end) for first, end in itertools.pairwise(ends)]
 
     def __str__(self) -> str:
         copies = "+".join(str(1 + self.followed.count(master)) for master in range(self.masters))
-        return f"groups of {copies} nodes, backup-count {self.backups}"
+        return f"groups of {copies} nodes, backup-count {self.backups}{', seeds' if self.has_seeds else ''}"
 
 
 class Member(Node):
@@ -37,13 +55,16 @@ class Member(Node):
 class Grid(Cluster):
     node_type = Member
 
-    def __init__(self, program: str, folder: str, timeout_ms: int) -> None:
+    def __init__(self, program: str, folder: str, timeout_ms: int, old_program: str = "") -> None:
         super().__init__([program], folder)
+        self.old_program = old_program  # an earlier release
         self.timeout = timeout_ms / 1000
         self.network = self.endings.enter_context(contextlib.closing(network.Network()))
         self.own_flags: list[str] = []  # that only Cobnut knows
-        self.groups: list[list[Node]] = []  # the Cobnut nodes of each. They stay together
+        self.groups: list[list[Node]] = []  # the Cobnut nodes of each. Only regroup() moves a node to another
+        self.gone: set[Node] = set()  # they have left the cluster
         self.backups = 0
+        self.has_seeds = False
         self.events: list[str] = []
         self.flags[self.flags.index("--cluster-node-timeout") + 1] = str(timeout_ms)
         self.flags += ["--cluster-require-full-coverage", "no", "--cluster-allow-replica-migration", "no",
@@ -59,7 +80,7 @@ class Grid(Cluster):
         self.flags += DISKS[disk]
         if shape.backups:
             self.own_flags += ["--backup-count", str(shape.backups), "--async-backup-count", str(shape.async_backups)]
-        nodes = self.form_groups(THIRDS if shape.masters == 3 else [range(SLOTS)], shape.followed)
+        nodes = self.form_groups(shape.ranges(), shape.followed)
         self.groups = [[master] for master in nodes[:shape.masters]]
         for number, replica in zip(shape.followed, nodes[shape.masters:]):
             self.groups[number].append(replica)
@@ -69,7 +90,48 @@ class Grid(Cluster):
             until(f"{node.name} knows only the ports of the relays",
                   lambda: all(map(node.text("CLUSTER", "NODES").count, addresses)))
         self.await_whole()
+        self.has_seeds = shape.has_seeds
+        for node in nodes if shape.has_seeds else ():
+            self.give_seeds(node)
         return nodes
+
+    def configure(self, node: Node, option: str, value: object) -> None:
+        """The value also holds after a restart."""
+        node.order("CONFIG", "SET", option, value)
+        node.flags += ["--" + option, str(value)]
+
+    def give_seeds(self, node: Node) -> None:
+        """A new node then joins by itself."""
+        seeds = ("127.0.0.1:%d@%d" % self.network.ports_of(seed.name) for seed in self.members())
+        self.configure(node, "cluster-allow-replica-migration", "yes")
+        self.configure(node, "cluster-seeds", " ".join(seeds))
+
+    def members(self) -> list[Node]:
+        return [node for node in self.nodes if node not in self.gone]
+
+    def shut_down(self, node: Node) -> None:
+        """A graceful stop."""
+        self.absent.add(node)
+        node.stop()
+
+    def await_departure(self, node: Node) -> None:
+        """Stops the node when its CLUSTER LEAVE is done."""
+        until(f"{node.name} has left", lambda: len(node.table()) == 1)
+        self.gone.add(node)
+        self.shut_down(node)
+        until(f"all have forgotten {node.name}", lambda: all(node.id not in other.table() for other in self.present()))
+
+    @contextlib.contextmanager
+    def stranger_at(self, dead: Node) -> Iterator[Node]:
+        """An empty node with another id has the address of a dead one, as when a pod has lost its volume."""
+        stranger = Member(dead.name + "-stranger", dead.program, self.folder, [*dead.flags, "--cluster-seeds", ""],
+                          dead.port)
+        try:
+            assert stranger.id != dead.id
+            yield stranger
+        finally:
+            stranger.kill()
+        shutil.rmtree(stranger.folder)
 
     def note(self, event: str) -> None:
         self.events.append(f"{history.clock(history.now())} {event}")
@@ -84,7 +146,13 @@ class Grid(Cluster):
         return owners[0] if owners else self.present()[0]
 
     def others(self, node: Node) -> list[str]:
-        return [other.name for other in self.nodes if other is not node]
+        return [other.name for other in self.members() if other is not node]
+
+    def partition(self, side: Iterable[Node], kinds: Iterable[str] = network.KINDS) -> set[network.Way]:
+        return network.partition((node.name for node in side), (node.name for node in self.members()), kinds)
+
+    def group_of(self, node: Node) -> list[Node]:
+        return next(group for group in self.groups if node in group)
 
     def whole_master(self, group: Sequence[Node]) -> Node | None:
         """The group's master, if no copy is down or behind."""
@@ -112,6 +180,33 @@ class Grid(Cluster):
             until(f"the group of {group[0].name} is whole", lambda: is_whole(group))
         self.settle()
         until("all groups are whole", lambda: all(map(is_whole, self.groups)))
+
+    def regroup(self) -> bool:
+        """Asks the nodes for their groups. False: a node is in no group with slots."""
+        tables = {node: node.table() for node in self.present()}
+        if not all(node.id in table for node, table in tables.items()):
+            return False  # a node that has left has taken a new id
+        entries = {node: table[node.id] for node, table in tables.items()}
+        self.groups = [[master, *(node for node, entry in entries.items() if entry.master == master.id)]
+                       for master in entries if entries[master].slots]
+        return sum(map(len, self.groups)) == len(entries)
+
+    def is_balanced(self) -> bool:
+        """The nodes make as many groups with backups as they can, and these have equal shares of the slots."""
+        copies, mean = 1 + self.backups, SLOTS // len(self.groups)
+        return (len(self.groups) == len(self.present()) // copies and min(map(len, self.groups)) >= copies and
+                all(abs(group[0].entry().slot_count() - mean) <= mean / 50 for group in self.groups))
+
+    def await_rest(self) -> None:
+        """Like await_whole(), where nodes may have changed their groups. With seeds it waits for the balance, too."""
+        def rests() -> bool:
+            return (self.regroup() and all(self.whole_master(group) is group[0] for group in self.groups) and
+                    (not self.has_seeds or self.is_balanced()))
+
+        what = "all groups are whole" + (", have their backups and equal shares" if self.has_seeds else "")
+        until(what, rests)
+        self.settle()
+        until(what, rests)
 
     def describe(self) -> str:
         parts = [super().describe()]

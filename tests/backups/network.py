@@ -36,6 +36,12 @@ def both(one_way: set[Way]) -> set[Way]:
     return one_way | {way.back() for way in one_way}
 
 
+def partition(side: Iterable[str], everybody: Iterable[str], kinds: Iterable[str] = KINDS) -> set[Way]:
+    """All ways between one side and the other nodes."""
+    inside = set(side)
+    return both(ways(inside, set(everybody) - inside, kinds))
+
+
 class Relay(NamedTuple):
     listener: socket.socket
     name: str  # of the node behind it
@@ -55,6 +61,13 @@ class Pipe:
     has_ended: bool = False
 
 
+class Trap(NamedTuple):
+    way: Way
+    marker: bytes
+    cut: set[Way]
+    sprung: threading.Event
+
+
 class Network:
     def __init__(self) -> None:
         self.lock = threading.Lock()  # guards all that follows
@@ -65,6 +78,7 @@ class Network:
         self.waiting: set[Pipe] = set()  # they have bytes or their end to pass on
         self.held: list[Way] = []  # a way is here once for each cut
         self.refused: list[Way] = []
+        self.trap: Trap | None = None  # until it springs
         self.is_closed = False
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
@@ -79,11 +93,30 @@ class Network:
                 "--cluster-announce-bus-port", bus, "--replica-announce-ip", "127.0.0.1",
                 "--replica-announce-port", data]
 
+    def ports_of(self, name: str) -> tuple[int, int]:
+        """The ports that the node announces, for data and for the bus."""
+        data, bus = (port for port, relay in self.relays.items() if relay.name == name)
+        return data, bus
+
     @contextlib.contextmanager
     def holding(self, cut: set[Way]) -> Iterator[None]:
         """A silent cut: no node is told, and the bytes arrive after the block, as when TCP sends them again."""
         with self.listed(cut, self.held):
             yield
+
+    @contextlib.contextmanager
+    def holding_after(self, way: Way, marker: bytes, cut: set[Way]) -> Iterator[threading.Event]:
+        """A silent cut that begins as soon as the marker has passed on its way. The event tells of that."""
+        sprung = threading.Event()
+        with self.lock:
+            self.trap = Trap(way, marker, cut, sprung)
+        try:
+            yield sprung
+        finally:
+            with self.lock:
+                self.trap = None
+                for one in cut if sprung.is_set() else ():
+                    self.held.remove(one)
 
     @contextlib.contextmanager
     def refusing(self, cut: set[Way]) -> Iterator[None]:
@@ -168,6 +201,11 @@ class Network:
         if not data:
             pipe.has_ended = True
             self.selector.unregister(pipe.source)
+        elif self.trap and self.trap.way == pipe.way and self.trap.marker in data:
+            self.pass_on(pipe)
+            self.held += self.trap.cut
+            self.trap.sprung.set()
+            self.trap = None
 
     def pass_on(self, pipe: Pipe) -> None:
         try:

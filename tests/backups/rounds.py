@@ -1,28 +1,34 @@
 """The crash test: rounds of random faults on one cluster under load.
 
-A round hits at most `backup-count` copies of a group, and sometimes one node outside of it. When the faults are over,
-it waits until no copy is down or behind, and checks all that the clients were told.
+A round hits at most `backup-count` copies of a group, and sometimes one node outside of it. The cluster may be
+partitioned meanwhile, slots may migrate, and a node may join or leave. When the faults are over, the round finishes
+what the operator has begun, waits until no copy is down or behind, and checks all that the clients were told.
+
+A node loses data only while the promise holds: no partition then separates the copies of a group, and no leave has
+taken one away.
 """
 import collections
 import contextlib
 import random
-import threading
 import time
-from collections.abc import Iterator
 from typing import NamedTuple
 
-import network
-import power_cut
+from faults import Faults
 from grid import DISKS, Grid, Shape
 from history import now
 from nodes import Node, until
+from operations import Join, Leave, Migrations
+from resharding import finish_open_slots
 from writers import Writers
 
 SHAPES = [Shape(3, [0], 1), Shape(3, [0, 0], 1, async_backups=1), Shape(3, [0, 0], 2), Shape(3, [0, 1], 1),
-          Shape(1, [0, 0], 1)]
-SLOTS_OF_GROUP = 2  # that get load
+          Shape(1, [0, 0], 1), Shape(3, [0, 1, 2], 1, has_seeds=True), Shape(3, [0, 1, 2], 1, has_seeds=True)]
+ATOMIC, KEY_BY_KEY, JOINS, LEAVES, PARTITIONS, RESTARTS, STRANGERS = EVENTS = (
+    "migrateslots", "setslot", "joins", "leaves", "partitions", "restarts", "strangers")
+KILLS, PAUSES, ISOLATIONS, CUTS = "kills", "pauses", "isolations", "cuts"
+EXTRA_NODES_MAX = 2  # above those of the shape; with seeds they make another group
 DROP_SECONDS = 2.5  # by then a master has dropped a copy that acknowledges nothing
-MOVE_PAUSE_SECONDS = 0.3  # at most, between two orders to move a slot
+HEAD_START_SECONDS = 2.5  # at most, of a join or leave before the faults, so that they hit each of its steps
 
 
 class Plan(NamedTuple):
@@ -31,11 +37,13 @@ class Plan(NamedTuple):
     seed: int
     rounds: int
     backups: int | None  # in place of the shape's
-    moves: bool
+    moves: bool  # MIGRATESLOTS in every round
+    without: frozenset[str]  # of EVENTS
 
     @property
     def shape(self) -> Shape:
-        shapes = [shape for shape in SHAPES if shape.masters > 1 or not self.moves]
+        shapes = [shape for shape in SHAPES
+                  if (shape.masters > 1 or not self.moves) and (self.backups is None or not shape.has_seeds)]
         shape = shapes[self.seed % len(shapes)]
         return shape if self.backups is None else shape._replace(backups=self.backups)
 
@@ -43,59 +51,124 @@ class Plan(NamedTuple):
     def disk(self) -> str:
         return list(DISKS)[self.seed % len(DISKS)]
 
+    @property
+    def events(self) -> set[str]:
+        """Without backups nothing is promised about them, not even that the cluster serves again."""
+        events = set(EVENTS if self.shape.backups else [ATOMIC] * self.moves) - self.without
+        return events if self.shape.masters > 1 else events - {ATOMIC, KEY_BY_KEY}
+
     def __str__(self) -> str:
         return f"seed {self.seed} ({self.shape}, disk {self.disk})"
 
 
+class Round(NamedTuple):
+    """What was chosen for one round."""
+
+    group: list[Node]
+    victims: list[Node]
+    migration: str  # ATOMIC, KEY_BY_KEY or nothing
+    change: Join | Leave | None
+    changes_first: bool  # else the join or leave begins while the faults last
+    is_partitioned: bool
+    keeps_data: bool  # no node ends
+
+
 class Rounds:
     def __init__(self, grid: Grid, plan: Plan) -> None:
-        self.grid, self.plan = grid, plan
+        self.grid, self.plan, self.events = grid, plan, plan.events
         self.chance = random.Random(plan.seed)
-        self.network = grid.network
         self.counts: collections.Counter[str] = collections.Counter()
+        self.faults = Faults(grid, self.chance, self.counts)
         grid.flags += ["--cluster-manual-failover-timeout", str(int(2000 * grid.timeout))]
-        grid.build(plan.shape, plan.disk)
-        self.backed = [group for group in grid.groups if len(group) > 1]
-        firsts = [int(group[0].entry().slots[0].split("-")[0]) for group in self.backed]
-        self.writers = Writers(grid, [first + n for first in firsts for n in range(SLOTS_OF_GROUP)])
+        self.least_nodes = len(grid.build(plan.shape, plan.disk))
+        self.least_copies = len(grid.groups[0])
+        # The first slot of a group migrates. The last one stays, so that the group keeps some load.
+        ranges = [slots for slots, group in zip(plan.shape.ranges(), grid.groups) if len(group) > 1]
+        self.migrations = Migrations(grid, [slots[0] for slots in ranges], self.chance)
+        self.writers = Writers(grid, [slot for slots in ranges for slot in (slots[0], slots[-1])])
 
     def play(self) -> collections.Counter[str]:
+        grid = self.grid
         for number in range(self.plan.rounds):
-            self.grid.note(f"round {number + 1}")
-            masters, owners = [group[0] for group in self.backed], self.owning_groups()
-            with self.moving() if self.plan.moves else contextlib.nullcontext():
-                self.disturb()
-            self.grid.note("the faults are over")
-            self.grid.await_whole()
+            grid.note(f"round {number + 1}: {' | '.join(' '.join(node.name for node in one) for one in grid.groups)}")
+            replicas = [node for group in grid.groups for node in group[1:]]
+            owners = {slot: grid.group_of(grid.owner_of(slot)) for slot in self.writers.slots}
+            chosen = self.choose()
+            with self.migrating(chosen.migration):
+                self.disturb(chosen)
+            grid.note("the faults are over")
+            self.finish(chosen)
             self.writers.await_writes()
             self.writers.check()
-            self.grid.await_whole()  # a busy machine may have made a node look dead meanwhile
+            grid.await_rest()  # a busy machine may have made a node look dead meanwhile
             self.counts["rounds"] += 1
-            self.counts["failovers"] += sum(group[0] not in masters for group in self.backed)
-            self.counts["moved slots"] += sum(one is not other for one, other in zip(owners, self.owning_groups()))
+            self.counts["failovers"] += sum(group[0] in replicas for group in grid.groups)
+            self.counts["moved slots"] += sum(grid.owner_of(slot) not in group for slot, group in owners.items())
         self.writers.stop()
         assert not self.plan.moves or self.counts["moved slots"], "no slot has moved"
         return self.counts + self.writers.counts
 
-    def owning_groups(self) -> list[list[Node]]:
-        owners = map(self.grid.owner_of, self.writers.slots if self.plan.moves else [])
-        return [group for owner in owners for group in self.grid.groups if owner in group]
+    def pick(self, *choices: str) -> str:
+        """One of the choices that the plan allows. The empty one is always allowed."""
+        return self.chance.choice([one for one in choices if one not in EVENTS or one in self.events])
 
-    def disturb(self) -> None:
-        chance, group = self.chance, self.chance.choice(self.backed)
+    def backed(self) -> list[list[Node]]:
+        return [group for group in self.grid.groups if len(group) > 1]
+
+    def choose(self) -> Round:
+        chance, group = self.chance, self.chance.choice(self.backed())
         victims = chance.sample(group, min(len(group) - 1, chance.randint(1, max(1, self.grid.backups))))
         if group[0] not in victims and chance.random() < 0.4:
             victims[chance.randrange(len(victims))] = group[0]
-        outsiders = [node for node in self.grid.nodes if node not in group]
-        has_outsider = bool(outsiders) and chance.random() < 0.2
-        victims += chance.sample(outsiders, has_outsider)
-        fails_over = chance.random() < 0.15
-        if fails_over and self.fail_over(chance.choice(group[1:])):
+        outsiders = [node for node in self.grid.members() if node not in group]
+        change = self.choose_change(group, victims)
+        leaves = isinstance(change, Leave)
+        if outsiders and not leaves and chance.random() < 0.2:
+            victims.append(chance.choice(outsiders))
+        # A master does not leave while it has an open slot.
+        migration = ATOMIC if self.plan.moves else self.pick("", ATOMIC, ATOMIC if leaves else KEY_BY_KEY)
+        changes_first = change is not None and chance.random() < 0.5
+        is_partitioned = bool(self.pick("", PARTITIONS))
+        keeps_data = (changes_first and (leaves or is_partitioned)) or (
+            is_partitioned and (len(self.grid.groups) == 1 or chance.random() < 0.5))
+        return Round(group, victims, migration, change, changes_first, is_partitioned, keeps_data)
+
+    def choose_change(self, group: list[Node], victims: list[Node]) -> Join | Leave | None:
+        extra_nodes = len(self.grid.members()) - self.least_nodes
+        kind = self.pick("", "", JOINS if extra_nodes < EXTRA_NODES_MAX else LEAVES, LEAVES if extra_nodes else JOINS,
+                         LEAVES if self.chance.random() < 0.5 else "")
+        others = [node for node in self.chance.choice([group, *self.backed()]) if node not in victims]
+        if kind == JOINS:
+            return Join(self.grid, self.chance.choice(others))
+        return Leave(self.grid, self.chance.choice(others)) if kind == LEAVES else None
+
+    def migrating(self, kind: str) -> contextlib.AbstractContextManager[None]:
+        if not kind:
+            return contextlib.nullcontext()
+        self.counts[f"rounds with {kind.upper()}"] += 1
+        return self.migrations.running(self.migrations.atomically if kind == ATOMIC else self.migrations.key_by_key)
+
+    def disturb(self, chosen: Round) -> None:
+        group, victims, change = chosen.group, chosen.victims, chosen.change
+        if change and chosen.changes_first:
+            change.begin()
+            time.sleep(self.chance.uniform(0, HEAD_START_SECONDS))
+        fails_over = change is None and self.chance.random() < 0.2
+        if fails_over and self.fail_over(self.chance.choice(group[1:])):
             return
         with contextlib.ExitStack() as faults:
-            is_plain = [self.hit(faults, node, is_first=at == 0 and not fails_over) for at, node in enumerate(victims)]
-            has_votes = self.plan.shape.masters > 1 or group[0] not in victims
-            self.let_last(must_go_on=all(is_plain) and has_votes and not has_outsider and not fails_over)
+            if chosen.is_partitioned:
+                parts = [[node] for node in self.grid.members()] if chosen.keeps_data else self.grid.groups
+                faults.enter_context(self.faults.partitioned(parts))
+                self.counts[PARTITIONS] += 1
+            kinds = [self.hit(faults, node, chosen, is_first=at == 0 and not fails_over)
+                     for at, node in enumerate(victims)]
+            if change and not chosen.changes_first:
+                change.begin()
+            is_plain = not (CUTS in kinds or fails_over or change or chosen.is_partitioned or
+                            chosen.migration == KEY_BY_KEY)
+            has_votes = len(self.grid.groups) > 2 or group[0] not in victims
+            self.let_last(must_go_on=is_plain and has_votes and set(victims) < set(group))
 
     def fail_over(self, replica: Node) -> bool:
         """Whether that is all of this round. Else the faults come while it lasts."""
@@ -107,18 +180,28 @@ class Rounds:
         until(f"{replica.name} has taken over", lambda: replica.is_master() or now() > end)
         return True
 
-    def hit(self, faults: contextlib.ExitStack, node: Node, is_first: bool) -> bool:
-        """Whether the node is plainly gone for all others."""
+    def hit(self, faults: contextlib.ExitStack, node: Node, chosen: Round, is_first: bool) -> str:
+        """Returns the kind of the fault."""
         if not is_first:
             time.sleep(self.chance.choice([0, self.chance.uniform(0, 2 * self.grid.timeout)]))
-        is_backed = any(node in group for group in self.backed)
-        may_crash = is_backed or self.plan.disk == "always" or not self.plan.moves  # else only it has its keys
-        may_lose_power = is_first and self.plan.disk == "everysec" and not self.plan.moves
-        kind = self.chance.choice(["pause", "isolate", "cut", "cut"] + ["kill"] * 3 * may_crash)
-        faults.enter_context(self.killed(node, may_lose_power) if kind == "kill" else
-                             self.paused(node) if kind == "pause" else self.cut(node, is_whole=kind == "isolate"))
-        self.counts[{"kill": "kills", "pause": "pauses"}.get(kind, "cuts")] += 1
-        return kind != "cut"
+        group, disk = self.grid.group_of(node), self.plan.disk
+        may_have_only_copy = len(group) == 1 and bool(self.events & {ATOMIC, KEY_BY_KEY, LEAVES})
+        kinds = [PAUSES, ISOLATIONS, CUTS, CUTS]
+        if not chosen.keeps_data:
+            kinds += [KILLS] * 3 + [STRANGERS] * 2 if disk == "always" or not may_have_only_copy else []
+            kinds += [RESTARTS] * 2 if disk != "none" or not may_have_only_copy else []
+        kind = self.pick(*kinds)
+        # See power_cut.py: the group must be under a steady load, and nothing may wait for a sync.
+        may_lose_power = (kind == KILLS and disk == "everysec" and is_first and not self.grid.has_seeds and
+                          not (chosen.migration or chosen.change or chosen.is_partitioned))
+        faults.enter_context({KILLS: lambda: self.faults.killed(node, may_lose_power),
+                              STRANGERS: lambda: self.faults.replaced(node),
+                              RESTARTS: lambda: self.faults.stopped(node),
+                              PAUSES: lambda: self.faults.paused(node),
+                              ISOLATIONS: lambda: self.faults.cut(node, is_whole=True),
+                              CUTS: lambda: self.faults.cut(node, is_whole=False)}[kind]())
+        self.counts[kind] += 1
+        return kind
 
     def let_last(self, must_go_on: bool) -> None:
         """The faults end at any moment of a failover, or when the cluster has gone on in spite of them."""
@@ -129,75 +212,21 @@ class Rounds:
                   lambda: self.writers.have_written(began) or (not must_go_on and now() > end))
         time.sleep(self.chance.uniform(0, 1.5 * self.grid.timeout) if now() - began < self.grid.timeout else 0.05)
 
-    @contextlib.contextmanager
-    def killed(self, node: Node, may_lose_power: bool) -> Iterator[None]:
-        """Its last bytes may not arrive. The other masters hear nothing then, so it cannot drop a copy meanwhile."""
-        group = next(group for group in self.grid.groups if node in group)
-        deaf = [other.name for other in self.grid.nodes if other not in group or self.chance.random() < 0.6]
-        unsent = network.ways([node.name], deaf)
-        with self.network.holding(unsent):
-            time.sleep(self.chance.choice([0, self.chance.uniform(0, 0.15)]))
-            self.grid.kill(node)
-            self.network.reset(network.both(unsent))
-        self.grid.note(f"kill -9 of {node.name}, whose last bytes do not reach {' '.join(deaf)}")
-        if may_lose_power and self.chance.random() < 0.7:
-            self.grid.note(f"the log of {node.name} loses {power_cut.cut_log(node.folder, self.chance)} bytes")
-            self.counts["power cuts"] += 1
-        yield
-        self.grid.note(f"{node.name} starts")
-        self.grid.revive(node)
-        if self.chance.random() < 0.2:
-            node.connect().close()
-            time.sleep(self.chance.uniform(0, 0.2))
-            self.grid.note(f"kill -9 of {node.name} while it catches up, and it starts again")
-            self.grid.kill(node)
-            self.grid.revive(node)
+    def finish(self, chosen: Round) -> None:
+        if chosen.change:
+            chosen.change.finish()
+            self.counts[LEAVES if isinstance(chosen.change, Leave) else JOINS] += 1
+        if isinstance(chosen.change, Leave):
+            self.replace(chosen.change.node)
+        if chosen.migration == KEY_BY_KEY:
+            finish_open_slots(self.grid)
+        self.grid.await_rest()
 
-    @contextlib.contextmanager
-    def paused(self, node: Node) -> Iterator[None]:
-        self.grid.note(f"SIGSTOP to {node.name}")
-        with self.grid.paused(node):
-            yield
-        self.grid.note(f"SIGCONT to {node.name}")
-
-    @contextlib.contextmanager
-    def cut(self, node: Node, is_whole: bool) -> Iterator[None]:
-        chance, others = self.chance, self.grid.others(node)
-        cut = network.both(network.ways([node.name], others))
-        if not is_whole:
-            kinds = chance.choice([network.KINDS, [network.BUS], [network.DATA]])
-            out = network.ways([node.name], chance.sample(others, chance.randint(1, len(others))), kinds)
-            cut = chance.choice([out, {way.back() for way in out}, network.both(out)])
-        is_silent = chance.random() < 0.6
-        which = f"all of {node.name}" if is_whole else ", ".join("%s>%s %s" % way for way in sorted(cut))
-        self.grid.note(f"links are {'held' if is_silent else 'refused'}: {which}")
-        with (self.network.holding if is_silent else self.network.refusing)(cut):
-            yield
-            if is_silent and chance.random() < 0.5:
-                self.grid.note("the held bytes are lost")
-                self.network.reset(network.both(cut))
-        self.grid.note(f"the links of {node.name} work")
-
-    @contextlib.contextmanager
-    def moving(self) -> Iterator[None]:
-        ended = threading.Event()
-        mover = threading.Thread(target=self.move, args=(ended, random.Random(self.chance.random())), daemon=True)
-        mover.start()
-        try:
-            time.sleep(self.chance.uniform(0, 0.05))
-            yield
-        finally:
-            ended.set()
-        mover.join()
-
-    def move(self, ended: threading.Event, chance: random.Random) -> None:
-        """Orders moves of the slots that get load. A refusal is an answer, too."""
-        while not ended.is_set():
-            with contextlib.suppress(AssertionError, OSError):  # the node is dead
-                slot = chance.choice(self.writers.slots)
-                source = self.grid.owner_of(slot)
-                target = chance.choice([name for name, entry in source.table().items()
-                                        if "master" in entry.flags and name != source.id])
-                reply = source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target)
-                self.grid.note(f"slot {slot} is to move from {source.name} to {target[:8]}: {reply!r}")
-            ended.wait(chance.uniform(0, MOVE_PAUSE_SECONDS))
+    def replace(self, leaver: Node) -> None:
+        """A new node joins if the cluster or the group has fewer nodes than its shape."""
+        mates = [node for node in self.grid.group_of(leaver) if node is not leaver]
+        if len(self.grid.members()) < self.least_nodes if self.grid.has_seeds else len(mates) < self.least_copies:
+            join = Join(self.grid, mates[0])
+            join.begin()
+            join.finish()
+            self.counts[JOINS] += 1

@@ -10,14 +10,14 @@ import history
 import resp
 from grid import Grid
 from history import Request, now
-from nodes import WAIT_SECONDS, Node, tag_of, until
+from nodes import WAIT_SECONDS, Node, slot_of, tag_of, until
 
 PAUSE_SECONDS = 0.03  # between two requests of a client, on average
 MIXED = ["RPUSH", "RPUSH", "SET", "INCR", "GET"]
 # The commands of each client, and the seconds for which it waits for a reply. Patient clients get what an old master
 # still answers, while the others have found the new one. No write holds up the client that only reads.
 CLIENTS = [(MIXED, 0.2), (MIXED, 1.0), (MIXED, 10.0), (["RPUSH"], 10.0), (["GET"], 10.0)]
-REFUSALS = ("MOVED", "CLUSTERDOWN", "NOREPLICAS", "LOADING", "TRYAGAIN")  # the request has changed nothing
+REFUSALS = ("MOVED", "ASK", "CLUSTERDOWN", "NOREPLICAS", "LOADING", "TRYAGAIN")  # the request changed nothing
 UNSENT = resp.Error("the node takes no connection")
 UNANSWERED = resp.Error("INDETERMINATE no reply came")
 
@@ -32,22 +32,33 @@ class Caller:
         self.connections: dict[Node, resp.Client] = {}
 
     def owner(self, slot: int) -> Node:
-        return self.owners.setdefault(slot, random.choice(self.grid.nodes))
+        return self.owners.setdefault(slot, random.choice(self.grid.members()))
 
     def call(self, slot: int, *words: object) -> object:
-        node = self.owner(slot)
+        reply = self.exchange(self.owner(slot), [words])
+        if isinstance(reply, resp.Error) and reply.startswith("ASK"):
+            reply = self.exchange(self.named_in(reply), [("ASKING",), words])
+        if isinstance(reply, resp.Error):
+            del self.owners[slot]
+            if reply.startswith("MOVED"):
+                self.owners[slot] = self.named_in(reply)
+        return reply
+
+    def named_in(self, redirect: str) -> Node:
+        """A redirect has port 0 if another id has answered at the address of its node."""
+        port = int(redirect.rpartition(":")[2])
+        return self.grid.node_at(port) if port else random.choice(self.grid.members())
+
+    def exchange(self, node: Node, requests: Sequence[Sequence[object]]) -> object:
+        """Returns the reply to the last request."""
         try:
             if node not in self.connections:
                 self.connections[node] = resp.Client(node.port, timeout=self.patience)
-            reply = self.connections[node].call(*words)
+            reply = self.connections[node].call_all(requests)[-1]
         except OSError:
             reply = UNANSWERED if node in self.connections else UNSENT
-        if isinstance(reply, resp.Error):
-            del self.owners[slot]
-            if reply.startswith("INDETERMINATE"):  # the node closes the connection after it
-                self.connections.pop(node).close()
-            elif reply.startswith("MOVED"):
-                self.owners[slot] = self.grid.node_at(int(reply.rpartition(":")[2]))
+        if isinstance(reply, resp.Error) and reply.startswith("INDETERMINATE"):  # the node closes the connection
+            self.connections.pop(node).close()
         return reply
 
     def close(self) -> None:
@@ -150,6 +161,18 @@ class Writers:
         self.stopped.set()
         for thread in self.threads:
             thread.join()
+
+
+def value_of(grid: Grid, key: str) -> object:
+    """Reads the key as a cluster client does, as soon as some node serves it."""
+    replies: list[object] = []
+    with contextlib.closing(Caller(grid, WAIT_SECONDS)) as caller:
+        def is_answered() -> bool:
+            replies.append(caller.call(slot_of(key), "GET", key))
+            return not isinstance(replies[-1], resp.Error)
+
+        until(f"the cluster serves {key}", is_answered)
+    return replies[-1]
 
 
 def ledger(slot: int) -> str:
