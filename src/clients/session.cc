@@ -29,10 +29,10 @@ void Session::push_kept() {
 }
 
 void Session::append(Bytes bytes) {
+  on_pushed();
   output.open(nullptr);
   output.append(bytes);
   output.close();
-  on_pushed();
 }
 
 void Session::settle_long_words() {

@@ -135,7 +135,7 @@ class Session : public SessionState {
   virtual void on_waiting() {}
 
  protected:
-  // push() was called: the output is to be written at the end of the turn.
+  // push() is about to append to the output, which is to be written at the end of the turn.
   virtual void on_pushed() {}
 
  private:

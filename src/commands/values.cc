@@ -31,13 +31,7 @@ Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes wo
   return result;
 }
 
-bool may_reply_more(Context& cx) {
-  const int64_t most = cx.server.options.current().output_limit_normal.hard;
-  Output& output = cx.reply.output();
-  if (most <= 0 || static_cast<int64_t>(output.heap_bytes()) <= most) return true;
-  output.cut();
-  return false;
-}
+bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }
 
 Bytes encoding_name(const Entry& entry) {
   const Encoding encoding = entry.type() == Type::kList ? list_encoding(entry) : entry.encoding();

@@ -17,8 +17,8 @@ std::optional<int> database_argument(Context& cx, Bytes text);
 Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
                    int64_t expiry_ms, Event event);
 
-// Commands whose reply can be of any length call this now and then. False: the reply is longer than
-// client-output-buffer-limit allows. The command must return, and its client will be closed.
+// Commands whose reply can be of any length call this now and then. False: the output is cut
+// (resp/output.h), so the command may return without the rest of its reply.
 bool may_reply_more(Context& cx);
 
 Bytes encoding_name(const Entry& entry);  // OBJECT ENCODING

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "executor/client_memory.h"
 #include "loop/tls.h"
 #include "net/loop_thread.h"
 
@@ -119,16 +120,22 @@ void Connection::flush() {
   if (output.is_cut()) return close_over_limit();
   if (log_needs != 0 && (loop_.executor().lease_waits().hold(*this) ||
                          loop_.executor().disk_waits().hold(*this))) [[unlikely]]
-    return output.detach_from_arena();
+    return keep_unwritten();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
   if (stream_.closing()) return output.clear();  // writing failed; what is left lies in the arena
   if (stream_.awaits_writable()) {
-    output.detach_from_arena();
+    keep_unwritten();
     return check_output_limits();
   }
   over_soft_ms_ = 0;
   if (closing || done()) return finish();
   resume_if_drained();
+}
+
+// What has not left must outlive the turn's arena.
+void Connection::keep_unwritten() {
+  output.detach_from_arena();
+  if (output.is_cut()) close_over_limit();
 }
 
 // All replies have left.
@@ -154,10 +161,8 @@ void Connection::resume_if_drained() {
 
 void Connection::check_output_limits() {
   resume_if_drained();
-  const Options& options = loop_.executor().server().options.current();
-  const OutputLimit& limit =
-      subscribed() ? options.output_limit_pubsub : options.output_limit_normal;
-  const auto owed = static_cast<int64_t>(output.heap_bytes());
+  const OutputLimit& limit = output_limit_of(*this, loop_.executor().server().options.current());
+  const auto owed = static_cast<int64_t>(output.held_bytes());
   const bool over_hard = limit.hard > 0 && owed > limit.hard;
   bool over_soft = limit.soft > 0 && owed > limit.soft;
   if (over_soft) {
@@ -170,9 +175,10 @@ void Connection::check_output_limits() {
 }
 
 void Connection::close_over_limit() {
-  log::warning("net",
-               "client %s does not read: %lld bytes owed, above client-output-buffer-limit: closed",
-               info().address.c_str(), static_cast<long long>(output.heap_bytes()));
+  const bool lacks_memory = output.why_cut() == Output::Cut::kNoMemory;
+  log::warning("net", "client %s is closed: its replies %s owed_bytes=%zu", info().address.c_str(),
+               lacks_memory ? "get no more memory" : "exceed client-output-buffer-limit",
+               output.held_bytes());
   loop_.executor().counters().output_buffer_limit_disconnections.add();
   close();
   output.clear();
@@ -210,6 +216,7 @@ void Connection::on_waiting() {
 
 // What is pushed may tell of a change that is not on disk yet, or not on the backups.
 void Connection::on_pushed() {
+  output.set_limit(output_bytes_max(*this, loop_.executor().server().options.current()));
   loop_.executor().disk_waits().await_all_changes(*this);
   loop_.executor().touch(*this);
 }

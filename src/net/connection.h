@@ -54,6 +54,7 @@ class Connection final : private Stream::Owner, public Session {
 
   bool done() const;
   bool write_some();
+  void keep_unwritten();
   void finish();
   void close_over_limit();
   void resume_if_drained();

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 #include "memory/discarded.h"
+#include "memory/process_memory.h"
 
 namespace cobnut {
 namespace {
@@ -13,13 +15,45 @@ namespace {
 constexpr size_t kArenaLeast = 512;  // bytes: do not start in the last crumbs of an arena block
 constexpr size_t kHeapLeast =
     512;  // bytes: smallest heap block, a reply of a command that ran elsewhere
-constexpr size_t kHeapUsual = 64 * 1024;  // bytes: heap blocks double up to this
+constexpr size_t kHeapUsual = 64 * 1024;   // bytes: heap blocks double up to this
+constexpr size_t kMappedLeast = 4 << 20;   // bytes: smallest block of a long output
+constexpr size_t kAlwaysSpared = 1 << 20;  // bytes: a shorter output takes what memory is left
 constexpr size_t kHeader = sizeof(Output::Segment);
 static_assert(kHeader % alignof(Output::Segment) == 0);
 static_assert(Output::kArenaReplyMax + kHeader + alignof(Output::Segment) < Arena::kBlockBytes);
 
 // A block that is given back in slices.
 bool is_long(size_t bytes) { return bytes > DiscardedBlocks::kSliceBytes; }
+
+// Asks the system once for every few MiB that the outputs of this thread take.
+bool is_spared(size_t bytes) {
+  static thread_local size_t unasked = 0;
+  if (unasked + bytes < kMappedLeast) {
+    unasked += bytes;
+    return true;
+  }
+  const bool spared = can_spare_memory(bytes);
+  if (spared) unasked = 0;
+  return spared;
+}
+
+size_t block_bytes(const Output::Segment* segment) {
+  return static_cast<size_t>(segment->limit - reinterpret_cast<const char*>(segment));
+}
+
+// A long block is freed in slices, later.
+void free_segment(Output::Segment* segment) {
+  if (!segment->heap) return;
+  auto* const block = reinterpret_cast<char*>(segment);
+  const size_t bytes = block_bytes(segment);
+  is_long(bytes) ? discarded_blocks().add(block, bytes) : free(block);
+}
+
+void free_segment_now(Output::Segment* segment) {
+  if (!segment->heap || !is_long(block_bytes(segment))) return free_segment(segment);
+  large_allocator(AllocatorKind::kPooled)
+      .release(reinterpret_cast<char*>(segment), block_bytes(segment));
+}
 
 char* align(char* at) {
   constexpr uintptr_t kMask = alignof(Output::Segment) - 1;
@@ -37,6 +71,7 @@ void Output::open(Arena* arena) {
   ASSERT(!is_open_);
   is_open_ = true;
   arena_ = arena;
+  if (is_cut()) return;
   if (tail_ != nullptr && tail_->heap && (arena == nullptr || bytes_ >= kArenaShare) &&
       room(tail_) > 0) {
     write_into(tail_, tail_->data + tail_->size, tail_->limit);
@@ -56,14 +91,18 @@ void Output::close() {
 void Output::append(Bytes bytes) {
   if (bytes.empty()) return;
   char* to = reserve(bytes.size());
+  if (to == nullptr) return;
   memcpy(to, bytes.data(), bytes.size());
   commit(to + bytes.size());
 }
 
 char* Output::refill(size_t n) {
   ASSERT(is_open_);
+  if (is_cut()) return nullptr;
   finish_segment();
   start_segment(n);
+  // The refused bytes count too. So the client stalls, and the rest of its pipeline does not run.
+  if (is_cut()) bytes_ += n;
   return cursor_;
 }
 
@@ -87,16 +126,20 @@ void Output::start_segment(size_t least) {
     write_into(segment, data, data + size);
     return;
   }
-  size_t capacity = least;  // exactly one large reply
-  if (least <= kArenaReplyMax) {
-    const size_t last =
-        tail_ != nullptr && tail_->heap ? static_cast<size_t>(tail_->limit - tail_->data) : 0;
-    const size_t usual =
-        arena_ != nullptr ? kHeapUsual : std::clamp(last * 2, kHeapLeast, kHeapUsual);
-    capacity = std::max(least, usual - kHeader);
-  }
-  Segment* segment = new_heap_segment(capacity);
+  if (bytes_ + least > limit_) return cut(Cut::kOverLimit);
+  Segment* segment = new_heap_segment(capacity_for(least));
+  if (segment == nullptr) return cut(Cut::kNoMemory);
   write_into(segment, segment->data, segment->limit);
+}
+
+size_t Output::capacity_for(size_t least) const {
+  if (bytes_ >= kLongOutput) return std::max(least, kMappedLeast - kHeader);
+  if (least > kArenaReplyMax) return least;  // exactly one large reply
+  const size_t last =
+      tail_ != nullptr && tail_->heap ? static_cast<size_t>(tail_->limit - tail_->data) : 0;
+  const size_t usual =
+      arena_ != nullptr ? kHeapUsual : std::clamp(last * 2, kHeapLeast, kHeapUsual);
+  return std::max(least, usual - kHeader);
 }
 
 // What was written since the segment was opened becomes readable.
@@ -117,24 +160,17 @@ void Output::finish_segment() {
   if (!segment->heap) arena_->advance(end);
 }
 
+// nullptr: no memory.
 Output::Segment* Output::new_heap_segment(size_t capacity) {
   const size_t bytes = kHeader + capacity;
+  if (leaves_spare_ && bytes_ + bytes > kAlwaysSpared && !is_spared(bytes)) return nullptr;
   void* const block =
       is_long(bytes) ? large_allocator(AllocatorKind::kPooled).allocate(bytes) : malloc(bytes);
-  ASSERT(block != nullptr);
+  if (block == nullptr) return nullptr;
   auto* segment = static_cast<Segment*>(block);
   char* data = reinterpret_cast<char*>(segment) + kHeader;
   *segment = {nullptr, data, 0, data + capacity, true};
-  heap_bytes_ += kHeader + capacity;
   return segment;
-}
-
-void Output::free_segment(Segment* segment) {
-  if (!segment->heap) return;
-  auto* const block = reinterpret_cast<char*>(segment);
-  const auto bytes = static_cast<size_t>(segment->limit - block);
-  heap_bytes_ -= bytes;
-  is_long(bytes) ? discarded_blocks().add(block, bytes) : free(block);
 }
 
 void Output::link(Segment* segment) {
@@ -177,6 +213,10 @@ void Output::detach_from_arena() {
     Segment* end = next;
     for (; end != nullptr && !end->heap; end = end->next) size += end->size;
     Segment* copy = new_heap_segment(size);
+    if (copy == nullptr) {
+      (tail_ != nullptr ? tail_->next : head_) = next;  // so that the rest is freed too
+      return cut(Cut::kNoMemory);
+    }
     for (; next != end; next = next->next) {
       memcpy(copy->data + copy->size, next->data, next->size);
       copy->size += next->size;
@@ -185,55 +225,83 @@ void Output::detach_from_arena() {
   }
 }
 
+// Takes all segments out, also one that is open, and returns the first.
+Output::Segment* Output::detach_segments() {
+  Segment* first = std::exchange(head_, nullptr);
+  if (open_ != nullptr && open_ != tail_) {
+    open_->next = first;
+    first = open_;
+  }
+  open_ = tail_ = nullptr;
+  cursor_ = end_ = start_ = nullptr;
+  return first;
+}
+
 void Output::clear() {
-  if (open_ != nullptr) {
-    if (open_ == tail_ || open_->heap) {
-      if (open_ != tail_) free_segment(open_);
-      open_ = nullptr;
-      cursor_ = end_ = start_ = nullptr;
-    } else {
-      cursor_ = start_;  // its place in the arena is still free
-    }
-  }
-  while (head_ != nullptr) {
-    Segment* first = head_;
-    head_ = first->next;
-    free_segment(first);
-  }
-  tail_ = nullptr;
+  for (Segment* next = detach_segments(); next != nullptr;)
+    free_segment(std::exchange(next, next->next));
   bytes_ = 0;
+  cut_ = Cut::kNo;
+}
+
+// The memory is freed at once, because the rest of a transaction may need it.
+[[gnu::cold]] void Output::cut(Cut why) {
+  if (is_cut()) return;
+  cut_ = why;
+  bytes_ = written();
+  for (Segment* next = detach_segments(); next != nullptr;)
+    free_segment_now(std::exchange(next, next->next));
 }
 
 void Output::take(Output& other) {
   ASSERT(!is_open_ && !other.is_open_ && this != &other);
-  while (other.head_ != nullptr) {
+  if (other.is_cut()) {
+    cut(other.cut_);
+    bytes_ += other.bytes_;
+  }
+  while (other.head_ != nullptr && !is_cut()) {
     Segment* first = other.head_;
     other.head_ = first->next;
     const bool fits = tail_ != nullptr && tail_->heap && room(tail_) >= first->size;
     if (!first->heap || (fits && first->size <= kHeapLeast)) {
       append_closed({first->data, first->size});
-      other.free_segment(first);
+      free_segment(first);
       continue;
     }
-    const auto held = static_cast<size_t>(first->limit - reinterpret_cast<char*>(first));
-    other.heap_bytes_ -= held;
-    heap_bytes_ += held;
     bytes_ += first->size;
     link(first);
   }
-  other.tail_ = nullptr;
-  other.bytes_ = 0;
-  is_cut_ |= other.is_cut_;
+  other.clear();
 }
 
 // Copies to the heap, after everything else.
 void Output::append_closed(Bytes bytes) {
   if (tail_ == nullptr || !tail_->heap || room(tail_) < bytes.size()) {
-    link(new_heap_segment(std::max(bytes.size(), kHeapLeast - kHeader)));
+    Segment* const added = new_heap_segment(std::max(bytes.size(), kHeapLeast - kHeader));
+    if (added == nullptr) return cut(Cut::kNoMemory);
+    link(added);
   }
   memcpy(tail_->data + tail_->size, bytes.data(), bytes.size());
   tail_->size += bytes.size();
   bytes_ += bytes.size();
+}
+
+// Each segment is freed when it is copied, so the bytes are resident only once.
+void Output::join() {
+  ASSERT(!is_open_);
+  Segment* const whole = new_heap_segment(bytes_);
+  if (whole == nullptr) return cut(Cut::kNoMemory);
+  for (Segment* next = detach_segments(); next != nullptr;) {
+    memcpy(whole->data + whole->size, next->data, next->size);
+    whole->size += next->size;
+    free_segment_now(std::exchange(next, next->next));
+  }
+  link(whole);
+}
+
+size_t Output::held_bytes() const {
+  if (head_ == nullptr || !head_->heap) return bytes_;
+  return bytes_ + static_cast<size_t>(head_->data - reinterpret_cast<const char*>(head_ + 1));
 }
 
 }  // namespace cobnut

@@ -3,6 +3,11 @@
 // connection takes over afterwards. Small replies lie in the turn's arena, one after another; large
 // ones, and all beyond kArenaShare, lie in heap blocks. Owner: the loop of the connection, or the
 // thread that runs the command elsewhere.
+//
+// An output that would grow beyond its limit, or that gets no memory, is cut: it frees what it has,
+// and ignores what is written to it. The command does not notice, so a transaction or a script
+// still runs whole. The client is disconnected afterwards. Both are checked only when a new heap
+// block is needed.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +26,12 @@ class Output {
   // Bytes that one output may have in the arena: one block of it. The rest goes into heap blocks,
   // so that the other connections of the turn still find room in the arena.
   static constexpr size_t kArenaShare = Arena::kBlockBytes;
+  // Bytes. From here on, each block is a memory mapping. The heap would keep the addresses of freed
+  // blocks, and under `ulimit -v` the keys could never use them again.
+  static constexpr size_t kLongOutput = 16 << 20;
+  static constexpr size_t kNoLimit = SIZE_MAX;
+
+  enum class Cut : uint8_t { kNo, kOverLimit, kNoMemory };
 
   Output() = default;
   Output(const Output&) = delete;
@@ -34,13 +45,25 @@ class Output {
   void close();
   bool is_open() const { return is_open_; }
   // At least n writable bytes; commit() takes the first of them. n beyond the window: a new
-  // segment. REQUIRES: open.
+  // segment. nullptr: the output is cut. REQUIRES: open, n > 0.
   char* reserve(size_t n) {
-    if (__builtin_expect(static_cast<size_t>(end_ - cursor_) >= n, 1)) return cursor_;
-    return refill(n);
+    if (__builtin_expect(static_cast<size_t>(end_ - cursor_) < n, 0)) return refill(n);
+    if (cursor_ == nullptr) __builtin_unreachable();  // removes the caller's check from this path
+    return cursor_;
   }
   void commit(const char* to) { cursor_ = const_cast<char*>(to); }
   void append(Bytes bytes);
+
+  // For an output whose size a client decides: it may have so many bytes, or kNoLimit. It also
+  // leaves the rest of the process some memory (memory/process_memory.h).
+  void set_limit(size_t bytes) {
+    limit_ = bytes;
+    leaves_spare_ = true;
+  }
+  // The reply cannot be completed. bytes() and written() stay as they are.
+  void cut(Cut why = Cut::kNoMemory);
+  bool is_cut() const { return cut_ != Cut::kNo; }
+  Cut why_cut() const { return cut_; }
 
   // Reading, when closed: what is not yet written to the socket. No segment is empty.
   struct Segment {
@@ -56,22 +79,27 @@ class Output {
   bool empty() const { return head_ == nullptr; }
   void consume(size_t n);    // the first n bytes were written
   void detach_from_arena();  // copies what lies in the arena to the heap: before the arena is reset
-  void clear();              // forgets all, also what was written since open()
+  void clear();              // forgets all, also what was written since open(), and a cut
   // Appends all of `other`'s bytes; heap segments change hands (small ones may be copied), others
   // are copied. Both closed.
   void take(Output& other);
-  // What is in heap segments: for client-output-buffer-limit.
-  size_t heap_bytes() const { return heap_bytes_; }
-  // The current reply is cut short, so its client must be disconnected.
-  void cut() { is_cut_ = true; }
-  bool is_cut() const { return is_cut_; }
+  // All bytes in one piece, which lives until the output changes. Empty if the output is cut.
+  Bytes joined() {
+    if (head_ != tail_) join();
+    return head_ == nullptr ? Bytes() : Bytes(head_->data, head_->size);
+  }
+  // bytes(), and those that have left a block which is not freed yet: for
+  // client-output-buffer-limit.
+  size_t held_bytes() const;
 
  private:
   char* refill(size_t n);
   void start_segment(size_t least);
   void finish_segment();
   Segment* new_heap_segment(size_t capacity);
-  void free_segment(Segment* segment);
+  size_t capacity_for(size_t least) const;
+  void join();
+  Segment* detach_segments();
   void link(Segment* segment);
   void append_closed(Bytes bytes);
   void write_into(Segment* segment, char* begin, char* end);
@@ -88,12 +116,13 @@ class Output {
   Segment* open_ = nullptr;  // being written: tail_, which grows, or one that is not linked yet
   Arena* arena_ = nullptr;
   bool is_open_ = false;
-  bool is_cut_ = false;
+  bool leaves_spare_ = false;
+  Cut cut_ = Cut::kNo;
 
   Segment* head_ = nullptr;
   Segment* tail_ = nullptr;
   size_t bytes_ = 0;
-  size_t heap_bytes_ = 0;
+  size_t limit_ = kNoLimit;
 };
 
 }  // namespace cobnut

@@ -68,6 +68,7 @@ void Reply::keep_error_code(Bytes text) {
 void Reply::error(Bytes text) {
   keep_error_code(text);
   char* to = out_.reserve(text.size() + 3);
+  if (to == nullptr) return;
   *to++ = '-';
   put(to, text);
   blank_line_breaks(to, text.size());
@@ -105,6 +106,7 @@ void Reply::bulk_integer(int64_t value) {
 void Reply::big_number(Bytes digits) {
   if (resp_ == 2) return bulk(digits);
   char* to = out_.reserve(digits.size() + 3);
+  if (to == nullptr) return;
   *to++ = '(';
   out_.commit(line_end(put(to, digits)));
 }
@@ -122,6 +124,7 @@ void Reply::real(double value) {
 void Reply::real_text(Bytes text) {
   if (resp_ == 2) return bulk(text);
   char* to = out_.reserve(text.size() + 3);
+  if (to == nullptr) return;
   *to++ = ',';
   out_.commit(line_end(put(to, text)));
 }
@@ -129,6 +132,7 @@ void Reply::real_text(Bytes text) {
 void Reply::verbatim(Bytes text, const char extension[3]) {
   if (resp_ == 2) return bulk(text);
   char* to = out_.reserve(text.size() + 4 + 1 + kDigitsMax + 2 + 2);
+  if (to == nullptr) return;
   *to++ = '=';
   to = line_end(put_unsigned(to, text.size() + 4));
   memcpy(to, extension, 3);

@@ -1,6 +1,6 @@
 // Writes one reply into an Output. Commands need not know whether the client speaks RESP2 or RESP3:
 // where these differ, as for null, maps and doubles, this class writes the right form. The forms
-// are those of Redis 7.0.15.
+// are those of Redis 7.0.15. Nothing is written to an output that is cut.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@ class Reply {
 
   void simple(Bytes text) {  // +text; REQUIRES: no line break in it
     char* to = out_.reserve(text.size() + 3);
+    if (to == nullptr) return;
     *to++ = '+';
     out_.commit(line_end(put(to, text)));
   }
@@ -39,11 +40,13 @@ class Reply {
   void error_format(const char* format, ...) __attribute__((format(printf, 2, 3)));
   void integer(int64_t value) {  // :n
     char* to = out_.reserve(1 + kDigitsMax + 2);
+    if (to == nullptr) return;
     *to++ = ':';
     out_.commit(line_end(put_signed(to, value)));
   }
   void bulk(Bytes bytes) {  // $n
     char* to = out_.reserve(bytes.size() + 1 + kDigitsMax + 2 + 2);
+    if (to == nullptr) return;
     *to++ = '$';
     to = line_end(put_unsigned(to, bytes.size()));
     out_.commit(line_end(put(to, bytes)));
@@ -99,10 +102,12 @@ class Reply {
   static char* put_digits(char* to, uint64_t value);
   void raw(Bytes bytes) {  // a few bytes
     char* to = out_.reserve(bytes.size());
+    if (to == nullptr) return;
     out_.commit(put(to, bytes));
   }
   void header(char type, size_t count) {
     char* to = out_.reserve(1 + kDigitsMax + 2);
+    if (to == nullptr) return;
     *to++ = type;
     out_.commit(line_end(put_unsigned(to, count)));
   }

@@ -23,6 +23,13 @@ std::string text_of(const Output& out) {
   return text;
 }
 
+size_t heap_bytes(const Output& out) {
+  size_t bytes = 0;
+  for (auto* s = out.segments(); s != nullptr; s = s->next)
+    bytes += s->heap ? static_cast<size_t>(s->limit - reinterpret_cast<const char*>(s)) : 0;
+  return bytes;
+}
+
 template <typename Write>
 std::string reply(int resp, Write write) {
   Output out;
@@ -123,14 +130,14 @@ TEST_CASE("output: small replies share the arena's bytes, large ones get their o
   REQUIRE(out.segments() != nullptr);
   CHECK(out.segments()->next == nullptr);  // one piece although it was opened three times
   CHECK(!out.segments()->heap);
-  CHECK(out.heap_bytes() == 0);
+  CHECK(heap_bytes(out) == 0);
   out.open(&arena);
   const std::string large(100'000, 'x');
   Reply(out, 2).bulk(large);
   Reply(out, 2).ok();
   out.close();
-  CHECK(out.heap_bytes() > large.size());
-  CHECK(out.heap_bytes() < large.size() + 200);
+  CHECK(heap_bytes(out) > large.size());
+  CHECK(heap_bytes(out) < large.size() + 200);
   const std::string expected = "+OK\r\n+OK\r\n+OK\r\n$100000\r\n" + large + "\r\n+OK\r\n";
   CHECK(text_of(out) == expected);
   out.detach_from_arena();
@@ -141,7 +148,77 @@ TEST_CASE("output: small replies share the arena's bytes, large ones get their o
   CHECK(text_of(out) == expected.substr(50'003));
   out.consume(out.bytes());
   CHECK(out.empty());
-  CHECK(out.heap_bytes() == 0);
+  CHECK(heap_bytes(out) == 0);
+}
+
+TEST_CASE("output: beyond its limit it is cut, frees what it has, and ignores every reply") {
+  Arena arena;
+  for (Arena* const place : {&arena, static_cast<Arena*>(nullptr)}) {
+    for (const size_t size : {10u, 5000u, 100'000u, 2'000'000u}) {
+      constexpr size_t kLimit = 1 << 20;
+      Output out;
+      out.set_limit(kLimit);
+      out.open(place);
+      Reply reply(out, 3);
+      const std::string value(size, 'x');
+      for (size_t i = 0; i <= 2 * kLimit / size; i++) reply.bulk(value);
+      CHECK(out.why_cut() == Output::Cut::kOverLimit);
+      const size_t written = out.written();
+      CHECK(written > kLimit);
+      reply.ok();
+      reply.error("ERR text");
+      reply.integer(1);
+      reply.null();
+      reply.array(1);
+      reply.real(1.5);
+      reply.big_number("1");
+      reply.verbatim("text", "txt");
+      out.append("bytes");
+      out.close();
+      CHECK(reply.failed());
+      CHECK(out.empty());
+      CHECK(out.written() == written);
+    }
+  }
+}
+
+TEST_CASE("output: a cut passes to the output that takes it, and lasts until clear()") {
+  Output out, other;
+  const auto write_ok = [&] {
+    out.open(nullptr);
+    Reply(out, 2).ok();
+    out.close();
+  };
+  write_ok();
+  other.set_limit(Output::kNoLimit);
+  other.open(nullptr);
+  CHECK(other.reserve(size_t{1} << 60) == nullptr);
+  other.close();
+  out.take(other);
+  write_ok();
+  CHECK(out.why_cut() == Output::Cut::kNoMemory);
+  CHECK(out.empty());
+  out.clear();
+  write_ok();
+  CHECK(text_of(out) == "+OK\r\n");
+}
+
+TEST_CASE("output: a long one can be joined, and counts a block until all of it has left") {
+  Arena arena;
+  Output out;
+  std::string expected;
+  out.open(&arena);
+  for (size_t i = 0; expected.size() < Output::kLongOutput * 3 / 2; i++) {
+    const std::string piece(i * 7919 % 300'000, static_cast<char>('a' + i % 26));
+    out.append(piece);
+    expected += piece;
+  }
+  out.close();
+  CHECK((out.joined() == expected));
+  out.consume(expected.size() - 1);
+  CHECK(out.held_bytes() == expected.size());
+  out.consume(1);
+  CHECK(out.held_bytes() == 0);
 }
 
 TEST_CASE("output: an unused opening takes nothing") {
@@ -157,7 +234,7 @@ TEST_CASE("output: an unused opening takes nothing") {
   out.reserve(10);
   out.close();
   CHECK(out.empty());
-  CHECK(out.heap_bytes() == 0);
+  CHECK(heap_bytes(out) == 0);
 }
 
 TEST_CASE("output: much in one turn leaves the arena to others") {
@@ -218,7 +295,7 @@ TEST_CASE("output: random use keeps every byte in order") {
           out.take(other);
           CHECK(other.empty());
           CHECK(other.bytes() == 0);
-          CHECK(other.heap_bytes() == 0);
+          CHECK(heap_bytes(other) == 0);
           expected += more;
           break;
         }
@@ -237,7 +314,7 @@ TEST_CASE("output: random use keeps every byte in order") {
     }
     if (random() % 2) {
       out.clear();
-      CHECK(out.heap_bytes() == 0);
+      CHECK(heap_bytes(out) == 0);
     }
   }
 }

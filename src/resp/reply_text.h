@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/assert.h"
 #include "resp/reply.h"
 
 namespace cobnut {
@@ -14,6 +15,7 @@ std::string reply_text(int resp, const Write& write) {
   Reply reply(output, resp);
   write(reply);
   output.close();
+  ASSERT(!output.is_cut());  // without memory for the reply there is none for its copy either
   std::string text;
   text.reserve(output.bytes());
   for (const Output::Segment* s = output.segments(); s != nullptr; s = s->next)

@@ -1,0 +1,57 @@
+#include "memory/process_memory.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/machine_memory.h"
+#include "base/numbers.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kSpareAddresses = 64 << 20;  // bytes
+constexpr uint64_t kSpareShare = 64;          // 1/64 of the machine's or the container's memory
+
+struct Resident {  // bytes
+  size_t all = 0;
+  size_t of_files = 0;  // the kernel can take these back
+};
+
+Resident read_resident() {
+  static const int statm = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  char line[128];  // numbers of pages: mapped, resident, resident of files, and others
+  const ssize_t length = pread(statm, line, sizeof line, 0);
+  if (length <= 0) return {};
+  Bytes rest(line, static_cast<size_t>(length));
+  const auto next = [&] {
+    rest.remove_prefix(rest.find(' ') + 1);
+    const uint64_t pages = parse_uint(rest.substr(0, rest.find(' '))).value_or(0);
+    return pages * static_cast<size_t>(getpagesize());
+  };
+  return {.all = next(), .of_files = next()};
+}
+
+bool can_map(size_t bytes) {
+  void* const mapped =
+      mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mapped == MAP_FAILED) return false;
+  munmap(mapped, bytes);
+  return true;
+}
+
+}  // namespace
+
+size_t resident_bytes() { return read_resident().all; }
+
+bool can_spare_memory(size_t bytes) {
+  static const uint64_t available = available_memory();
+  const Resident resident = read_resident();
+  return resident.all - resident.of_files + bytes <= available - available / kSpareShare &&
+         can_map(bytes + kSpareAddresses);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,17 @@
+// What the process as a whole has of the system's memory, and whether it can get more. Any thread.
+#pragma once
+
+#include <cstddef>
+
+namespace cobnut {
+
+// 0: the system does not tell. One system call: the file that it reads stays open.
+size_t resident_bytes();
+
+// Whether the process can take so many more bytes, and still has some to spare. Most allocations
+// end the process when they fail, so a long reply must fail before them. This heeds the limits at
+// which allocations fail, such as `ulimit -v`. It also heeds the memory of the machine or the
+// container, at which the kernel kills the process instead. Three system calls.
+bool can_spare_memory(size_t bytes);
+
+}  // namespace cobnut
