@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "command/table.h"
 #include "executor/call.h"
+#include "executor/client_memory.h"
 #include "executor/key_waits.h"
 #include "executor/log_needs.h"
 #include "executor/multi.h"
@@ -320,6 +321,7 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
     return run_transaction(request);
   close_output();
   Output reply;
+  reply.set_limit(reply_bytes_max(session, server_.options.current()));
   reply.open(nullptr);
   if (!refused.empty()) {
     refuse(request, refused, reply);
@@ -550,6 +552,7 @@ void Executor::wait_for(Session& session, const Request& request, std::span<Shar
 void Executor::open_output(Session& session) {
   if (writing_ == &session) return;
   close_output();
+  session.output.set_limit(output_bytes_max(session, server_.options.current()));
   session.output.open(&arena_);
   writing_ = &session;
 }

@@ -11,6 +11,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "executor/call.h"
+#include "executor/client_memory.h"
 #include "executor/executor.h"
 #include "executor/redirects.h"
 
@@ -72,6 +73,7 @@ class Served final : public Message {
   // REQUIRES: the client is claimed.
   void take(Server& server, const Call::Held& held, size_t key) {
     if (server.cluster.enabled()) forfeits_ = server.cluster.forfeits.load();
+    output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->words.args()};
     Client client = wait_->client;

@@ -7,6 +7,7 @@
 #include "command/effects.h"
 #include "command/table.h"
 #include "executor/call.h"
+#include "executor/client_memory.h"
 #include "executor/held_shards.h"
 #include "executor/key_waits.h"
 #include "executor/log_needs.h"
@@ -38,7 +39,9 @@ Completion::Completion(Executor& home, const Request& request)
       session_(*request.session),
       spec_(request.spec),
       words_(request.args),
-      place_(home.queued().insert(home.queued().end(), this)) {}
+      place_(home.queued().insert(home.queued().end(), this)) {
+  output_.set_limit(reply_bytes_max(session_, home.server().options.current()));
+}
 
 std::vector<uint32_t> Completion::missing(const Server& server,
                                           std::span<Shard* const> shards) const {
