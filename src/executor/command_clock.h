@@ -70,6 +70,7 @@ class CommandClock {
   void show_to_monitors(const Request& request, bool in_script = false);
   // Sends what MONITOR shows of the commands since the last call. REQUIRES: no shard is held.
   void publish_monitor_lines();
+  size_t unpublished_monitor_bytes() const { return monitor_lines_.size(); }
 
  private:
   uint64_t lap_ns();

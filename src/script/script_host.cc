@@ -13,6 +13,7 @@
 #include "executor/access_check.h"
 #include "executor/call.h"
 #include "executor/executor.h"
+#include "script/interpreter.h"
 
 namespace cobnut {
 namespace {
@@ -23,6 +24,10 @@ struct Replies {
   Output output;
   bool taken = false;
 };
+thread_local Replies script_replies;
+
+constexpr Bytes kNoMemoryForReply = "-ERR not enough memory for the reply of this command\r\n";
+constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects before it rests
 
 }  // namespace
 
@@ -37,6 +42,7 @@ CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript&
 }
 
 CommandHost::~CommandHost() {
+  if (!script_replies.taken) script_replies.output.clear();
   if (cx_.keys.effects() != nullptr) cx_.keys.effects()->end_transaction();
   if (is_busy_) cx_.server.pause.end_busy(is_function());
   if (session_.client.db != db_) session_.select(db_);
@@ -71,25 +77,31 @@ bool CommandHost::is_ended_by_stop() const {
 }
 
 Bytes CommandHost::call(std::span<const Bytes> words, int resp) {
+  let_messages_leave();
   // A script may call another one if DEBUG allows it, while its own output is open.
-  static thread_local Replies replies;
-  Output heap;
+  Replies& replies = script_replies;
   const bool is_outermost = !std::exchange(replies.taken, true);
-  Output& output = is_outermost ? replies.output : heap;
-  if (is_outermost) {
-    output.clear();
-    replies.arena.reset();
-  }
+  Output& output = is_outermost ? replies.output : nested_reply_;
+  output.clear();
+  if (is_outermost) replies.arena.reset();
+  output.set_limit(Interpreter::kMemoryMax);  // Lua could not take a longer reply
   output.open(is_outermost ? &replies.arena : nullptr);
   call_into(output, words, resp);
   output.close();
   if (is_outermost) replies.taken = false;
-  const Output::Segment* const first = output.segments();
-  if (is_outermost && first != nullptr && first->next == nullptr) return {first->data, first->size};
-  long_reply_.clear();
-  for (const Output::Segment* s = first; s != nullptr; s = s->next)
-    long_reply_.append(s->data, s->size);
-  return long_reply_;
+  const Bytes reply = output.joined();
+  return output.is_cut() ? kNoMemoryForReply : reply;
+}
+
+// A script can make messages and lines for MONITOR without end. Its loop passes them on while it
+// rests, and then client-output-buffer-limit bounds them.
+void CommandHost::let_messages_leave() const {
+  Executor* const home = session_.info().executor;
+  const bool are_many =
+      cx_.server.channels.is_full() ||
+      (home != nullptr && home->clock().unpublished_monitor_bytes() > kMonitorLinesMax);
+  if (are_many && Fiber::is_on_one()) [[unlikely]]
+    Fiber::rest();
 }
 
 // A script often calls several commands with one key.

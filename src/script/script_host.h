@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <string>
 #include <vector>
 
 #include "command/command.h"
@@ -31,6 +30,7 @@ class CommandHost final : public ScriptHost {
  private:
   bool is_ended_by_stop() const;
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
+  void let_messages_leave() const;
   void call_into(Output& output, std::span<const Bytes> words, int resp);
   Args args_of(const CommandSpec* spec, std::span<const Bytes> words);
   Position position_of(Bytes key);
@@ -49,7 +49,7 @@ class CommandHost final : public ScriptHost {
   char last_key_[64];                 // of the commands that it has called, and its position
   size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet
   Position last_position_ = 0;
-  std::string long_reply_;  // one that did not lie in one piece
+  Output nested_reply_;  // if another script has called this one
 };
 
 }  // namespace cobnut
