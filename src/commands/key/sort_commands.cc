@@ -206,8 +206,10 @@ bool Sorting::weigh() {
   for (SortElement& element : elements_) {
     const auto weigh_by = [&](Bytes weight) {
       element.has_weight = true;
+      // Only digits lie in a buffer. A copy of each weight would multiply a long one that many
+      // elements share.
       if (alpha_)
-        element.weight = kept(weight);
+        element.weight = weight.size() <= kIntTextMax ? kept(weight) : weight;
       else
         numbers &= score_of(weight, &element.score);
     };
