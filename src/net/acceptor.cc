@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "loop/descriptor_budget.h"
 #include "loop/sockets.h"
 
 namespace cobnut {
@@ -204,7 +205,8 @@ void Acceptor::admit(int fd, bool unix_socket, bool tls) {
     total += loop->connections();
     if (loop->connections() < least->connections()) least = loop.get();
   }
-  if (total >= static_cast<size_t>(options.maxclients)) return refuse(fd, tls ? "" : kTooManyText);
+  if (total >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd))
+    return refuse(fd, tls ? "" : kTooManyText);
   Peer peer = peer_of(fd, unix_socket);
   const bool is_denied =
       !peer.loopback && options.protected_mode && !server_.users.default_needs_password();

@@ -4,27 +4,44 @@
 
 #include <algorithm>
 
+#include "cluster/runtime/bus_sockets.h"
+#include "http/http_port.h"
+#include "loop/descriptor_budget.h"
+
 namespace cobnut {
 namespace {
 
 // libuv opens these for each loop: an epoll, an event, and both ends of the pipe for signals.
 constexpr rlim_t kDescriptorsPerLoop = 4;
-// Terminal and listeners take about 10. The others are kept back for files: logs, dump.rdb, the
-// configuration.
-constexpr rlim_t kDescriptorsBeside = 64;
+// The terminal, the listeners, and the loops of replication and of the cluster.
+constexpr rlim_t kDescriptorsOfProcess = 32;
+// Links to replicas and to the master, of slot migrations and of MIGRATE.
+constexpr rlim_t kDescriptorsForPeers = 64;
+
+rlim_t other_connections(const Options& options) {
+  return kDescriptorsForPeers + (options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0) +
+         (options.http_port != 0 ? http::HttpPort::kConnectionsMax : 0);
+}
+
+// Returns the soft limit afterwards.
+rlim_t raise_descriptor_limit(rlim_t needed) {
+  rlimit limit;
+  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < needed) {
+    limit.rlim_cur = std::min(needed, limit.rlim_max);  // RLIM_INFINITY is the largest number
+    setrlimit(RLIMIT_NOFILE, &limit);
+  }
+  return descriptor_limit();
+}
 
 }  // namespace
 
-int64_t room_for_clients(int64_t wanted, size_t threads) {
-  const rlim_t beside = kDescriptorsBeside + kDescriptorsPerLoop * threads;
-  const rlim_t needed = static_cast<rlim_t>(wanted) + beside;
-  rlimit limit;
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) return wanted;
-  rlimit raised = limit;
-  raised.rlim_cur = std::min(needed, limit.rlim_max);  // RLIM_INFINITY is the largest number
-  if (setrlimit(RLIMIT_NOFILE, &raised) != 0) raised = limit;
-  if (raised.rlim_cur >= needed) return wanted;
-  return raised.rlim_cur > beside ? static_cast<int64_t>(raised.rlim_cur - beside) : 0;
+int64_t room_for_clients(const Options& options, size_t threads) {
+  const rlim_t own = kDescriptorsOfProcess + kDescriptorsForFiles + kDescriptorsPerLoop * threads;
+  const auto wanted = static_cast<rlim_t>(options.maxclients);
+  const rlim_t others = other_connections(options);
+  const rlim_t limit = raise_descriptor_limit(own + others + wanted);
+  const rlim_t room = limit - std::min(limit, own);
+  return static_cast<int64_t>(std::min(wanted, room - std::min(others, room / 4)));
 }
 
 }  // namespace cobnut

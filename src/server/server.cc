@@ -91,9 +91,7 @@ struct Services {
 
 // Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
 Status fit_descriptors(Options& options, size_t threads) {
-  const int64_t links = options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0;
-  const int64_t http = options.http_port != 0 ? http::HttpPort::kConnectionsMax : 0;
-  const int64_t room = room_for_clients(options.maxclients + links + http, threads);
+  const int64_t room = room_for_clients(options, threads);
   if (room >= options.maxclients) return Ok{};
   if (room == 0)
     return Error{"the limit of open files is too low for " + std::to_string(threads) +
@@ -123,7 +121,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   if (!after.cluster_seeds.empty() && !after.cluster_enabled)
     return config_set_failed("cluster-seeds", kSeedsNeedCluster);
   if (after.maxclients > before.maxclients) {
-    const int64_t room = room_for_clients(after.maxclients, threads);
+    const int64_t room = room_for_clients(after, threads);
     if (room < after.maxclients) {
       return config_set_failed("maxclients",
                                "The operating system is not able to handle the specified number of "

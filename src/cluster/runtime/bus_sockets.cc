@@ -2,11 +2,13 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
 #include "base/log.h"
 #include "loop/connect.h"
+#include "loop/descriptor_budget.h"
 #include "loop/sockets.h"
 #include "loop/tls.h"
 
@@ -16,6 +18,9 @@ namespace {
 constexpr int64_t kWarningPeriodMs = 60'000;
 constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
 constexpr int64_t kLookupConnectMs = 5000;
+
+// So few that they leave descriptors to nodes and clients (server/descriptors.h).
+size_t silent_links_max() { return std::min(descriptor_limit() / 16, BusSockets::kLinksMax / 4); }
 
 // "::1" of "[::1]:7001". Empty: the peer has gone already.
 std::string ip_of(const std::string& address) {
@@ -52,12 +57,22 @@ void BusSockets::stop() {
 void BusSockets::on_accept(int fd, bool) {
   const Peer peer = peer_of(fd, false);
   const std::string ip = ip_of(peer.address);
-  if (links_.size() < kLinksMax && !ip.empty())
+  const bool fits = fits_descriptor_budget(fd);
+  if (!fits || silent_.size() >= silent_links_max()) close_oldest_silent();
+  if (fits && links_.size() < kLinksMax && !ip.empty())
     return add(state_.accept(ip, ip_of(peer.local_address)),
                with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false);
   ::close(fd);
-  if (!ip.empty() && may_warn())
-    log::warning("cluster", "the bus has %zu links, so it refuses %s", links_.size(), ip.c_str());
+  if (ip.empty() || !may_warn()) return;
+  log::warning("cluster", "the bus refuses %s: %s links=%zu", ip.c_str(),
+               fits ? "it has too many links" : "no file descriptor is left, see ulimit -n",
+               links_.size());
+}
+
+void BusSockets::close_oldest_silent() {
+  if (silent_.empty()) return;
+  fail(silent_.extract(silent_.begin()).value(),
+       "it has sent no message, and a newer one needs room");
 }
 
 void BusSockets::on_accept_error(int error) {
@@ -102,6 +117,7 @@ void BusSockets::add(LinkId id, ConnectedSocket socket, bool is_outgoing) {
   auto link = std::make_unique<BusLink>(home, id, is_outgoing);
   if (!link->open(loop_, std::move(socket))) return state_.step(input::Closed{id});
   links_.emplace(id, std::move(link));
+  if (!is_outgoing) silent_.insert(id);
   facts_changed_ = true;
 }
 
@@ -128,8 +144,15 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
   facts_changed_ = true;
 }
 
+void BusSockets::on_closed(BusLink& link) {
+  const LinkId id = link.id();
+  silent_.erase(id);
+  links_.erase(id);
+}
+
 void BusSockets::on_message(BusLink& link, Bytes raw) {
   if (raw.empty()) return state_.step(input::Received{link.id(), nullptr});
+  silent_.erase(link.id());
   if (postponed_.empty() && take(link, raw)) return;
   postponed_.emplace_back(link.id(), raw);
   rest(link);

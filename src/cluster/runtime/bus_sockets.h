@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -56,8 +57,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void on_connected(BusLink& link) override { state_.step(input::Connected{link.id()}); }
   void on_message(BusLink& link, Bytes raw) override;
   void on_broken(BusLink& link, const char* why) override;
-  void on_closed(BusLink& link) override { links_.erase(link.id()); }
+  void on_closed(BusLink& link) override;
 
+  void close_oldest_silent();
   void add_outgoing(const action::Connect& to, Result<int> fd);
   void add(LinkId id, ConnectedSocket socket, bool is_outgoing);
   BusLink* find(LinkId id);  // nullptr: it is closed
@@ -74,6 +76,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   LinkRules rules_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
+  // Incoming links without a message so far, the oldest first. A node speaks at once, so these are
+  // handshakes or strangers. They make room for newer links.
+  std::set<LinkId> silent_;
   std::map<LinkId, Lookup> lookups_;
   // Messages that came during a transaction. Their links rest, so it is one read of each at most.
   std::deque<std::pair<LinkId, std::string>> postponed_;
