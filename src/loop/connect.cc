@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "base/clock.h"
+#include "loop/descriptor_budget.h"
 
 namespace cobnut {
 namespace {
@@ -45,7 +46,8 @@ bool bind_to(int socket, const std::string& from, int family) {
 int connecting_socket(const addrinfo& to, const std::string& from) {
   const int fd = socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -1;
-  if (bind_to(fd, from, to.ai_family) &&
+  errno = EMFILE;  // if it does not fit
+  if (fits_descriptor_budget(fd) && bind_to(fd, from, to.ai_family) &&
       (connect(fd, to.ai_addr, to.ai_addrlen) == 0 || errno == EINPROGRESS))
     return fd;
   const int error = errno;
