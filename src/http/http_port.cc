@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "http/site.h"
+#include "loop/descriptor_budget.h"
 #include "loop/sockets.h"
 
 namespace cobnut::http {
@@ -178,7 +179,9 @@ void HttpPort::Daemon::accept_from(int listener) {
   auto* const address = reinterpret_cast<sockaddr*>(&storage);
   socklen_t size = sizeof storage;
   const int fd = accept4(listener, address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0) {
+  if (fd >= 0 && !fits_descriptor_budget(fd)) {
+    close(fd);
+  } else if (fd >= 0) {
     MHD_add_connection(daemon_, fd, address, size);  // it closes the socket if it fails
   } else if (errno != EAGAIN && errno != ECONNABORTED) {
     accepts_from_ms_ = monotonic_clock_ms() + kAcceptRestMs;
