@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "keyspace/collection.h"
+#include "keyspace/frequency.h"
 
 namespace cobnut {
 
@@ -63,7 +64,10 @@ Bytes Entry::text(char* buffer) const {
 }
 
 uint32_t Entry::idle_seconds(int64_t clock_ms) const {
-  return (static_cast<uint32_t>(clock_ms / 1000) - access()) & kAccessMask;
+  const auto clock_s = static_cast<uint32_t>(clock_ms / 1000);
+  if (!(flags() & kCountsUses)) return (clock_s - access()) & kAccessMask;
+  const uint32_t minutes = FrequencyRule::minutes_since(access(), clock_s / 60);
+  return minutes == 0 ? 0 : (minutes - 1) * 60 + clock_s % 60;  // since that minute has ended
 }
 
 }  // namespace cobnut

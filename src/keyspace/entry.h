@@ -3,7 +3,7 @@
 //   offset  0  type and encoding  1 B  type in the high 4 bits, encoding in the low 4
 //           1  flags              2 B  see EntryFlag
 //           3  access             3 B  when the key was last used, in seconds modulo 2^24 (194
-//                                      days), or how often (frequency.h); written only on change
+//                                      days), or how often (kCountsUses); written only on change
 //           6  key length         1 B  2 B more at 8 when kWideKey (keys of 256 B to 1 KiB)
 //           7  value length       1 B  1 or 3 B more after that: kValueLength2, kValueLength4
 //           8  [rest of the lengths] [expiry 6 | 8 B] key value
@@ -58,6 +58,7 @@ enum EntryFlag : uint16_t {
   kNoEvict = 1 << 7,
   kCollection = 1 << 8,     // the value is a pointer to a Collection
   kMembersExpire = 1 << 9,  // some member of the collection may have a deadline
+  kCountsUses = 1 << 10,    // access holds a frequency, and no time
 };
 constexpr uint16_t kEntryShapeFlags = 31;
 constexpr uint32_t kAccessMask = (1u << 24) - 1;
@@ -95,7 +96,8 @@ class Entry {
   Collection* collection() const;
   // The text of a string of any encoding; an int is written into `buffer` (kIntTextMax bytes).
   Bytes text(char* buffer) const;
-  uint32_t idle_seconds(int64_t clock_ms) const;            // monotonic; means nothing with *-lfu
+  // `clock_ms` is monotonic. If the last use was under an LFU policy, only its minute is known.
+  uint32_t idle_seconds(int64_t clock_ms) const;
   bool stays() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
 
  private:
@@ -113,6 +115,16 @@ class Entry {
     uint16_t flags;
     memcpy(&flags, flags_, sizeof(flags));
     return flags;
+  }
+  void set_flags(uint16_t flags) { memcpy(flags_, &flags, sizeof(flags)); }
+  // An entry keeps its form of access until its next use, also if the policy changes.
+  void set_time_of_use(uint32_t seconds) {
+    memcpy(access_, &seconds, sizeof(access_));  // modulo 2^24, by the three low bytes
+    set_flags(flags() & static_cast<uint16_t>(~kCountsUses));
+  }
+  void set_count_of_uses(uint32_t word) {  // frequency.h
+    memcpy(access_, &word, sizeof(access_));
+    set_flags(flags() | kCountsUses);
   }
   const char* raw() const { return reinterpret_cast<const char*>(this); }
   char* raw() { return reinterpret_cast<char*>(this); }

@@ -115,15 +115,25 @@ void EntryStore::release_large(char* block, size_t bytes) {
 
 bool EntryStore::touch(Entry* entry) const {
   if (!touching_) return false;
-  const uint32_t access =
-      by_frequency_ ? frequency_rule_.after_use(entry->access(), clock_s_ / 60, fast_random())
-                    : access_now_;
-  if (access != entry->access()) memcpy(entry->access_, &access, sizeof(entry->access_));
+  if (!by_frequency_) {
+    if (access_now_ != entry->access()) note_time(entry);
+    return true;
+  }
+  const uint32_t word =
+      frequency_rule_.after_use(frequency_word(*entry), clock_s_ / 60, fast_random());
+  if (word != entry->access()) entry->set_count_of_uses(word);
   return true;
+}
+
+uint32_t EntryStore::frequency_word(const Entry& entry) const {
+  if (entry.flags() & kCountsUses) [[likely]]
+    return entry.access();
+  return FrequencyRule::word_after_idling(clock_s_ / 60, idle_seconds(entry) / 60);
 }
 
 void EntryStore::count_uses(bool by_frequency, bool each, const FrequencyRule& rule) {
   by_frequency_ = by_frequency;
+  access_flag_ = by_frequency ? kCountsUses : 0;
   each_use_is_new_ = by_frequency || each;
   set_touching(touching_);
   frequency_rule_ = rule;
@@ -131,12 +141,11 @@ void EntryStore::count_uses(bool by_frequency, bool each, const FrequencyRule& r
 }
 
 uint32_t EntryStore::frequency(const Entry& entry) const {
-  return frequency_rule_.count(entry.access(), clock_s_ / 60);
+  return frequency_rule_.count(frequency_word(entry), clock_s_ / 60);
 }
 
 void EntryStore::set_frequency(Entry* entry, uint32_t frequency) const {
-  const uint32_t access = FrequencyRule::word(clock_s_ / 60, frequency);
-  memcpy(entry->access_, &access, sizeof(entry->access_));
+  entry->set_count_of_uses(FrequencyRule::word(clock_s_ / 60, frequency));
 }
 
 void EntryStore::set_access(Entry* entry) const {
@@ -144,15 +153,14 @@ void EntryStore::set_access(Entry* entry) const {
 }
 
 void EntryStore::set_idle_seconds(Entry* entry, uint32_t seconds) const {
-  const uint32_t access = access_now_ - seconds;  // modulo 2^24, by its three low bytes
-  memcpy(entry->access_, &access, sizeof(entry->access_));
+  entry->set_time_of_use(clock_s_ - seconds);
 }
 
 // Writes a new entry. The caller has filled the block of a value that is outside of it.
 void EntryStore::write(char* block, const EntryShape& shape, const EntryContent& content,
                        EntryOutside key_outside, EntryOutside value_outside) const {
   block[0] = static_cast<char>(type_and_encoding(content.type, content.encoding));
-  set_flags(block, shape.flags);
+  set_flags(block, shape.flags | access_flag_);
   memcpy(block + offsetof(Entry, access_), &access_now_, sizeof(Entry::access_));
   set_key_length(block, shape.flags, content.key.size());
   set_value_length(block, shape.flags, content.value_bytes);
@@ -224,7 +232,12 @@ Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   if (handle == kNoHandle || (changes_are_uses_ && stays == 0)) [[likely]]
     return handle;
   set_flags(pool_.at(handle), at(handle)->flags() | stays);
-  if (!changes_are_uses_) memcpy(at(handle)->access_, before->access_, sizeof(before->access_));
+  if (changes_are_uses_) return handle;
+  if (before->flags() & kCountsUses) {
+    at(handle)->set_count_of_uses(before->access());
+  } else {
+    at(handle)->set_time_of_use(before->access());
+  }
   return handle;
 }
 

@@ -89,9 +89,7 @@ class EntryStore {
   bool is_use_new(const Entry& entry) const { return entry.access() != access_seen_; }
   // Notes it by note_time() if only_times(), else by touch(). That is false if it does not count.
   bool only_times() const { return only_times_; }
-  void note_time(Entry* entry) const {
-    memcpy(entry->access_, &access_now_, sizeof(entry->access_));
-  }
+  void note_time(Entry* entry) const { entry->set_time_of_use(access_now_); }
   bool touch(Entry* entry) const;
   // `by_frequency`: entries keep how often they are used, not when. `each`: each use is new.
   void count_uses(bool by_frequency, bool each, const FrequencyRule& rule);
@@ -147,6 +145,7 @@ class EntryStore {
   Entry* resize_inline(Handle* handle, size_t bytes);
   bool grow_outside(Entry* entry, size_t bytes);
   void set_access(Entry* entry) const;
+  uint32_t frequency_word(const Entry& entry) const;
 
   Pool pool_;
   LargeAllocator& large_;
@@ -162,6 +161,7 @@ class EntryStore {
   uint32_t access_seen_ = 0;  // an entry that has it was used at this time already
   uint32_t access_now_ = 0;   // what a new entry gets
   uint32_t clock_s_ = 0;      // monotonic
+  uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if by_frequency_
   bool by_frequency_ = false;
   bool each_use_is_new_ = false;
   bool only_times_ = true;  // touching_ && !each_use_is_new_

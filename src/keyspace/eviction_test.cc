@@ -86,6 +86,45 @@ TEST_CASE("the frequency of a key rises slower and slower, and sinks with time")
   CHECK(rule.after_use(most, 7, 0) == most);
 }
 
+TEST_CASE("a change of the policy turns times of use into frequencies, and back") {
+  for (int64_t began_s = 1000; began_s < 1300; began_s += 7) {
+    Store store(EvictionOrder::kLru);
+    Keyspace& keyspace = store.keyspace;
+    const auto pass = [&](int64_t seconds) {
+      keyspace.set_time({(began_s + seconds) * 1000, kNow});
+    };
+    const auto peek = [&](const char* name) { return keyspace.peek(0, Key(Bytes(name))); };
+    const auto idle = [&](const char* name) {
+      return peek(name)->idle_seconds(keyspace.clock_ms());
+    };
+    pass(0);
+    for (const char* name : {"unread", "read", "written"}) store.set(name);
+    keyspace.set_eviction({EvictionOrder::kLfu, false, true, {.log_factor = 0}});
+    CHECK(keyspace.frequency(peek("unread")) == FrequencyRule::kOfNewKey);
+    pass(120);
+    store.get("read");
+    store.set("written", kNow + 1000);  // needs another block
+    store.set("new");
+    CHECK(keyspace.frequency(peek("unread")) == FrequencyRule::kOfNewKey - 2);
+    CHECK(keyspace.frequency(peek("read")) == FrequencyRule::kOfNewKey - 1);
+    CHECK(keyspace.frequency(peek("written")) == FrequencyRule::kOfNewKey - 1);
+    CHECK(keyspace.frequency(peek("new")) == FrequencyRule::kOfNewKey);
+
+    keyspace.set_eviction({EvictionOrder::kLru, false, true, {}});
+    pass(720);
+    CHECK(idle("unread") == 720);
+    for (const char* name : {"read", "written", "new"}) {  // only the minute is known
+      CHECK(idle(name) >= 540);
+      CHECK(idle(name) <= 600);
+    }
+    store.get("read");
+    store.set("new");
+    pass(725);
+    CHECK(idle("read") == 5);
+    CHECK(idle("new") == 5);
+  }
+}
+
 TEST_CASE("keys that are read stay, whatever the table does meanwhile") {
   for (const EvictionOrder order : {EvictionOrder::kLru, EvictionOrder::kLfu}) {
     Store store(order);

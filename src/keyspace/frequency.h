@@ -15,11 +15,18 @@ struct FrequencyRule {
 
   static constexpr uint32_t kOfNewKey = 5;  // Redis's LFU_INIT_VAL
   static constexpr uint32_t kMost = 255;
+  static constexpr uint32_t kIdleMinutesMost = 0xffff;  // what a word can tell
 
   static uint32_t word(uint32_t minutes, uint32_t count) { return (minutes & 0xffff) << 8 | count; }
+  // For a key of which only the time of its last use is known: it counts as new at that time.
+  static uint32_t word_after_idling(uint32_t minutes, uint32_t idle_minutes) {
+    return word(minutes - std::min(idle_minutes, kIdleMinutesMost), kOfNewKey);
+  }
+  static uint32_t minutes_since(uint32_t word, uint32_t minutes) {
+    return (minutes - (word >> 8)) & 0xffff;
+  }
   uint32_t count(uint32_t word, uint32_t minutes) const {
-    const uint32_t passed = (minutes - (word >> 8)) & 0xffff;
-    const uint32_t periods = decay_minutes == 0 ? 0 : passed / decay_minutes;
+    const uint32_t periods = decay_minutes == 0 ? 0 : minutes_since(word, minutes) / decay_minutes;
     const uint32_t before = word & kMost;
     return before - std::min(before, periods);
   }
