@@ -18,6 +18,7 @@
 // what the data grow by counts.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -38,6 +39,11 @@ void follow_eviction_options(Server& server);
 // Whether maxmemory allows a command that may need memory. `keys`: nullptr if it holds no shard, as
 // when MULTI queues it.
 bool memory_admits(const Request& request, Keys* keys, Server& server);
+
+// What the process may have beside its data and the buffers of connections: the program, and gaps.
+constexpr size_t overhead_most(size_t maxmemory) {
+  return std::max<size_t>(maxmemory / 20, 32 << 20);
+}
 
 // How much of maxmemory may be withheld from the data (memory/budget.h). What is withheld may come
 // from a higher maxmemory, until the next look at the process's memory.

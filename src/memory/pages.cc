@@ -253,6 +253,19 @@ void PagePool::relieve() {
   give_back_rested(monotonic_clock_us() + kRelieveUs, true);
 }
 
+// This also breaks up huge pages for a few spans.
+void PagePool::give_back_resting(size_t kept) {
+  MutexLock lock(mutex_);
+  const int64_t deadline_us = monotonic_clock_us() + kTendUs;
+  while (spans_resting_ * kSpanBytes > kept) {
+    Page* const page = resting_first_;
+    const uint64_t spans = page->resting;
+    wake(page, spans);
+    give_back_spans(page, spans);
+    if (monotonic_clock_us() >= deadline_us) return;
+  }
+}
+
 // -- memory that is given back
 
 void PagePool::rest(Page* page, uint64_t spans) {
@@ -317,20 +330,23 @@ void PagePool::give_back_rested(int64_t deadline_us, bool only_surplus) {
       if (hurry && ++fruitless == kFruitlessLooksMax) return;
       continue;
     }
-    const bool huge = std::exchange(page->huge, false);
-    // Nobody may take the spans meanwhile, nor unmap the page.
-    unlist(page);
-    page->free &= ~due;
-    list(page);
-    mutex_.unlock();
-    give_back(page->memory, page_bytes_, due, huge);
-    const bool late = monotonic_clock_us() >= deadline_us;
-    mutex_.lock();
-    unlist(page);
-    page->free |= due;
-    list(page);
-    if (late) return;
+    give_back_spans(page, due);
+    if (monotonic_clock_us() >= deadline_us) return;
   }
+}
+
+void PagePool::give_back_spans(Page* page, uint64_t spans) {
+  const bool huge = std::exchange(page->huge, false);
+  // Nobody may take the spans meanwhile, nor unmap the page.
+  unlist(page);
+  page->free &= ~spans;
+  list(page);
+  mutex_.unlock();
+  give_back(page->memory, page_bytes_, spans, huge);
+  mutex_.lock();
+  unlist(page);
+  page->free |= spans;
+  list(page);
 }
 
 // -- huge pages

@@ -61,6 +61,8 @@ class PagePool {
   // That gives back the surplus, for at most 500 us.
   bool has_surplus() const { return has_surplus_.load(std::memory_order_relaxed); }
   void relieve();
+  // Gives back what rests, however briefly, until at most `kept` bytes do. Outside of any shard.
+  void give_back_resting(size_t kept);
 
   static constexpr size_t kRestingMost = 32 * 1024 * 1024;
   static constexpr const char* kHugePagesSetting = "/sys/kernel/mm/transparent_hugepage/enabled";
@@ -83,8 +85,9 @@ class PagePool {
   void unqueue_resting(Page* page) NEEDS(mutex_);
   uint64_t look_at_resting(Page* page, bool hurry) NEEDS(mutex_);
 
-  // Both let go of the mutex for their system calls.
+  // These let go of the mutex for their system calls.
   void give_back_rested(int64_t deadline_us, bool only_surplus) NEEDS(mutex_);
+  void give_back_spans(Page* page, uint64_t spans) NEEDS(mutex_);
   void move_full_page() NEEDS(mutex_);
 
   // Pages lie in lists by their number of free spans and by their longest stretch of adjacent free

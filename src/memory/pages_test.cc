@@ -92,6 +92,19 @@ TEST_CASE("no page is moved onto huge pages while the system's setting is never"
   unlink(path);
 }
 
+TEST_CASE("released memory goes back at once if the process is short of it") {
+  PagePool pages;
+  std::vector<Piece> pieces;
+  for (size_t i = 0; i < 10; i++) fill(pieces.emplace_back(take(pages, 1, 'a')));
+  for (size_t i = 0; i < 4; i++) give(pages, pieces[i]);
+  pages.give_back_resting(4 * kSpanBytes);
+  CHECK(pages.resting_bytes() == 4 * kSpanBytes);
+  pages.give_back_resting(0);
+  CHECK(pages.resting_bytes() == 0);
+  for (size_t i = 0; i < 10; i++) CHECK(resident_bytes(pieces[i]) == (i < 4 ? 0 : kSpanBytes));
+  for (size_t i = 4; i < 10; i++) give(pages, pieces[i]);
+}
+
 TEST_CASE("released memory rests, then goes back to the system; what is in use stays") {
   PagePool pages;
   std::vector<Piece> pieces;

@@ -66,7 +66,7 @@ void Connection::on_read(size_t bytes) {
   executor.counters().reads.add();
   info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
   executor.ready(*this);
-  if (executor.arena().used() > Executor::kTurnBytes) executor.run_turn(loop_.now_ms());
+  if (executor.arena().used() > Executor::kTurnBytes) loop_.run_early_turn();
 }
 
 void Connection::on_end(int error) {

@@ -95,6 +95,12 @@ void LoopThread::after_poll() {
   if (executor_.run_turn(now_ms()) && server_.options.current().busy_poll_us > 0)
     last_work_us_ = monotonic_clock_us();
   relieve_memory();
+  gaps_.after_turn(now_ms());
+}
+
+void LoopThread::run_early_turn() {
+  executor_.run_turn(now_ms());
+  gaps_.after_turn(monotonic_clock_ms());  // the loop's time stands still during the poll
 }
 
 // One command may take far more than is left of maxmemory. What has to go for it goes before the

@@ -8,7 +8,8 @@
 //                 to do
 //   poll          connections read their sockets, and tell the executor that they have input
 //   after_poll    Executor::run_turn(): messages of other threads, then commands in batches, then
-//                 one write for each connection. Evicts keys if a command took far too much memory
+//                 one write for each connection. Evicts keys if a command took far too much memory,
+//                 and gives gaps back if the process grows too much
 #pragma once
 
 #include <atomic>
@@ -21,6 +22,7 @@
 #include "loop/loop.h"
 #include "net/compaction_pace.h"
 #include "net/connection.h"
+#include "net/gap_guard.h"
 #include "net/metadata_watch.h"
 
 namespace cobnut {
@@ -51,6 +53,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   Executor& executor() { return executor_; }
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
+  void run_early_turn();  // in the midst of the poll, which has read much already
   // Called when the loop has been told to stop, before its connections close.
   void set_on_stop(std::function<void()> on_stop) { on_stop_ = std::move(on_stop); }
   // Called on every tick of the loop's timer, about ten times a second at least.
@@ -85,6 +88,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
 
   // this loop
   CompactionPace compaction_;
+  GapGuard gaps_{server_, *this};
   MetadataWatch metadata_;
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;

@@ -55,7 +55,7 @@ void MemoryTender::withhold(size_t limit) {
   if (limit == 0) return;
   const size_t step = limit / 256;
   // Half is left to the program itself, and to large values that were just evicted.
-  const size_t allowed = std::max(limit / 20, kWastedAlways) / 2 + withheld;
+  const size_t allowed = overhead_most(limit) / 2 + withheld;
   const size_t waste = wasted();
   if (waste > allowed) {
     server_.budget.withhold(std::min(withheld + 2 * step, most));

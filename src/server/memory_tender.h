@@ -25,7 +25,6 @@ class MemoryTender {
   static constexpr uint64_t kTicksPerSecond = 10;
   static constexpr uint64_t kTicksOfFreeing = 20;  // what was deleted is freed in slices
   static constexpr size_t kHeapRests = 32 << 20;   // bytes that may be free in the heap
-  static constexpr size_t kWastedAlways = 32 << 20;
 
   // maxmemory if the data are close to it, else 0.
   size_t limit_if_near();
