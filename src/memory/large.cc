@@ -8,6 +8,7 @@
 #if !defined(COBNUT_NO_JEMALLOC)
 #include <jemalloc/jemalloc.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -41,6 +42,16 @@ class StandardAllocator final : public PlainAllocator {};
 
 #else
 
+// Unless it was built otherwise, jemalloc adds a page to each block of four pages or more, to vary
+// its place in the cache. That is a fifth of a value of 20 KB.
+constexpr size_t kPaddedPagesLeast = 4;
+size_t block_padding() {
+  bool pads = false;
+  size_t bytes = sizeof(pads);
+  mallctl("config.cache_oblivious", &pads, &bytes, nullptr, 0);
+  return pads ? static_cast<size_t>(getpagesize()) : 0;
+}
+
 // jemalloc by the flags of mallocx().
 class HeapAllocator : public LargeAllocator {
  public:
@@ -59,11 +70,14 @@ class HeapAllocator : public LargeAllocator {
     sdallocx(block, bytes, flags_);
   }
   size_t usable_bytes(const char* /*block*/, size_t bytes) const override {
-    return nallocx(bytes, flags_);  // sallocx() says the same, at the price of a cache miss
+    const size_t size = nallocx(bytes, flags_);  // sallocx() says the same, for a cache miss
+    return size >= kPaddedPagesLeast * padding_ ? size + padding_ : size;
   }
 
  private:
-  const int flags_;  // fixed after construction; any thread
+  // fixed after construction; any thread
+  const int flags_;
+  const size_t padding_ = block_padding();
 };
 
 class StandardAllocator final : public HeapAllocator {};
