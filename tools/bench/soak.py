@@ -98,6 +98,12 @@ def write_on(port: int, seed: int, until: float, results: Any) -> None:
     results.put((errors, commands))
 
 
+def bytes_of_clients(server: servers.Server) -> int:
+    """What MEMORY.md allows beside maxmemory and its overhead."""
+    memory = info(server, "memory")
+    return number_in(memory, "mem_clients_normal") + number_in(memory, "used_memory_scripts")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", default=os.path.join(servers.ROOT, "build", "cobnut"))
@@ -118,10 +124,10 @@ def main() -> int:
             client.start()
         while time.monotonic() < until:
             time.sleep(0.2)
+            besides = bytes_of_clients(server)  # before and after, since a buffer may come or go meanwhile
             rss = server.rss_bytes()
+            besides = max(besides, bytes_of_clients(server))
             most = max(most, rss)
-            memory = info(server, "memory")
-            besides = number_in(memory, "mem_clients_normal") + number_in(memory, "used_memory_scripts")
             most_beyond = max(most_beyond, rss - allowed - besides)
         outcomes = [results.get() for _ in clients]
         for client in clients:
