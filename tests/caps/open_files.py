@@ -1,0 +1,84 @@
+"""Connections of every kind at the limit of open files: the log still opens its files."""
+import socket
+
+import resp
+import servers
+from capped import PATIENCE_SECONDS, Capped, eventually
+
+FILES = 256
+FOR_FILES = 32
+LOG = ["--appendonly", "yes"]
+
+
+def connect(port: int, count: int) -> list[socket.socket]:
+    return [socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_SECONDS) for _ in range(count)]
+
+
+def fill_with_clients(server: Capped, request: list) -> list[resp.Client]:
+    """Returns the clients that were served before the first one was refused."""
+    clients: list[resp.Client] = []
+    while True:
+        client = server.client()
+        client.send_requests([request])
+        try:
+            if client.file.readline().startswith(b"-ERR max number of clients"):
+                return clients
+        except ConnectionError:  # the refusal closed a socket with unread bytes
+            return clients
+        clients.append(client)
+        assert server.open_files() < FILES, "no file can be opened"
+
+
+def expect_files_work(server: Capped) -> None:
+    server.ok("SET", "key", "value")
+    server.ok("BACKUP", "full")  # the log begins a new file
+    server.ok("SET", "key", "value")
+    server.ok("SAVE")
+
+
+def test_idle_connections_to_the_bus(binary: str) -> None:
+    bus = servers.free_port()
+    cluster = [*LOG, "--cluster-enabled", "yes", "--cluster-port"]
+    with Capped(binary, [*cluster, str(bus)], files=FILES) as server, \
+            Capped(binary, [*cluster, str(servers.free_port())]) as other:
+        server.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        eventually(lambda: b"cluster_state:ok" in server.admin.call("CLUSTER", "INFO"), "the cluster serves")
+        idle = connect(bus, FILES)
+        assert idle[-FOR_FILES].recv(1) == b"", "newer connections take the place of older ones"
+        clients = fill_with_clients(server, ["PING"])
+        assert len(clients) >= int(server.info("maxclients")) - 2
+        expect_files_work(server)
+        other.ok("CLUSTER", "MEET", "127.0.0.1", server.port, bus)
+        eventually(lambda: b"cluster_state:ok" in other.admin.call("CLUSTER", "INFO"), "a node gets through")
+
+
+def test_replicas_leave_files_to_the_log(binary: str) -> None:
+    """A replica does not count for maxclients. When replicas have all sockets, every other kind is refused."""
+    http = servers.free_port()
+    with Capped(binary, [*LOG, "--http-port", str(http)], files=FILES) as server, Capped(binary) as target:
+        first = server.client()
+        first.send_requests([["PSYNC", "?", -1]])
+        eventually(lambda: server.info("connected_slaves") == "1", "the server has a backlog")
+        resume = ["PSYNC", server.info("master_replid"), int(server.info("master_repl_offset")) + 1]
+        replicas = fill_with_clients(server, resume)
+        assert len(replicas) > int(server.info("maxclients"))
+        waiting = connect(http, FOR_FILES)
+        assert waiting[-1].recv(1) == b""
+        assert server.open_files() <= FILES - FOR_FILES + 2
+        server.ok("SET", "key", "value")
+        assert server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 1000).startswith("IOERR")
+        expect_files_work(server)
+        for replica in replicas:
+            replica.close()
+        eventually(lambda: int(server.info("connected_slaves")) <= 1, "the replicas have left")
+        assert server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 60_000) == b"OK"
+
+
+def test_maxclients_leaves_room_for_other_connections(binary: str) -> None:
+    flags = ["--cluster-enabled", "yes", "--cluster-port", str(servers.free_port())]
+    with Capped(binary, flags, files=FILES) as server:
+        allowed = int(server.info("maxclients"))
+        assert allowed == (FILES - 64 - 2 * 4) * 3 // 4
+        assert server.admin.call("CONFIG", "SET", "maxclients", allowed + 1).endswith(f"try with {allowed}")
+        server.ok("CONFIG", "SET", "maxclients", 10)
+        server.ok("CONFIG", "SET", "maxclients", allowed)
