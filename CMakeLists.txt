@@ -391,6 +391,12 @@ add_test(NAME transactions COMMAND ${CMAKE_SOURCE_DIR}/tests/transactions/run --
 set_tests_properties(transactions PROPERTIES TIMEOUT 600 LABELS integration
                      ENVIRONMENT COBNUT_DISK_LIBRARY=$<TARGET_FILE:disk_faults>)
 
+# Long replies, gaps and connections under caps on memory and open files. Sanitizers do not start under such a cap.
+if(NOT SANITIZE)
+  add_test(NAME caps COMMAND ${CMAKE_SOURCE_DIR}/tests/caps/run --binary $<TARGET_FILE:cobnut>)
+  set_tests_properties(caps PROPERTIES TIMEOUT 300 LABELS integration)
+endif()
+
 # Clients, replicas and a cluster over TLS, beside redis-server; with other servers: `make tls`.
 add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/run --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
