@@ -75,29 +75,29 @@ char* Collection::allocate(size_t bytes) {
   LargeAllocator& allocator = heap_->allocator_;
   char* block = allocator.allocate(bytes);
   if (block == nullptr) out_of_memory();
-  const size_t usable = allocator.usable_bytes(block, bytes);
-  bytes_ += usable;
-  heap_->used_bytes_ += usable;
+  const size_t held = allocator.held_bytes(block, bytes);
+  bytes_ += held;
+  heap_->used_bytes_ += held;
   return block;
 }
 
 char* Collection::reallocate(char* block, size_t old_bytes, size_t bytes) {
   LargeAllocator& allocator = heap_->allocator_;
   if (block == nullptr) return allocate(bytes);
-  const size_t old_usable = allocator.usable_bytes(block, old_bytes);
+  const size_t old_held = allocator.held_bytes(block, old_bytes);
   block = allocator.reallocate(block, old_bytes, bytes);
   if (block == nullptr) out_of_memory();
-  const size_t usable = allocator.usable_bytes(block, bytes);
-  bytes_ += usable - old_usable;
-  heap_->used_bytes_ += usable - old_usable;
+  const size_t held = allocator.held_bytes(block, bytes);
+  bytes_ += held - old_held;
+  heap_->used_bytes_ += held - old_held;
   return block;
 }
 
 void Collection::release(char* block, size_t bytes) {
   if (block == nullptr) return;
-  const size_t usable = heap_->allocator_.usable_bytes(block, bytes);
-  bytes_ -= usable;
-  heap_->used_bytes_ -= usable;
+  const size_t held = heap_->allocator_.held_bytes(block, bytes);
+  bytes_ -= held;
+  heap_->used_bytes_ -= held;
   heap_->discard(block, bytes);
 }
 

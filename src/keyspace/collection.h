@@ -43,7 +43,7 @@ class CollectionHeap {
   CollectionHeap& operator=(const CollectionHeap&) = delete;
   ~CollectionHeap();
 
-  size_t used_bytes() const { return used_bytes_ + discarded_blocks_.usable_bytes(); }
+  size_t used_bytes() const { return used_bytes_ + discarded_blocks_.held_bytes(); }
   // The same without what was discarded.
   size_t living_bytes() const { return used_bytes_ - waiting_bytes_; }
 

@@ -103,13 +103,13 @@ EntryStore::~EntryStore() { ASSERT_EQ(large_bytes_, size_t{0}); }
 
 char* EntryStore::allocate_large(size_t bytes) {
   char* block = large_.allocate(bytes);
-  if (block != nullptr) large_bytes_ += large_.usable_bytes(block, bytes);
+  if (block != nullptr) large_bytes_ += large_.held_bytes(block, bytes);
   return block;
 }
 
 void EntryStore::release_large(char* block, size_t bytes) {
   if (block == nullptr) return;  // forget_value()
-  large_bytes_ -= large_.usable_bytes(block, bytes);
+  large_bytes_ -= large_.held_bytes(block, bytes);
   heap_.discard(block, bytes);
 }
 
@@ -209,7 +209,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
   if (content.block_bytes > 0) {
     ASSERT(shape.flags & kLargeValue);
     value = {const_cast<char*>(content.value.data()), static_cast<uint32_t>(content.block_bytes)};
-    large_bytes_ += large_.usable_bytes(value.block, value.bytes);
+    large_bytes_ += large_.held_bytes(value.block, value.bytes);
   } else if (shape.flags & kLargeValue) {
     const size_t capacity =
         content.will_grow ? grown_capacity(content.value_bytes) : content.value_bytes;
@@ -329,10 +329,10 @@ bool EntryStore::grow_outside(Entry* entry, size_t bytes) {
     return true;
   }
   for (size_t capacity : {grown_capacity(bytes), bytes}) {
-    const size_t old_usable = large_.usable_bytes(outside.block, outside.bytes);
+    const size_t old_held = large_.held_bytes(outside.block, outside.bytes);
     char* block = large_.reallocate(outside.block, outside.bytes, capacity);
     if (block == nullptr) continue;
-    large_bytes_ += large_.usable_bytes(block, capacity) - old_usable;
+    large_bytes_ += large_.held_bytes(block, capacity) - old_held;
     copy_value(block + length, {}, bytes - length,
                large_.zero_behind(outside.bytes, capacity) - length);
     outside = {block, static_cast<uint32_t>(capacity)};
@@ -420,7 +420,7 @@ void EntryStore::forget_value(Handle handle) {
   const size_t value_at = entry->value_offset();
   if (entry->flags() & kLargeValue) {
     const EntryOutside outside = entry->outside_at(value_at);
-    large_bytes_ -= large_.usable_bytes(outside.block, outside.bytes);
+    large_bytes_ -= large_.held_bytes(outside.block, outside.bytes);
   } else {
     ASSERT(entry->flags() & kCollection);
   }
@@ -446,7 +446,7 @@ size_t EntryStore::bytes_of(Handle handle) const {
   size_t bytes = pool_.block_bytes_of(handle);
   const auto add_outside = [&](size_t offset) {
     const EntryOutside outside = entry->outside_at(offset);
-    bytes += large_.usable_bytes(outside.block, outside.bytes);
+    bytes += large_.held_bytes(outside.block, outside.bytes);
   };
   if (entry->flags() & kLargeKey) add_outside(entry->key_offset());
   if (entry->flags() & kLargeValue) add_outside(entry->value_offset());

@@ -556,8 +556,8 @@ struct Scarce : LargeAllocator {
     return bytes > bytes_max ? nullptr : real.reallocate(block, old_bytes, bytes);
   }
   void release(char* block, size_t bytes) override { real.release(block, bytes); }
-  size_t usable_bytes(const char* block, size_t bytes) const override {
-    return real.usable_bytes(block, bytes);
+  size_t held_bytes(const char* block, size_t bytes) const override {
+    return real.held_bytes(block, bytes);
   }
 };
 

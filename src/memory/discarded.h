@@ -23,7 +23,7 @@ class DiscardedBlocks {
   void add(char* block, size_t bytes);  // `bytes` as allocated
   bool step();                          // one slice; true: more is left
   bool empty() const { return blocks_.empty(); }
-  size_t usable_bytes() const { return usable_bytes_; }  // of what waits
+  size_t held_bytes() const { return held_bytes_; }  // of what waits
 
  private:
   struct Block {
@@ -32,7 +32,7 @@ class DiscardedBlocks {
   };
   LargeAllocator& allocator_;
   std::vector<Block> blocks_;
-  size_t usable_bytes_ = 0;
+  size_t held_bytes_ = 0;
 };
 
 // The blocks of the calling thread, of AllocatorKind::kPooled: long requests and replies of its

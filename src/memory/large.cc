@@ -34,7 +34,7 @@ class PlainAllocator : public LargeAllocator {
     ASSERT(block != nullptr && bytes > 0);
     free(block);
   }
-  size_t usable_bytes(const char* /*block*/, size_t bytes) const override { return bytes; }
+  size_t held_bytes(const char* /*block*/, size_t bytes) const override { return bytes; }
 };
 
 class PooledAllocator final : public PlainAllocator {};
@@ -69,7 +69,7 @@ class HeapAllocator : public LargeAllocator {
     ASSERT(block != nullptr && bytes > 0);
     sdallocx(block, bytes, flags_);
   }
-  size_t usable_bytes(const char* /*block*/, size_t bytes) const override {
+  size_t held_bytes(const char* /*block*/, size_t bytes) const override {
     const size_t size = nallocx(bytes, flags_);  // sallocx() says the same, for a cache miss
     return size >= kPaddedPagesLeast * padding_ ? size + padding_ : size;
   }
@@ -175,8 +175,8 @@ class PooledAllocator final : public LargeAllocator {
   size_t zero_behind(size_t old_bytes, size_t bytes) const override {
     return is_mapped(bytes) ? std::min(old_bytes, bytes) : bytes;
   }
-  size_t usable_bytes(const char* block, size_t bytes) const override {
-    return is_mapped(bytes) ? mapping_bytes(bytes) : heap_.usable_bytes(block, bytes);
+  size_t held_bytes(const char* block, size_t bytes) const override {
+    return is_mapped(bytes) ? mapping_bytes(bytes) : heap_.held_bytes(block, bytes);
   }
   bool should_move(const char* block, size_t bytes) const override {
     constexpr size_t kSharesPagesMax = 14 << 10;

@@ -52,9 +52,9 @@ class LargeAllocator {
     static_cast<void>(old_bytes);
     return bytes;
   }
-  // How many bytes the block really has. Its owner may use them all. At least `bytes`, which is
+  // How much memory the block really takes, with rounding and padding. At least `bytes`, which is
   // what was asked for.
-  virtual size_t usable_bytes(const char* block, size_t bytes) const = 0;
+  virtual size_t held_bytes(const char* block, size_t bytes) const = 0;
   // Whether pages would sooner become free if the content moved to a new block. Blocks of up to 14
   // KiB share their pages with others of their size; this one has fewer neighbours than most. About
   // 200 ns.

@@ -61,7 +61,7 @@ TEST_CASE("large blocks keep their content through every change of size") {
         blocks.push_back({allocator.allocate(bytes), bytes, static_cast<char>(random())});
         REQUIRE(blocks.back().data != nullptr);
         blocks.back().write();
-        REQUIRE(allocator.usable_bytes(blocks.back().data, bytes) >= bytes);
+        REQUIRE(allocator.held_bytes(blocks.back().data, bytes) >= bytes);
         continue;
       }
       Block& block = blocks[random() % blocks.size()];
@@ -89,9 +89,9 @@ TEST_CASE("a block takes at most a quarter more than was asked for, and a page o
                          2 * kMiB + 1, 9 * kMiB}) {
       char* block = allocator.allocate(bytes);
       REQUIRE(block != nullptr);
-      const size_t usable = allocator.usable_bytes(block, bytes);
-      CHECK(usable >= bytes);
-      CHECK(usable <= std::max<size_t>(bytes + bytes / 4, 16) + (bytes > 14 << 10 ? 4096 : 0));
+      const size_t held = allocator.held_bytes(block, bytes);
+      CHECK(held >= bytes);
+      CHECK(held <= std::max<size_t>(bytes + bytes / 4, 16) + (bytes > 14 << 10 ? 4096 : 0));
       allocator.release(block, bytes);
     }
   }
