@@ -66,6 +66,8 @@ struct ReplicationFacts {
   LinkState link = LinkState::kNone;
   std::string master_host;
   int64_t master_port = 0;
+  std::string master_id;         // of the node that it follows; empty: there is no cluster
+  bool awaits_bus = false;       // the server at that address has not told its node id
   int64_t read_offset = 0;       // received, and perhaps not applied yet
   int64_t silent_s = -1;         // since the master has sent something; -1: it is not connected
   int64_t down_s = -1;           // since the link broke; -1: there was none yet
@@ -102,6 +104,9 @@ class Replication {
   // REPLICAOF host port. False: this server follows that one already. REQUIRES: all shards are
   // held.
   virtual bool follow(const std::string& host, int64_t port) = 0;
+  // The same in a cluster, where only the node with this id may send data. An empty host: its
+  // address is not known. REQUIRES: the same.
+  virtual void follow_node(const std::string& id, const std::string& host, int64_t port) = 0;
   // REPLICAOF NO ONE. REQUIRES: the same.
   virtual void lead() = 0;
   // FAILOVER, and its end by ABORT: an error reply, or nothing. REQUIRES: the same.

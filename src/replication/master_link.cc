@@ -48,6 +48,7 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
   facts.link = state();
   facts.master_host = master_.host;
   facts.master_port = master_.port;
+  facts.awaits_bus = stage_ == Stage::kAwaitsBus;
   facts.read_offset = follows_ ? stream_.received() : facts.offset;
   const bool is_up = stage_ == Stage::kStream;
   facts.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
@@ -94,6 +95,11 @@ bool MasterLink::obey_keeper() {
     send_ack(home_.applier().offset());
   }
   return home_.applier().is_idle() && !home_.loader().runs();
+}
+
+void MasterLink::master_answered(const MasterAnswer& answer) {
+  if (stage_ != Stage::kAwaitsBus) return;
+  if (const auto id = id_by_bus({master_.host, master_.port, refused_ms_}, answer)) check_id(*id);
 }
 
 // ---- connecting
@@ -186,6 +192,11 @@ void MasterLink::ask(Stage stage) {
       return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"});
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
+    case Stage::kNodeId:
+      if (master_.id.empty()) return ask(Stage::kPsync);
+      return send({"REPLCONF", kNodeIdQuestion, "?"});
+    case Stage::kMyId:
+      return send({"CLUSTER", "MYID"});
     case Stage::kPsync:
       return send_psync();
     case Stage::kSync:
@@ -221,6 +232,11 @@ void MasterLink::answered(const std::string& line) {
     case Stage::kCapabilities:
     case Stage::kVersion:
       return ask(static_cast<Stage>(static_cast<uint8_t>(stage_) + 1));
+    case Stage::kNodeId:
+    case Stage::kMyId:
+      return id_answered(line);
+    case Stage::kAwaitsBus:
+      return fail("it sent " + line + " without a request");
     case Stage::kPsync:
       return psync_answered(line);
     case Stage::kSync:
@@ -228,6 +244,29 @@ void MasterLink::answered(const std::string& line) {
     default:
       ASSERT_EQ(static_cast<int>(stage_), -1);
   }
+}
+
+void MasterLink::id_answered(const std::string& line) {
+  if (stage_ == Stage::kNodeId) {
+    const bool is_id = line.starts_with('+') && rdb::Origin::is_id(Bytes(line).substr(1));
+    return is_id ? check_id(Bytes(line).substr(1)) : ask(Stage::kMyId);
+  }
+  if (line.starts_with('$')) return;  // the id is in the next line
+  if (!line.starts_with('-')) return check_id(line);
+  log::info("replication",
+            "%s:%lld does not tell its node id, so the sync waits until node %s answers there on "
+            "the cluster bus: %s",
+            master_.host.c_str(), static_cast<long long>(master_.port), master_.id.c_str(),
+            printable(line, 128).c_str());
+  stage_ = Stage::kAwaitsBus;
+  refused_ms_ = monotonic_clock_ms();
+  home_.link_changed();
+}
+
+void MasterLink::check_id(Bytes reached_id) {
+  if (may_sync_from(master_.id, reached_id)) return ask(Stage::kPsync);
+  fail("node " + std::string(reached_id) + " listens there, but this replica follows node " +
+       master_.id + " and keeps its keys");
 }
 
 void MasterLink::psync_answered(const std::string& line) {

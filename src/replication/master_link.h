@@ -1,6 +1,7 @@
 // This replica's link to its master, from the first attempt to connect to the stream of changes:
 //
 //   connect, and tell each other what both can do      kConnect, kConnecting, kHandshake
+//   in a cluster, learn who is there (master_identity.h)
 //   PSYNC: the master goes on where this server is      kConnected
 //     or it sends all keys, which are loaded            kSync
 //
@@ -23,6 +24,7 @@
 #include "replication/incoming_snapshot.h"
 #include "replication/incoming_stream.h"
 #include "replication/listed_peer.h"
+#include "replication/master_identity.h"
 #include "replication/peer_socket.h"
 #include "replication/snapshot_loader.h"
 
@@ -35,6 +37,7 @@ class MasterLink final : private PeerSocket::Owner {
     int64_t port;
     uint64_t epoch = 0;       // of the role that this link belongs to
     bool takes_over = false;  // it is a replica, and becomes the master when it is asked
+    std::string id;           // in a cluster: the node that alone may send data
   };
   // What the link changes of the server, and reads of it.
   class Home {
@@ -70,6 +73,7 @@ class MasterLink final : private PeerSocket::Owner {
   // Ends the link or begins it as the keeper says, and sends its report if that is new. True:
   // nothing is being applied or loaded. REQUIRES: there is a keeper.
   bool obey_keeper();
+  void master_answered(const MasterAnswer& answer);  // on the cluster bus
 
   const Master& master() const { return master_; }
   LinkState state() const;
@@ -87,6 +91,9 @@ class MasterLink final : private PeerSocket::Owner {
     kAddress,
     kCapabilities,
     kVersion,
+    kNodeId,
+    kMyId,
+    kAwaitsBus,  // no request: the server has refused both questions for its id
     kPsync,
     kSync,  // all keys are to come; SYNC asks masters that do not know PSYNC
     kSnapshot,
@@ -109,6 +116,8 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t offset_on_disk();
   Bytes read_lines(Bytes bytes);
   void answered(const std::string& line);
+  void id_answered(const std::string& line);
+  void check_id(Bytes reached_id);
   void psync_answered(const std::string& line);
   void begin_snapshot(const std::string& line);
   Bytes read_snapshot(Bytes bytes);
@@ -146,6 +155,7 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t retry_ms_ = 0;
   int64_t heard_ms_ = 0;       // when the master has sent something
   int64_t heard_sync_ms_ = 0;  // and when some of its keys
+  int64_t refused_ms_ = 0;     // when it has refused to tell its node id
   int64_t told_ms_ = 0;        // when it was told that this replica lives
   int64_t broke_ms_ = 0;       // 0: never
   int64_t wait_ms_ = 0;        // before the next attempt

@@ -67,8 +67,13 @@ Status Replicator::start(const std::optional<Bookmark>& bookmark) {
   Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
+  std::optional<MasterLink::Master> master;
+  {
+    const MutexLock lock(mutex_);
+    master = followed();
+  }
+  if (master) post_role({std::move(master)});
   const ReadsOptions reads(server_.options);
-  if (auto master = master_of(server_.options.current())) post_role({std::move(master)});
   if (!server_.replication.is_replica.load()) release_expiry(bookmark.has_value());
   return Ok{};
 }

@@ -64,7 +64,8 @@ class Replicator final : public Replication,
 
   // -- for a node of a cluster
   void set_copy_keeper(CopyKeeper& keeper) { copy_keeper_ = &keeper; }  // before start()
-  void look_soon() { sender_.nudge(); }  // the keeper wants something else now. Any thread
+  void look_soon() { sender_.nudge(); }       // the keeper wants something else now. Any thread
+  void master_answered(MasterAnswer answer);  // on the cluster bus. Any thread
   // Returns the position after it. The stream stays on from then on. REQUIRES: all shards are held.
   uint64_t write_group_record(Bytes name, Bytes value);
   // While writes are paused: calls `then`, on the replication thread, with the offset after the
@@ -73,6 +74,7 @@ class Replicator final : public Replication,
 
   // -- Replication
   bool follow(const std::string& host, int64_t port) override;
+  void follow_node(const std::string& id, const std::string& host, int64_t port) override;
   void lead() override;
   Bytes hand_over(const HandoverOrder& order) override;
   Bytes abort_handover() override;
@@ -123,7 +125,8 @@ class Replicator final : public Replication,
   void link_changed() override;
   void handed_over(bool done) override;
 
-  bool follow(const std::string& host, int64_t port, bool takes_over);
+  bool follow(const MasterLink::Master& master);
+  std::optional<MasterLink::Master> followed() const NEEDS(mutex_);
   void tend_handover(int64_t now_ms);
   void end_handover();
   void change_role(bool is_replica);

@@ -11,6 +11,12 @@ uint64_t Replicator::write_group_record(Bytes name, Bytes value) {
   return feed_.write_group_record(name, value);
 }
 
+void Replicator::master_answered(MasterAnswer answer) {
+  post_call([this, answer = std::move(answer)] {
+    if (link_ != nullptr) link_->master_answered(answer);
+  });
+}
+
 void Replicator::with_final_offset(std::function<void(int64_t)> then) {
   post_call([this, then = std::move(then)] {
     with_final_offset_ = then;

@@ -107,10 +107,8 @@ void Replicator::forget_history() {
   {
     const MutexLock lock(mutex_);
     set_history("");
-    if (facts_.link != LinkState::kNone) {
-      facts_.link = LinkState::kConnect;
-      role.master = {facts_.master_host, facts_.master_port};
-    }
+    role.master = followed();
+    if (role.master) facts_.link = LinkState::kConnect;
   }
   post_role(std::move(role));
 }

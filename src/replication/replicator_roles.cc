@@ -48,26 +48,42 @@ void Replicator::judge() {
   server_.pause.set_stale(state.refuses_stale.load());
 }
 
-bool Replicator::follow(const std::string& host, int64_t port) { return follow(host, port, false); }
+bool Replicator::follow(const std::string& host, int64_t port) {
+  return follow({.host = host, .port = port});
+}
 
-bool Replicator::follow(const std::string& host, int64_t port, bool takes_over) {
+void Replicator::follow_node(const std::string& id, const std::string& host, int64_t port) {
+  follow({.host = host, .port = port, .id = id});
+}
+
+// Nothing: this server is a master.
+std::optional<MasterLink::Master> Replicator::followed() const {
+  if (facts_.link == LinkState::kNone) return std::nullopt;
+  return MasterLink::Master{
+      .host = facts_.master_host, .port = facts_.master_port, .id = facts_.master_id};
+}
+
+bool Replicator::follow(const MasterLink::Master& master) {
   const bool was_master = !server_.replication.is_replica.load();
   {
     const MutexLock lock(mutex_);
-    if (!was_master && facts_.master_host == host && facts_.master_port == port) return false;
+    const bool is_same = facts_.master_host == master.host && facts_.master_port == master.port &&
+                         facts_.master_id == master.id;
+    if (!was_master && is_same) return false;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
     facts_.link = LinkState::kConnect;
-    facts_.master_host = host;
-    facts_.master_port = port;
+    facts_.master_host = master.host;
+    facts_.master_port = master.port;
+    facts_.master_id = master.id;
   }
   change_role(true);
   for (const auto& client : server_.clients.all()) {
     if (was_master) wake_client(*client, Wake::kRoleChanged);
   }
-  show_master(host + " " + std::to_string(port));
-  log::info("replication", "this server is a replica of %s:%lld from now on", host.c_str(),
-            static_cast<long long>(port));
-  post_role({MasterLink::Master{host, port, 0, takes_over}});
+  show_master(master.host + " " + std::to_string(master.port));
+  log::info("replication", "this server is a replica of %s:%lld from now on", master.host.c_str(),
+            static_cast<long long>(master.port));
+  post_role({master});
   return true;
 }
 
@@ -196,7 +212,7 @@ void Replicator::tend_handover(int64_t now_ms) {
         const MutexLock lock(mutex_);
         if (handover_.state() != Handover::State::kHandsOver) return;  // ABORT came first
       }
-      follow(to.address, to.port, true);
+      follow({.host = to.address, .port = to.port, .takes_over = true});
     });
   } else {
     log::info("replication", "Failover aborted: no replica had everything in time");

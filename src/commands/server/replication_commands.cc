@@ -10,6 +10,7 @@
 #include "executor/cluster_errors.h"
 #include "executor/executor.h"
 #include "executor/server.h"
+#include "replication/master_identity.h"
 #include "replication/peer.h"
 
 namespace cobnut {
@@ -129,6 +130,14 @@ void cmd_waitaof(Context& cx, Args args) {
 
 // -- what a replica says to its master
 
+// A replica in a cluster asks whom it has reached. Its user may lack the permission for CLUSTER
+// MYID.
+void replconf_node_id(Context& cx) {
+  Cluster* const cluster = cx.server.cluster.cluster;
+  if (cluster == nullptr) return cx.reply.error(err::kClusterDisabled);
+  cx.reply.simple(cluster->view()->myself().id);
+}
+
 // A replica that is connected has a link of its own (replication/replica_link.h). So from a client
 // an ACK means nothing, and gets no reply.
 void cmd_replconf(Context& cx, Args args) {
@@ -136,6 +145,8 @@ void cmd_replconf(Context& cx, Args args) {
   if (args.size() % 2 == 0) return cx.reply.error(err::kSyntax);
   if (args.size() == 1) return cx.reply.ok();
   if (equal_ignore_case(args[1], "ack") || equal_ignore_case(args[1], "getack")) return;
+  if (args.size() == 3 && equal_ignore_case(args[1], replication::kNodeIdQuestion))
+    return replconf_node_id(cx);
   const std::span<const Bytes> words = args.words().subspan(1);
   const std::string wrong = replication::ReplicaPeer().say(words);
   if (!wrong.empty()) return cx.reply.error(wrong);

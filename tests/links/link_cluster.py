@@ -1,0 +1,51 @@
+"""A replica in a cluster: whom it takes data from, and what it learns from the bus."""
+from link_scene import Node, Scene
+from nodes import SLOTS, until
+
+CLUSTER = ["--cluster-enabled", "yes", "--cluster-node-timeout", "60000"]
+# The permissions that conf/USERS.md names for a replica.
+WITH_USER = "--user copy on >pw +psync +replconf +ping --masteruser copy --masterauth pw".split()
+ALL_MESSAGES, NO_MESSAGES = -2, -1
+
+
+def form_group(master: Node, replica: Node) -> None:
+    """The master has all slots, and both have the key `k`."""
+    master.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
+    replica.order("CLUSTER", "MEET", "127.0.0.1", master.port)
+    until("both know each other", lambda: master.id in replica.table() and replica.id in master.table())
+    replica.order("CLUSTER", "REPLICATE", master.id)
+    replica.await_link()
+    until("the master serves", lambda: master.ask("SET", "k", "v") == b"OK")
+    until("the replica has the key", lambda: replica.ask("DBSIZE") == 1)
+
+
+def drop_on_bus(node: Node, messages: int) -> None:
+    node.order("DEBUG", "DROP-CLUSTER-PACKET-FILTER", messages)
+
+
+def replace_master(scene: Scene, peer: str, flags: list[str]) -> None:
+    master = scene.start("master", *flags, program=peer)
+    replica = scene.start("replica", *flags)
+    form_group(master, replica)
+    drop_on_bus(replica, ALL_MESSAGES)
+    seen = len(replica.log())
+    master.kill()
+    stranger = scene.start("stranger", *flags, program=peer, port=master.port)
+    endings = (f"node {stranger.id} listens there", "does not tell its node id", "Finished with success")
+    until("the replica has reached the stranger", lambda: any(text in replica.log()[seen:] for text in endings))
+    assert replica.ask("DBSIZE") == 1, "the last copy is gone"
+    drop_on_bus(replica, NO_MESSAGES)
+    replica.order("DEBUG", "CLUSTERLINK", "KILL", "ALL", master.id)  # else the bus waits for a dropped answer
+    until("the bus has met the stranger", lambda: "noaddr" in replica.table()[master.id].flags)
+    assert replica.ask("DBSIZE") == 1
+    assert stranger.number("sync_full") == 0
+
+
+def test_stranger(scene: Scene, peer: str) -> None:
+    """An empty node takes the address of a dead master. The replica keeps its keys."""
+    replace_master(scene, peer, CLUSTER)
+
+
+def test_stranger_with_user(scene: Scene, peer: str) -> None:
+    """The same with a user that may not send CLUSTER MYID. The true master is still followed."""
+    replace_master(scene, peer, CLUSTER + WITH_USER)
