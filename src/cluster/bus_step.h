@@ -16,6 +16,7 @@
 #include "executor/backup_state.h"
 #include "executor/cluster_view.h"
 #include "executor/slot_mover.h"
+#include "replication/master_identity.h"
 #include "shard/slot_states.h"
 
 namespace cobnut::cluster {
@@ -65,7 +66,8 @@ struct Tick {
   bool has_keys = false;
   bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
   CopyFacts copy;
-  size_t moves_active = 0;  // atomic moves of slots, from or to this node
+  size_t moves_active = 0;           // atomic moves of slots, from or to this node
+  bool wants_master_pinged = false;  // replication waits for Actions::master_answer
 };
 // A link of Actions::connects is open now.
 struct Connected {
@@ -143,6 +145,7 @@ struct SetRole {
   uint16_t master_port = 0;
   bool drops_keys = false;  // all of them: a replica was reset
   uint64_t first_gate = 0;  // earlier gates were meant for the role before; 0: there were none
+  std::string master_id;    // only this node may send data
 };
 struct WriteRoster {
   std::shared_ptr<const Roster> roster;
@@ -179,7 +182,8 @@ struct Actions {
   std::vector<action::Deliver> deliveries;
   std::vector<Seed> look_ups;
   std::optional<BackupFacts> backups;  // for INFO
-  bool changes_view = false;           // in more than times, offsets and counters
+  std::optional<replication::MasterAnswer> master_answer;
+  bool changes_view = false;  // in more than times, offsets and counters
 
   // -- 2. The shards know first.
   std::optional<action::SetRole> role;

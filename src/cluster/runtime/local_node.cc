@@ -25,7 +25,8 @@ bool slot_has_keys(const Server& server, uint32_t slot) {
 void LocalNode::take_role(const ClusterView& saved) {
   const NodeView* const master = saved.find(saved.myself().master_id);
   const bool tls = server_.tls.get().replication != nullptr;
-  if (master != nullptr) server_.replication.replication->follow(master->ip, master->port_for(tls));
+  if (master != nullptr)
+    server_.replication.replication->follow_node(master->id, master->ip, master->port_for(tls));
 }
 
 // ---- all shards are held
@@ -67,7 +68,8 @@ void LocalNode::apply(const LocalChange& change, Effects* effects) {
   for (const action::SetSlot& set : change.slots)
     slots.push_back({set.slot, set.role, set.drops_keys});
   if (!slots.empty()) change_slots(server_, slots, effects);
-  if (role && !role->is_master) replication.follow(role->master_ip, role->master_port);
+  if (role && !role->is_master)
+    replication.follow_node(role->master_id, role->master_ip, role->master_port);
 }
 
 // By a command, so that the data log gets its record.
@@ -99,9 +101,16 @@ input::Tick LocalNode::facts(int64_t now_ms) {
   const bool has_keys = database_has_keys(server_, 0);
   const auto offset = static_cast<uint64_t>(now.offset);
   if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
-  if (!link_was_up_ms_)
-    return {.link_down_ms = kForever, .has_keys = has_keys, .replaces_keys = replaces_keys};
-  return {.offset = offset, .link_down_ms = now_ms - *link_was_up_ms_, .has_keys = has_keys};
+  if (!link_was_up_ms_) {
+    return {.link_down_ms = kForever,
+            .has_keys = has_keys,
+            .replaces_keys = replaces_keys,
+            .wants_master_pinged = now.awaits_bus};
+  }
+  return {.offset = offset,
+          .link_down_ms = now_ms - *link_was_up_ms_,
+          .has_keys = has_keys,
+          .wants_master_pinged = now.awaits_bus};
 }
 
 }  // namespace cobnut::cluster

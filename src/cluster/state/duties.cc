@@ -16,6 +16,7 @@ bool Duties::update(BusContext& bus) {
     std::optional<action::SetRole>& role = bus.actions->role;
     const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
     role = {master == nullptr, address.ip, address.port, drops_keys};
+    role->master_id = id;
   }
   if (is_new || slots_version_ != bus.slots.version()) update_slots(bus);
   return is_new;

@@ -31,6 +31,16 @@ void count_reports(BusContext& bus, Node& node) {
   broadcast(bus, own_message(bus, MessageType::kFail, node.id.bytes()));
 }
 
+void report_answer_of_master(BusContext& bus, const Node& master) {
+  const NodeAddress& address = master.address;
+  bus.actions->master_answer = {
+      .id = master.id.text(),
+      .host = address.ip,
+      .port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls),
+      .pinged_ms = master.ping_ms,
+      .waited_ms = bus.since(master.awaited_ms)};
+}
+
 }  // namespace
 
 void suspect_silent_nodes(BusContext& bus) {
@@ -71,6 +81,7 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
 }
 
 void take_answer(BusContext& bus, Node& node) {
+  if (&node == bus.myself().master && node.ping_ms != kNever) report_answer_of_master(bus, node);
   node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;

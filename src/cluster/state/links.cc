@@ -38,6 +38,7 @@ bool is_time_to_ping(const BusContext& bus, const Node& node) {
   const int64_t half_ms = bus.timeout_ms() / 2;
   const int64_t chosen_ms = bus.settings.ping_interval_ms;
   if (bus.since(node.pong_ms) > (chosen_ms > 0 ? chosen_ms : half_ms)) return true;
+  if (bus.replication.wants_master_pinged && &node == bus.myself().master) return true;
 
   // Gossip does not tell a replica its rank, and does not renew a master's lease.
   const Node& myself = bus.myself();
