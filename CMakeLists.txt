@@ -372,6 +372,11 @@ set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME dialects COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/dialects --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
 
+# Whom a replica trusts, and the bounds of master and replica under a cap on memory.
+add_test(NAME links COMMAND ${CMAKE_SOURCE_DIR}/tests/links/run --binary $<TARGET_FILE:cobnut>
+         --disk-faults $<TARGET_FILE:disk_faults>)
+set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
+
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
          descriptions move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
