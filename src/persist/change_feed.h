@@ -41,6 +41,9 @@ class ChangeFeed final : private ChangeListener {
 
   LogStream& stream() { return stream_; }
   uint64_t appended() const { return stream_.appended(); }
+  // More waits for some reader than its limit allows. Unlike the pause of F3, this also holds while
+  // the log refuses commands that write.
+  bool is_full() const { return stream_.has_reader_behind(stream_.appended()); }
 
   // REQUIRES (both): all shards are held, or no loop runs. The reader gets what is appended from
   // now on, and the follower stays as long as the reader.

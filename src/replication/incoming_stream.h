@@ -41,7 +41,7 @@ class IncomingStream {
  public:
   // What may wait here, beside one request or one transaction, which may be larger. The master's
   // socket is not read above it.
-  static constexpr size_t kWaitingMax = 16 << 20;
+  static constexpr size_t kWaitingMax = 4 << 20;
 
   // Begins anew: what comes now has this offset.
   void begin(int64_t offset);

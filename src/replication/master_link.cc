@@ -65,13 +65,15 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
 
 void MasterLink::tick(int64_t now_ms) {
   options_ = home_.options();
+  watch_log();
   if (stage_ == Stage::kWaits) {
     is_held_ |= home_.copy_keeper() != nullptr && !home_.copy_keeper()->may_follow();
-    if (!is_held_ && now_ms >= retry_ms_ && is_drained()) connect();
+    if (!is_held_ && now_ms >= retry_ms_ && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
   }
   if (stage_ == Stage::kConnecting) return;
   if (listed_->is_killed()) return fail("CLIENT KILL");
+  if (stream_.is_full()) heard_ms_ = now_ms;  // this replica does not listen
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
     return fail("it was silent for longer than repl-timeout");
@@ -80,6 +82,14 @@ void MasterLink::tick(int64_t now_ms) {
   if (stage_ == Stage::kLoading) return socket_->send("\n");
   if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
   apply_more();
+}
+
+void MasterLink::watch_log() {
+  const bool waits = home_.is_log_full() && !home_.data_log().write_ok.load();
+  if (std::exchange(waits_for_disk_, waits) || !waits) return;
+  log::warning("replication",
+               "the data log cannot be written, so this replica takes no changes from its master "
+               "until the disk works again");
 }
 
 bool MasterLink::obey_keeper() {
@@ -161,6 +171,8 @@ void MasterLink::fail(const std::string& why) {
   home_.link_changed();
   if (std::exchange(master_.takes_over, false)) home_.handed_over(false);
 }
+
+void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs); }
 
 // ---- the handshake
 
@@ -342,6 +354,7 @@ Bytes MasterLink::read_snapshot(Bytes bytes) {
   heard_sync_ms_ = heard_ms_;
   auto taken = snapshot_->add(bytes);
   if (!taken.ok()) {
+    wait_longer();
     fail(taken.error());
     return {};
   }
@@ -364,7 +377,7 @@ void MasterLink::begin_loading() {
 
 void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
   if (outcome != SnapshotLoader::Outcome::kLoaded) {
-    wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs);
+    wait_longer();
     return fail("its keys can't be loaded: " + why);
   }
   wait_ms_ = 0;
@@ -434,7 +447,7 @@ int64_t MasterLink::offset_on_disk() {
 
 void MasterLink::apply_more() {
   if (socket_ != nullptr) socket_->rest(stream_.is_full());
-  if (!follows_ || !home_.applier().is_idle() || !home_.may_apply()) return;
+  if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (auto part = stream_.take()) {
     asked_at_ = part->asked_at;
     home_.applier().apply(std::move(*part), master_.epoch);

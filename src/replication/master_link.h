@@ -8,6 +8,9 @@
 // A link that breaks begins again: at once, and then every second. What had arrived whole is
 // applied before that. So the next PSYNC asks for what comes after it.
 //
+// A replica cannot refuse a change of its master. While its data log is full it applies none, and
+// soon reads none. The master keeps them, within its own limits.
+//
 // Owner: the replication thread.
 #pragma once
 
@@ -58,6 +61,7 @@ class MasterLink final : private PeerSocket::Owner {
     virtual void rename_history(const std::string& id) = 0;
     virtual CopyKeeper* copy_keeper() = 0;  // nullptr: this server is no node of a cluster
     virtual bool may_apply() = 0;           // false: changes have to wait, as those of clients
+    virtual bool is_log_full() = 0;         // as much waits for the disk as the data log allows
     virtual void link_changed() = 0;        // state()
     // The other server is the master now, or can't be: the link has failed.
     virtual void handed_over(bool done) = 0;
@@ -107,6 +111,7 @@ class MasterLink final : private PeerSocket::Owner {
   void connect();
   void connected(Result<int> socket);
   void fail(const std::string& why);
+  void wait_longer();
   void ask(Stage stage);
   void send(std::initializer_list<Bytes> words);
   void send_psync();
@@ -125,6 +130,7 @@ class MasterLink final : private PeerSocket::Owner {
   void begin_stream(int64_t offset);
   void apply_more();
   bool is_drained();
+  void watch_log();
 
   Home& home_;
   Master master_;
@@ -149,7 +155,8 @@ class MasterLink final : private PeerSocket::Owner {
   std::deque<LogMark> log_marks_;
   int64_t on_disk_ = 0;  // an offset; 0: not known
   CopyReport reported_;
-  bool is_held_ = false;  // the keeper allows no link
+  bool is_held_ = false;         // the keeper allows no link
+  bool waits_for_disk_ = false;  // the server's log has said so
 
   // monotonic ms
   int64_t retry_ms_ = 0;

@@ -121,6 +121,7 @@ class Replicator final : public Replication,
   std::string history() override;
   void rename_history(const std::string& id) override;
   bool may_apply() override;
+  bool is_log_full() override { return feed_.is_full(); }
   CopyKeeper* copy_keeper() override { return copy_keeper_; }
   void link_changed() override;
   void handed_over(bool done) override;

@@ -1,0 +1,74 @@
+"""A slow peer or a bad disk, with a cap on memory: the server lives, and stays within what conf/REPLICAS.md says."""
+import os
+import re
+import resource
+import struct
+
+import resp
+from link_scene import Node, Scene
+from nodes import until
+
+MB = 1 << 20
+SLACK = 24 * MB  # for the buffers of sockets, and for what the allocator keeps
+UNTOUCHED = 192 * MB  # that are mapped and not resident: stacks of new threads, and the ends of growing buffers
+DISK_WORKS, DISK_IS_FULL = 0, 1  # tests/disk_fault.h
+
+
+class Capped:
+    """A server whose disk can be broken. Its memory may grow by `cap` bytes: the kernel refuses much more."""
+
+    def __init__(self, scene: Scene, name: str, cap: int, *flags: str) -> None:
+        self.fault_path = os.path.join(scene.folder, f"{name}.fault")
+        self.set_fault(DISK_WORKS)
+        wrapper = ["env", f"LD_PRELOAD={scene.disk_faults}", f"COBNUT_DISK_FAULT={self.fault_path}",
+                   "ASAN_OPTIONS=verify_asan_link_order=0"]
+        self.node = scene.start(name, *flags, wrapper=wrapper)
+        self.resident_max = self.status("VmRSS") + cap
+        with open(scene.binary, "rb") as file:  # a sanitizer needs far more memory, and maps terabytes
+            self.is_measured = not re.search(rb"__[at]san_init", file.read())
+        if self.is_measured:
+            mapped_max = self.status("VmData") + cap + UNTOUCHED
+            resource.prlimit(self.node.process.pid, resource.RLIMIT_DATA, (mapped_max, mapped_max))
+
+    def set_fault(self, fault: int) -> None:
+        with open(os.open(self.fault_path, os.O_CREAT | os.O_WRONLY, 0o600), "wb") as file:  # it is mapped: no O_TRUNC
+            file.write(struct.pack("q", fault))
+
+    def status(self, field: str) -> int:
+        with open(f"/proc/{self.node.process.pid}/status", encoding="ascii") as file:
+            return next(int(line.split()[1]) << 10 for line in file if line.startswith(f"{field}:"))
+
+    def check_peak(self) -> str:
+        peak = self.status("VmHWM")
+        assert not self.is_measured or peak <= self.resident_max, f"{peak // MB} of {self.resident_max // MB} MB"
+        return f"{peak // MB} MB resident at most"
+
+
+def write_megabytes(client: resp.Client, count: int) -> None:
+    """They all go to one key, so the keys need no memory."""
+    for number in range(4 * count):
+        assert client.call("SET", "k", b"%8d" % number * (MB // 32)) == b"OK"
+
+
+def check_catches_up(master: Node, replica: Node) -> None:
+    until("the replica has caught up", lambda: replica.ask("GET", "k") == master.ask("GET", "k"))
+
+
+def test_full_log(scene: Scene) -> str:
+    """A replica whose disk is full stops reading from its master."""
+    master = scene.start("master")
+    capped = Capped(scene, "replica", 160 * MB, "--appendonly", "yes")
+    replica = capped.node
+    replica.follow(master)
+    until("the replica's log has begun", lambda: replica.number("aof_rewrite_in_progress") == 0)
+    capped.set_fault(DISK_IS_FULL)
+    client = scene.connect(master)
+    write_megabytes(client, 200)
+    until("the replica stands still", lambda: "takes no changes from its master" in replica.log())
+    assert client.call("WAIT", 1, 200) == 0
+    assert replica.number("mem_aof_buffer") <= (64 + 8) * MB
+    note = capped.check_peak()
+    capped.set_fault(DISK_WORKS)
+    check_catches_up(master, replica)
+    assert master.number("sync_full") == 1
+    return note
