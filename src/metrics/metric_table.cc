@@ -3,53 +3,20 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
-#include <type_traits>
+#include <vector>
 
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/ticks.h"
 #include "base/version.h"
+#include "metrics/metric_rows.h"
 
 namespace cobnut {
 namespace {
 
-using enum MetricKind;
-using Facts = MetricFacts;
-using Value = MetricValue;
+using namespace metric_rows;  // NOLINT(google-build-using-namespace): the words of every row
 
 constexpr int64_t kSecondsPerDay = 86400;
-
-Value zero(const Facts&) { return uint64_t{0}; }
-
-template <auto kField>
-Value field(const Facts& facts) {
-  return facts.*kField;
-}
-
-template <auto kField>
-Value flag(const Facts& facts) {
-  return uint64_t{facts.*kField};
-}
-
-template <typename T>
-Value value_of(const T& value) {
-  if constexpr (std::is_same_v<T, bool>) {
-    return uint64_t{value};
-  } else {
-    return value;
-  }
-}
-
-// Of a replica, and while all keys of its master arrive. Else there is no such line.
-using Replica = Facts::Replica;
-template <auto kField>
-Value of_replica(const Facts& facts) {
-  return facts.replica ? value_of(*facts.replica.*kField) : Value();
-}
-template <auto kField>
-Value of_sync(const Facts& facts) {
-  return facts.replica && facts.replica->syncs ? of_replica<kField>(facts) : Value();
-}
 
 // Of a node of a cluster. Else there is no such line.
 using Node = Facts::Cluster;
@@ -472,94 +439,6 @@ const Metric kTable[] = {
      "requests over several shards of which one was busy"},
     {"Stats", "cobnut_loop_turns", kCounter, field<&Facts::turns>, "turns of all loops"},
     {"Stats", "cobnut_batches", kCounter, field<&Facts::batches>, "batches of requests"},
-    // -- Replication
-    {"Replication", "role", kInfo,
-     [](const Facts& facts) -> Value { return std::string(facts.replica ? "slave" : "master"); },
-     "master, or slave for a replica"},
-    {"Replication", "master_host", kInfo, of_replica<&Replica::master_host>, "of a replica"},
-    {"Replication", "master_port", kInfo, of_replica<&Replica::master_port>, "of a replica"},
-    {"Replication", "master_link_status", kInfo,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica) return {};
-       return std::string(facts.replica->link_is_up ? "up" : "down");
-     },
-     "up: the changes of the master arrive"},
-    {"Replication", "master_last_io_seconds_ago", kGauge, of_replica<&Replica::master_silent_s>,
-     "since the master has sent something; -1: there is no link"},
-    {"Replication", "master_sync_in_progress", kGauge, of_replica<&Replica::syncs>,
-     "1: all keys arrive, or are loaded"},
-    {"Replication", "slave_read_repl_offset", kGauge, of_replica<&Replica::read_offset>,
-     "bytes of the stream of changes that have arrived"},
-    {"Replication", "slave_repl_offset", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica) return {};
-       return facts.replication_offset;
-     },
-     "bytes of the stream of changes that are applied"},
-    {"Replication", "master_sync_total_bytes", kGauge, of_sync<&Replica::sync_bytes>,
-     "of all keys as they arrive; 0: not known"},
-    {"Replication", "master_sync_read_bytes", kGauge, of_sync<&Replica::sync_read_bytes>,
-     "of these, received"},
-    {"Replication", "master_sync_left_bytes", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || !facts.replica->syncs) return {};
-       return std::max<int64_t>(facts.replica->sync_bytes - facts.replica->sync_read_bytes, 0);
-     },
-     "of these, to come"},
-    {"Replication", "master_sync_perc", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || !facts.replica->syncs) return {};
-       const auto all = static_cast<double>(facts.replica->sync_bytes);
-       return all > 0 ? static_cast<double>(facts.replica->sync_read_bytes) / all * 100 : 0.0;
-     },
-     "the same in percent"},
-    {"Replication", "master_sync_last_io_seconds_ago", kGauge, of_sync<&Replica::sync_silent_s>,
-     "since some of the keys came"},
-    {"Replication", "master_link_down_since_seconds", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || facts.replica->link_is_up) return {};
-       return facts.replica->link_down_s;
-     },
-     "since the link broke; -1: there was none yet"},
-    {"Replication", "slave_priority", kGauge, of_replica<&Replica::priority>, "replica-priority"},
-    {"Replication", "slave_read_only", kGauge, of_replica<&Replica::read_only>,
-     "replica-read-only"},
-    {"Replication", "replica_announced", kGauge, of_replica<&Replica::announced>,
-     "replica-announced"},
-    {"Replication", "cobnut_master_link_errors", kCounter, of_replica<&Replica::link_errors>,
-     "attempts to connect that failed, and links that broke"},
-    {"Replication", "cobnut_master_commands_failed", kCounter,
-     of_replica<&Replica::failed_commands>,
-     "changes of the master that this server could not repeat"},
-    {"Replication", "connected_slaves", kGauge,
-     [](const Facts& facts) -> Value { return uint64_t{facts.replicas.size()}; },
-     "replicas of this server"},
-    {"Replication", "replicas_waiting_psync", kGauge, zero,
-     "they get their keys and changes over one connection"},
-    {"Replication", "min_slaves_good_slaves", kGauge,
-     [](const Facts& facts) -> Value {
-       if (facts.replicas_wanted == 0) return {};
-       return facts.replicas_good;
-     },
-     "replicas that count for min-replicas-to-write"},
-    {"Replication", "master_failover_state", kInfo,
-     field<&Facts::failover_state>, "how far FAILOVER has come"},
-    {"Replication", "master_replid", kInfo, field<&Facts::replication_id>,
-     "names the history of the data"},
-    {"Replication", "master_replid2", kInfo, field<&Facts::second_replication_id>,
-     "names the history before; zeros: there was none"},
-    {"Replication", "master_repl_offset", kGauge, field<&Facts::replication_offset>,
-     "bytes of the stream of changes"},
-    {"Replication", "second_repl_offset", kGauge, field<&Facts::second_replication_offset>,
-     "where the history before has ended; -1: there was none"},
-    {"Replication", "repl_backlog_active", kGauge, flag<&Facts::has_backlog>,
-     "1: changes are kept for replicas"},
-    {"Replication", "repl_backlog_size", kGauge, field<&Facts::backlog_size>,
-     "repl-backlog-size"},
-    {"Replication", "repl_backlog_first_byte_offset", kGauge, field<&Facts::backlog_begin>,
-     "of what is kept"},
-    {"Replication", "repl_backlog_histlen", kGauge, field<&Facts::backlog_bytes>,
-     "bytes that are kept"},
     // -- CPU
     {"CPU", "used_cpu_sys", kCounter, field<&Facts::cpu_system_s>,
      "seconds in the kernel, all threads", 6},
@@ -571,8 +450,7 @@ const Metric kTable[] = {
      "seconds of ended child processes", 6},
     // -- Cluster
     {"Cluster", "cluster_enabled", kGauge,
-     [](const Facts& f) -> Value { return uint64_t{f.cluster_enabled}; },
-     "option cluster-enabled"},
+     [](const Facts& f) -> Value { return uint64_t{f.cluster_enabled}; }, "option cluster-enabled"},
     {"Cluster", "cluster_serving", kGauge, of_node<&Node::serves>,
      "commands with keys neither wait nor get CLUSTERDOWN"},
     {"Cluster", "cluster_roster", kInfo, of_node<&Node::roster>,
@@ -595,6 +473,14 @@ const Metric kTable[] = {
 
 }  // namespace
 
-std::span<const Metric> metric_table() { return kTable; }
+std::span<const Metric> metric_table() {
+  static const std::vector<Metric> all = [] {
+    std::vector<Metric> rows(std::begin(kTable), std::end(kTable));
+    const std::span<const Metric> more = replication_rows();
+    rows.insert(std::ranges::find(rows, "CPU", &Metric::section), more.begin(), more.end());
+    return rows;
+  }();
+  return all;
+}
 
 }  // namespace cobnut

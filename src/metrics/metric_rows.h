@@ -1,0 +1,39 @@
+// What the files with rows of metric_table() share.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <type_traits>
+
+#include "metrics/metric_table.h"
+
+namespace cobnut::metric_rows {
+
+using enum MetricKind;
+using Facts = MetricFacts;
+using Value = MetricValue;
+
+inline Value zero(const Facts&) { return uint64_t{0}; }
+
+template <auto kField>
+Value field(const Facts& facts) {
+  return facts.*kField;
+}
+
+template <auto kField>
+Value flag(const Facts& facts) {
+  return uint64_t{facts.*kField};
+}
+
+template <typename T>
+Value value_of(const T& value) {
+  if constexpr (std::is_same_v<T, bool>) {
+    return uint64_t{value};
+  } else {
+    return value;
+  }
+}
+
+std::span<const Metric> replication_rows();  // the section "Replication" of INFO
+
+}  // namespace cobnut::metric_rows
