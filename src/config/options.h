@@ -54,7 +54,7 @@ struct Options {
   int64_t proto_max_bulk_len = 512ll << 20;       // bytes
   int64_t client_query_buffer_limit = 1ll << 30;  // bytes
   OutputLimit output_limit_normal;
-  OutputLimit output_limit_replica = {256ll << 20, 64ll << 20, 60};  // has no effect
+  OutputLimit output_limit_replica = {256ll << 20, 64ll << 20, 60};
   OutputLimit output_limit_pubsub = {32ll << 20, 8ll << 20, 60};
 
   // users
@@ -149,6 +149,8 @@ struct Options {
   int64_t repl_ping_replica_period = 10;  // seconds
   uint64_t repl_backlog_size = 1 << 20;   // bytes
   int64_t repl_backlog_ttl = 3600;        // seconds; 0: for ever
+
+  uint64_t repl_backlog_disk_limit = 1 << 30;  // bytes; 0: the backlog has no file
   bool repl_disable_tcp_nodelay = false;
   std::string repl_field_ttl_replicas;
   int64_t min_replicas_to_write = 0;  // 0: none

@@ -65,6 +65,14 @@ const Option kTable[] = {
      .doc = "Changes that are kept for replicas whose link breaks, so that they need no full "
             "sync. The newest 16 MB are in memory, the others in a file."},
     {.table = "redis",
+     .name = "repl-backlog-disk-limit",
+     .field = &Options::repl_backlog_disk_limit,
+     .unit = OptionUnit::kMemory,
+     .runtime = true,
+     .ours = true,
+     .doc = "Size of the file in which a master keeps the changes that slow replicas lack; 0: "
+            "no file. Further changes stay in memory, up to client-output-buffer-limit."},
+    {.table = "redis",
      .name = "repl-backlog-ttl",
      .field = &Options::repl_backlog_ttl,
      .unit = OptionUnit::kSeconds,
