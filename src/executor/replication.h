@@ -59,7 +59,7 @@ struct ReplicationFacts {
   std::vector<ReplicaFacts> replicas;
   bool has_backlog = false;
   int64_t backlog_begin = 0, backlog_bytes = 0;
-  uint64_t backlog_memory = 0;
+  uint64_t backlog_memory = 0, backlog_disk_bytes = 0;
   int64_t stop_left_ms = -1;  // that the end of the process still waits for them; -1: it does not
 
   // -- of a replica
@@ -82,10 +82,12 @@ struct ReplicationFacts {
 struct ReplicationCounts {
   std::atomic<uint64_t> syncs_full{0}, syncs_partial{0}, syncs_refused{0};
   std::atomic<uint64_t> input_bytes{0}, output_bytes{0};  // from masters, and to replicas
+  std::atomic<uint64_t> replicas_over_limit{0};           // disconnected for being too far behind
 
   void clear() {
     for (auto* count : {&syncs_full, &syncs_partial, &syncs_refused, &input_bytes, &output_bytes})
       count->store(0);
+    replicas_over_limit.store(0);
   }
 };
 

@@ -126,7 +126,7 @@ struct MetricFacts {
   std::string failover_state = "no-failover";
   bool has_backlog = false;
   int64_t backlog_begin = 0, backlog_bytes = 0;
-  uint64_t backlog_size = 0, backlog_memory = 0;
+  uint64_t backlog_size = 0, backlog_memory = 0, backlog_disk_bytes = 0;
   int64_t replicas_wanted = 0, replicas_good = 0;  // min-replicas-to-write
   uint64_t syncs_full = 0, syncs_partial = 0, syncs_refused = 0;
   uint64_t replication_input_bytes = 0, replication_output_bytes = 0;

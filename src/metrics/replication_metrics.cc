@@ -104,6 +104,8 @@ constexpr Metric kReplicationRows[] = {
      "of what is kept"},
     {"Replication", "repl_backlog_histlen", kGauge, field<&Facts::backlog_bytes>,
      "bytes that are kept"},
+    {"Replication", "cobnut_repl_backlog_disk_bytes", kGauge, field<&Facts::backlog_disk_bytes>,
+     "the part of them that is in a file; see repl-backlog-disk-limit"},
 };
 
 }  // namespace

@@ -5,8 +5,18 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "config/options.h"
 
 namespace cobnut::replication {
+
+Backlog::Limits Backlog::Limits::of(const Options& options) {
+  const OutputLimit& limit = options.output_limit_replica;
+  return {.size = options.repl_backlog_size,
+          .memory_max = limit.hard == 0 ? kMemoryMax : static_cast<uint64_t>(limit.hard),
+          .memory_soft_max = limit.soft == 0 ? UINT64_MAX : static_cast<uint64_t>(limit.soft),
+          .soft_ms = std::min(limit.soft_seconds, INT64_MAX / 1000) * 1000,
+          .file_max = options.repl_backlog_disk_limit};
+}
 
 Backlog::~Backlog() { ASSERT(readers_.empty()); }
 
@@ -23,35 +33,65 @@ void Backlog::append(Bytes bytes) {
 
 void Backlog::begin_block() {
   drop_unneeded();
-  while (has_file_ && memory() >= kMemoryBytes) {
-    const uint64_t before = memory();
-    move_to_file();
-    if (memory() == before) break;  // the disk does not take it
+  const auto lacks_room = [this](uint64_t limit) {
+    return memory() > 0 && memory() + kBlockBytes > limit;
+  };
+  const uint64_t usual = std::min({kMemoryBytes, limits_.memory_max, limits_.memory_soft_max});
+  while (lacks_room(usual) && move_to_file()) {
   }
-  while (memory() >= memory_max_ && slowest() != nullptr) {
-    slowest()->is_lost_ = true;
-    drop_unneeded();
+  while (lacks_room(limits_.memory_max) && give_up_slowest()) {
   }
   blocks_.push_back({std::make_unique_for_overwrite<char[]>(kBlockBytes)});
 }
 
-void Backlog::move_to_file() {
+// False: the file does not take the oldest block of memory.
+bool Backlog::move_to_file() {
+  if (!has_file_ || limits_.file_max == 0) return false;
+  if (file_.bytes() + kBlockBytes > std::max(limits_.file_max, limits_.size)) return false;
   Block& block = blocks_[on_file_];
   Result<uint32_t> place = file_.store(block.bytes.get());
   if (!place.ok()) {
     if (!std::exchange(file_failed_, true))
       log::warning("replication", "%s: what slow replicas need stays in memory",
                    place.error().c_str());
-    return;
+    return false;
   }
   file_failed_ = false;
   block = {nullptr, *place};
   on_file_++;
+  return true;
 }
 
-void Backlog::set_size(uint64_t size) {
-  size_ = size;
+// False: no reader needs more than the backlog keeps anyway.
+bool Backlog::give_up_slowest() {
+  Reader* const last = slowest();
+  if (last == nullptr || last->behind() <= limits_.size) return false;
+  log::warning("replication",
+               "a replica that is %llu MB behind is given up, because of "
+               "client-output-buffer-limit and repl-backlog-disk-limit memory_mb=%llu file_mb=%llu",
+               static_cast<unsigned long long>(last->behind() >> 20),
+               static_cast<unsigned long long>(memory() >> 20),
+               static_cast<unsigned long long>(file_.bytes() >> 20));
+  last->is_lost_ = true;
   drop_unneeded();
+  return true;
+}
+
+void Backlog::set_limits(const Limits& limits) {
+  limits_ = limits;
+  drop_unneeded();
+}
+
+// The block that is being filled cannot go to the file, so it alone is never too much.
+void Backlog::tick(int64_t now_ms) {
+  const auto is_above = [this] {
+    return memory() > std::max(limits_.memory_soft_max, kBlockBytes);
+  };
+  while (is_above() && move_to_file()) {
+  }
+  if (!is_above()) return above_soft_ms_.reset();
+  if (!above_soft_ms_) above_soft_ms_ = now_ms;
+  if (now_ms - *above_soft_ms_ > limits_.soft_ms) give_up_slowest();
 }
 
 void Backlog::restart(uint64_t offset) {
@@ -62,7 +102,7 @@ void Backlog::restart(uint64_t offset) {
 }
 
 uint64_t Backlog::begin() const {
-  const uint64_t begin = end_ - std::min(end_, size_);
+  const uint64_t begin = end_ - std::min(end_, limits_.size);
   const Reader* const last = slowest();
   return std::max(start_, last == nullptr ? begin : std::min(begin, last->at_));
 }

@@ -5,8 +5,9 @@
 // a replica as INFO tells it. PSYNC counts from 1: it asks for the byte after `offset - 1`.
 //
 // Blocks of 1 MB are kept for `size` bytes, and as long as a connected replica has not got them.
-// The newest kMemoryBytes are in memory, the others in a file. Where that can't be written, they
-// stay in memory. Then the slowest replica is given up when they take `memory_max`.
+// The newest kMemoryBytes are in memory, the others in a file. When the file has reached its limit
+// or can't be written, they stay in memory. Then the slowest replica is given up at the limits of
+// memory. No limit is lower than `size`.
 //
 // Owner: the replication thread. It waits for the disk only while a replica is that far behind, or
 // `size` is larger than what is in memory.
@@ -18,6 +19,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -26,30 +28,35 @@
 #include "replication/block_file.h"
 #include "replication/byte_sink.h"
 
+namespace cobnut {
+struct Options;
+}
+
 namespace cobnut::replication {
 
 class Backlog final : public ByteSink {
  public:
   static constexpr uint64_t kBlockBytes = BlockFile::kBlockBytes;
   static constexpr uint64_t kMemoryBytes = 16 << 20;
-  static constexpr uint64_t kMemoryMax = 1 << 30;  // bytes
+  static constexpr uint64_t kMemoryMax = 1 << 30;  // bytes, if the options set no hard limit
 
   struct Limits {
-    uint64_t size = 1 << 20;           // repl-backlog-size
-    uint64_t memory_max = kMemoryMax;  // bytes; a multiple of a block
+    uint64_t size = 1 << 20;  // repl-backlog-size
+    // client-output-buffer-limit replica, in bytes. Memory may be above the soft limit for so long.
+    uint64_t memory_max = kMemoryMax, memory_soft_max = UINT64_MAX;
+    int64_t soft_ms = 0;
+    uint64_t file_max = UINT64_MAX;  // repl-backlog-disk-limit; 0: there is no file
+
+    static Limits of(const Options& options);
   };
   // `folder`: for the file. Empty: there is none.
   explicit Backlog(const Limits& limits, uint64_t offset = 0, const std::string& folder = "")
-      : size_(limits.size),
-        memory_max_(limits.memory_max),
-        file_(folder),
-        has_file_(!folder.empty()),
-        start_(offset),
-        end_(offset) {}
+      : limits_(limits), file_(folder), has_file_(!folder.empty()), start_(offset), end_(offset) {}
   ~Backlog() override;  // REQUIRES: it has no readers
 
   void append(Bytes bytes) override;
-  void set_size(uint64_t size);
+  void set_limits(const Limits& limits);
+  void tick(int64_t now_ms);  // for the soft limit
   // Forgets all bytes, and goes on from this offset. All readers are lost.
   void restart(uint64_t offset);
   // Readers get nothing beyond this offset: what is not on disk yet. UINT64_MAX: they get all.
@@ -108,12 +115,13 @@ class Backlog final : public ByteSink {
 
   uint64_t block_of(uint64_t offset) const { return (offset - start_) / kBlockBytes; }
   void begin_block();
-  void move_to_file();
+  bool move_to_file();
+  bool give_up_slowest();
   void drop_unneeded();
   Reader* slowest() const;
 
-  uint64_t size_;
-  const uint64_t memory_max_;
+  Limits limits_;
+  std::optional<int64_t> above_soft_ms_;  // since when memory has been above the soft limit
   BlockFile file_;
   const bool has_file_;
   bool file_failed_ = false;

@@ -58,7 +58,7 @@ TEST_CASE("backlog: keeps as many bytes as it was told to") {
   Backlog::Reader reader(backlog, 1500);
   CHECK(read(reader, 3000));
   CHECK(reader.left() == 0);
-  backlog.set_size(10);
+  backlog.set_limits({.size = 10});
   CHECK(backlog.begin() == 4490);
 }
 
@@ -151,6 +151,44 @@ TEST_CASE("backlog: where the disk takes nothing, memory does; a full one gives 
   CHECK(slow.is_lost());
   CHECK(backlog.file().bytes() == 0);
   log::set_level(log::Level::kNotice);
+}
+
+TEST_CASE("backlog: the file has a limit, and memory takes the rest up to its own") {
+  const Folder folder;
+  Backlog backlog({.size = kBlock, .memory_max = 3 * kBlock, .file_max = 4 * kBlock}, 0,
+                  folder.name);
+  Backlog::Reader slow(backlog, 0);
+  grow(backlog, 7 * kBlock);
+  CHECK(backlog.memory() == 3 * kBlock);
+  CHECK(backlog.file().bytes() == 4 * kBlock);
+  CHECK(!slow.is_lost());
+  grow(backlog, 1);
+  CHECK(slow.is_lost());
+  CHECK(backlog.file().bytes() == 0);
+}
+
+TEST_CASE("backlog: no limit is lower than its size") {
+  Backlog backlog({.size = 5 * kBlock, .memory_max = 1000});
+  Backlog::Reader slow(backlog, 0);
+  grow(backlog, 5 * kBlock + 1);
+  CHECK(!slow.is_lost());
+  grow(backlog, kBlock);
+  CHECK(slow.is_lost());
+}
+
+TEST_CASE("backlog: memory may be above the soft limit for some time") {
+  Backlog backlog({.size = kBlock, .memory_soft_max = 2 * kBlock, .soft_ms = 1000});
+  Backlog::Reader slow(backlog, 0);
+  grow(backlog, 3 * kBlock);
+  backlog.tick(0);
+  CHECK(read(slow, 2 * kBlock));
+  backlog.tick(900);  // it has caught up, so the time begins anew
+  grow(backlog, 3 * kBlock);
+  backlog.tick(1000);
+  backlog.tick(2000);
+  CHECK(!slow.is_lost());
+  backlog.tick(2001);
+  CHECK(slow.is_lost());
 }
 
 TEST_CASE("backlog: random readers get all bytes in order") {

@@ -122,7 +122,7 @@ bool ReplicaLink::write_some() {
     close("");
   } else if (state_ == State::kOnline) {
     if (reader_->is_lost()) {
-      close("it is too far behind");
+      close_too_slow();
       return false;
     }
     if (!translator_) count = reader_->next(pieces);
@@ -215,7 +215,7 @@ void ReplicaLink::on_end(int error) {
 
 void ReplicaLink::tick(int64_t timeout_ms) {
   if (stream_.closing()) return;
-  if (reader_ && reader_->is_lost()) return close("it is too far behind");
+  if (reader_ && reader_->is_lost()) return close_too_slow();
   const int64_t now_ms = loop_->now_ms();
   const bool is_sent_to = state_ == State::kReceives;
   if (is_sent_to && text_at_ < text_.size() && now_ms - wrote_ms_ > timeout_ms)
@@ -226,6 +226,11 @@ void ReplicaLink::tick(int64_t timeout_ms) {
     text_ += '\n';
     send();
   }
+}
+
+void ReplicaLink::close_too_slow() {
+  was_too_slow_ = true;
+  close("it is too far behind");
 }
 
 void ReplicaLink::close(const std::string& why) {

@@ -78,6 +78,7 @@ class ReplicaLink final : private Stream::Owner {
   const CopyReport& report() const { return report_; }
   int64_t heard_ms() const { return heard_ms_; }
   int64_t silent_ms() const { return loop_->now_ms() - heard_ms_; }
+  bool was_too_slow() const { return was_too_slow_; }  // it was closed at a limit of the backlog
   bool is_closing() const { return stream_.closing(); }
 
  private:
@@ -95,6 +96,7 @@ class ReplicaLink final : private Stream::Owner {
   void follow(Backlog& backlog, uint64_t offset);
   void fill();
   void end_snapshot();
+  void close_too_slow();
   bool write_some();
 
   Owner& owner_;
@@ -105,6 +107,7 @@ class ReplicaLink final : private Stream::Owner {
   Stream stream_{*this};
   State state_ = State::kWaits;
   bool refused_ = false;
+  bool was_too_slow_ = false;
 
   std::string text_;  // goes out before the stream: lines, and a piece of the snapshot
   size_t text_at_ = 0;

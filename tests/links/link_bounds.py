@@ -1,7 +1,10 @@
 """A slow peer or a bad disk, with a cap on memory: the server lives, and stays within what conf/REPLICAS.md says."""
+import contextlib
+import glob
 import os
 import re
 import resource
+import signal
 import struct
 
 import resp
@@ -38,6 +41,15 @@ class Capped:
         with open(f"/proc/{self.node.process.pid}/status", encoding="ascii") as file:
             return next(int(line.split()[1]) << 10 for line in file if line.startswith(f"{field}:"))
 
+    def unnamed_files(self) -> dict[str, int]:
+        """Their sizes, by what the kernel calls them."""
+        sizes = {}
+        for link in glob.glob(f"/proc/{self.node.process.pid}/fd/*"):
+            with contextlib.suppress(FileNotFoundError):  # it was closed meanwhile
+                if (name := os.readlink(link)).endswith(" (deleted)"):
+                    sizes[name] = os.stat(link).st_size
+        return sizes
+
     def check_peak(self) -> str:
         peak = self.status("VmHWM")
         assert not self.is_measured or peak <= self.resident_max, f"{peak // MB} of {self.resident_max // MB} MB"
@@ -72,3 +84,39 @@ def test_full_log(scene: Scene) -> str:
     check_catches_up(master, replica)
     assert master.number("sync_full") == 1
     return note
+
+
+def outrun_replica(scene: Scene, capped: Capped) -> int:
+    """Writes until the master gives up its paused replica, and beyond. Returns the largest size of its file."""
+    master, replica = capped.node, scene.start("replica")
+    replica.follow(master)
+    client = scene.connect(master)
+    replica.process.send_signal(signal.SIGSTOP)
+    largest = shown = 0
+    for _ in range(24):
+        write_megabytes(client, 4)
+        largest = max(largest, sum(capped.unnamed_files().values()))
+        shown = max(shown, int(master.info("replication").get("cobnut_repl_backlog_disk_bytes", 0)))
+    capped.check_peak()
+    until("the replica is given up", lambda: master.number("client_output_buffer_limit_disconnections") == 1)
+    assert master.number("connected_slaves") == 0
+    assert shown <= largest + MB and (shown > 0) == (largest > MB), f"INFO shows {shown} of {largest} bytes"
+    replica.process.send_signal(signal.SIGCONT)
+    check_catches_up(master, replica)
+    return largest
+
+
+def test_paused_replica(scene: Scene) -> str:
+    """What a paused replica lacks goes to a file, up to the limits of the file and of memory."""
+    capped = Capped(scene, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0",
+                    "--repl-backlog-disk-limit", "32mb")
+    assert outrun_replica(scene, capped) == 32 * MB
+    return capped.check_peak()
+
+
+def test_paused_without_disk(scene: Scene) -> str:
+    """The same when the file cannot be written."""
+    capped = Capped(scene, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0")
+    capped.set_fault(DISK_IS_FULL)
+    assert outrun_replica(scene, capped) <= MB
+    return capped.check_peak()

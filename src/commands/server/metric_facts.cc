@@ -130,6 +130,7 @@ void gather_replication(const Server& server, MetricFacts& facts) {
   facts.backlog_bytes = now.backlog_bytes;
   facts.backlog_size = options.repl_backlog_size;
   facts.backlog_memory = now.backlog_memory;
+  facts.backlog_disk_bytes = now.backlog_disk_bytes;
   if (!now.replicas.empty())
     facts.replicas_memory = now.backlog_memory - std::min(now.backlog_memory, facts.backlog_size);
   const ReplicationCounts& counts = server.replication.counts;
@@ -281,7 +282,8 @@ void gather_loops(const Server& server, MetricFacts& facts) {
   facts.query_buffer_limit_disconnections =
       server.sum(&LoopCounters::query_buffer_limit_disconnections);
   facts.output_buffer_limit_disconnections =
-      server.sum(&LoopCounters::output_buffer_limit_disconnections);
+      server.sum(&LoopCounters::output_buffer_limit_disconnections) +
+      server.replication.counts.replicas_over_limit.load();
   facts.reads = server.sum(&LoopCounters::reads);
   facts.writes = server.sum(&LoopCounters::writes);
   facts.commands_per_s = server.samples.commands.per_second();
