@@ -285,7 +285,8 @@ void ChangeSender::close_killed() {
 // ---- ten times a second
 
 void ChangeSender::tick(const Options& options, int64_t now_ms) {
-  backlog_.set_size(options.repl_backlog_size);
+  backlog_.set_limits(Backlog::Limits::of(options));
+  backlog_.tick(now_ms);
   if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
   // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
   const bool rests = parts_.server.pause.is_behind(Pause::Behind::kHandover) ||
@@ -343,6 +344,7 @@ void ChangeSender::tell(ReplicationFacts& facts) const {
   facts.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
   facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
   facts.backlog_memory = backlog_.memory();
+  facts.backlog_disk_bytes = backlog_.file().bytes();
   facts.has_backlog = counts_;
 }
 
@@ -374,6 +376,7 @@ void ChangeSender::publish_counts() {
   add(counts.syncs_full, now.full - before.full);
   add(counts.syncs_partial, now.partial - before.partial);
   add(counts.syncs_refused, now.partial_refused - before.partial_refused);
+  add(counts.replicas_over_limit, now.too_slow - before.too_slow);
   add(counts.output_bytes, now.sent_bytes - before.sent_bytes);
 }
 

@@ -135,6 +135,7 @@ void Replicas::close_all(const char* why) {
 }
 
 void Replicas::on_closed(ReplicaLink& link) {
+  if (link.was_too_slow()) counts_.too_slow++;
   std::erase(waiting_, &link);
   std::erase_if(links_, [&](const auto& each) { return each.get() == &link; });
   host_.on_replicas_changed();

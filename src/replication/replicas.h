@@ -38,6 +38,7 @@ class Replicas final : private ReplicaLink::Owner {
   struct Counts {
     uint64_t full = 0, partial = 0, partial_refused = 0;  // syncs
     uint64_t sent_bytes = 0;
+    uint64_t too_slow = 0;  // replicas that were closed at a limit of the backlog
   };
 
   Replicas(Loop& loop, Host& host, Backlog& backlog, Renames renames = {})
