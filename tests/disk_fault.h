@@ -12,6 +12,7 @@ enum class DiskFault : int64_t {
   kSyncFails,   // syncs say EIO
   kHangs,       // writes and syncs take until this is over
   kNoThreads,   // the disk works, but no thread can be made
+  kNoTmpfile,   // the file system does not know O_TMPFILE
 };
 
 }  // namespace cobnut::test

@@ -2,6 +2,7 @@
 // hangs, or the system allows no more threads. The file that $COBNUT_DISK_FAULT names says which (8
 // bytes, as the machine writes an int64_t): one of tests/disk_fault.h. It is mapped, so that a test
 // may change it while the server runs.
+#undef _FORTIFY_SOURCE  // it would define open() in <fcntl.h>
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -11,6 +12,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <cstdarg>
 #include <cstdint>
 #include <cstdlib>
 
@@ -52,6 +54,17 @@ ssize_t write_at(int fd, const void* bytes, size_t size, off_t offset) {
   return syscall(SYS_pwrite64, fd, bytes, size, offset);
 }
 
+int open_file(const char* path, int flags, va_list more) {
+  const bool is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
+  if (is_unnamed && is(DiskFault::kNoTmpfile)) {
+    errno = EOPNOTSUPP;
+    return -1;
+  }
+  // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): the callers have started it
+  const mode_t mode = is_unnamed || (flags & O_CREAT) != 0 ? va_arg(more, mode_t) : 0;
+  return openat(AT_FDCWD, path, flags, mode);
+}
+
 }  // namespace
 
 // The names of the C library's parameters are reserved.
@@ -61,6 +74,13 @@ extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) 
 }
 extern "C" ssize_t pwrite64(int fd, const void* bytes, size_t size, off_t offset) {
   return write_at(fd, bytes, size, offset);
+}
+extern "C" int open(const char* path, int flags, ...) {
+  va_list more;
+  va_start(more, flags);
+  const int file = open_file(path, flags, more);
+  va_end(more);
+  return file;
 }
 extern "C" int fdatasync(int fd) {
   wait_while_it_hangs();
