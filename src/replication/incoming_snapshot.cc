@@ -1,6 +1,5 @@
 #include "replication/incoming_snapshot.h"
 
-#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -9,19 +8,15 @@
 #include <cstring>
 #include <utility>
 
+#include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "base/unnamed_file.h"
 
 namespace cobnut::replication {
 namespace {
 
 constexpr Bytes kMarkPrefix = "$EOF:";
-
-// A file without a name goes with its descriptor, also after a crash.
-int open_nameless(const std::string& folder) {
-  const int file = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-  return file >= 0 ? file : memfd_create("snapshot", MFD_CLOEXEC);
-}
 
 }  // namespace
 
@@ -29,7 +24,7 @@ IncomingSnapshot::~IncomingSnapshot() {
   if (file_ >= 0) close(file_);
 }
 
-Status IncomingSnapshot::begin(Bytes line, const std::string& folder) {
+Status IncomingSnapshot::begin(Bytes line, const std::string& folder, uint64_t memory_max) {
   if (line.starts_with(kMarkPrefix)) {
     mark_ = line.substr(kMarkPrefix.size());
     if (mark_.size() != kMarkBytes)
@@ -41,13 +36,23 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& folder) {
     size_ = *size;
     whole_ = size_ == 0;
   }
-  file_ = open_nameless(folder);
+  file_ = open_unnamed_file(folder);
+  if (file_ >= 0) return Ok{};
+  log::warning("replication",
+               "cannot make a file in %s: %s; the master's snapshot is kept in memory",
+               folder.c_str(), strerror(errno));
+  file_ = memfd_create("snapshot", MFD_CLOEXEC);
+  bytes_max_ = memory_max;
   if (file_ < 0) return Error{std::string("cannot make a file for its keys: ") + strerror(errno)};
   return Ok{};
 }
 
 Result<size_t> IncomingSnapshot::add(Bytes bytes) {
   if (mark_.empty()) bytes = bytes.substr(0, static_cast<size_t>(size_ - received_));
+  if (static_cast<uint64_t>(received_) + bytes.size() > bytes_max_) {
+    return Error{"its snapshot needs more than " + to_text(bytes_max_ >> 20) +
+                 " MB of memory: make `dir` writable"};
+  }
   if (Status written = write(bytes); !written.ok()) return Error{written.error()};
   received_ += static_cast<int64_t>(bytes.size());
   if (mark_.empty()) {

@@ -23,9 +23,9 @@ class IncomingSnapshot {
   IncomingSnapshot(const IncomingSnapshot&) = delete;
   IncomingSnapshot& operator=(const IncomingSnapshot&) = delete;
 
-  // `line`: the first one, without its end. The file lies in `folder`, or in memory where that
-  // can't be written.
-  Status begin(Bytes line, const std::string& folder);
+  // `line`: the first one, without its end. The file lies in `folder`. Where that can't be
+  // written, up to `memory_max` bytes lie in memory.
+  Status begin(Bytes line, const std::string& folder, uint64_t memory_max = 0);
   // Returns how many of the bytes belong to it. The others are the stream of changes.
   Result<size_t> add(Bytes bytes);
   bool is_whole() const { return whole_; }
@@ -44,6 +44,7 @@ class IncomingSnapshot {
   bool whole_ = false;
   int64_t size_ = 0;
   int64_t received_ = 0;
+  uint64_t bytes_max_ = UINT64_MAX;
   std::string mark_;  // empty: the size is known
   std::string end_;   // the last bytes that came, if there is a mark
 };

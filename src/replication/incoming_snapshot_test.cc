@@ -37,11 +37,14 @@ TEST_CASE("one of unknown size ends with its mark, however it is cut") {
   }
 }
 
-TEST_CASE("where the folder can't be written, the keys are kept in memory") {
+TEST_CASE("where the folder can't be written, the keys are kept in memory up to a limit") {
   IncomingSnapshot snapshot;
-  REQUIRE(snapshot.begin("$1", "/proc/no/such/folder").ok());
+  REQUIRE(snapshot.begin("$1", "/proc/no/such/folder", 1).ok());
   CHECK(*snapshot.add("x") == 1);
   CHECK(content(snapshot.release_file()) == "x");
+  IncomingSnapshot larger;
+  REQUIRE(larger.begin("$2", "/proc/no/such/folder", 1).ok());
+  CHECK(!larger.add("xy").ok());
 }
 
 TEST_CASE("any other first line is an error") {

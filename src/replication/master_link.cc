@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/option_table.h"
@@ -20,6 +21,8 @@ constexpr int64_t kRetryLeastMs = 1000;
 // After keys that this server can't take: the master would write them all for nothing each time.
 constexpr int64_t kRetryMostMs = 60'000;
 constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
+// A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
+constexpr uint64_t kSnapshotShare = 2;
 
 std::string request_text(std::span<const Bytes> words) {
   std::string text = "*" + std::to_string(words.size()) + "\r\n";
@@ -344,7 +347,7 @@ Bytes MasterLink::read_lines(Bytes bytes) {
 void MasterLink::begin_snapshot(const std::string& line) {
   if (line.starts_with('-')) return fail("it can't send its keys: " + line);
   snapshot_ = std::make_unique<IncomingSnapshot>();
-  const Status begun = snapshot_->begin(line, options_.dir);
+  const Status begun = snapshot_->begin(line, options_.dir, available_memory() / kSnapshotShare);
   if (!begun.ok()) return fail(begun.error());
   heard_sync_ms_ = monotonic_clock_ms();
   stage_ = Stage::kSnapshot;

@@ -14,7 +14,7 @@ from nodes import until
 MB = 1 << 20
 SLACK = 24 * MB  # for the buffers of sockets, and for what the allocator keeps
 UNTOUCHED = 192 * MB  # that are mapped and not resident: stacks of new threads, and the ends of growing buffers
-DISK_WORKS, DISK_IS_FULL = 0, 1  # tests/disk_fault.h
+DISK_WORKS, DISK_IS_FULL, NO_TMPFILE = 0, 1, 6  # tests/disk_fault.h
 
 
 class Capped:
@@ -119,4 +119,22 @@ def test_paused_without_disk(scene: Scene) -> str:
     capped = Capped(scene, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0")
     capped.set_fault(DISK_IS_FULL)
     assert outrun_replica(scene, capped) <= MB
+    return capped.check_peak()
+
+
+def test_no_tmpfile(scene: Scene) -> str:
+    """A full sync arrives on disk, also where the file system does not know O_TMPFILE."""
+    master = scene.start("master", "--rdbcompression", "no")
+    master.order("DEBUG", "POPULATE", 1000, "key", 48 * MB // 1000)
+    capped = Capped(scene, "replica", 48 * MB + SLACK, "--key-load-delay", "2000000000")
+    capped.set_fault(NO_TMPFILE)
+    client = scene.connect(capped.node)
+    assert client.call("REPLICAOF", "127.0.0.1", master.port) == b"OK"
+    until("the replica loads", lambda: "Loading DB in memory" in capped.node.log())
+    (name, size), = capped.unnamed_files().items()
+    assert name.startswith(os.path.realpath(capped.node.folder)) and size >= 48 * MB, f"{name} has {size} bytes"
+    assert client.call("CONFIG", "SET", "key-load-delay", 0) == b"OK"
+    capped.node.await_link()
+    assert client.call("DBSIZE") == 1000
+    assert os.listdir(capped.node.folder) == []
     return capped.check_peak()
