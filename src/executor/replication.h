@@ -39,12 +39,15 @@ struct ReplicaFacts {
   std::string address;  // without its port
   int port = 0;         // on which it serves clients; 0: unknown
   ReplicaState state = ReplicaState::kWaits;
-  int64_t offset = 0;  // that it has acknowledged
+  int64_t offset = -1;  // that it has acknowledged; -1: it has sent no ACK yet
   int64_t silent_ms = 0;
   // Positions in the stream of changes (persist/change_feed.h) up to which it has all; -1: not
   // known.
   int64_t position = -1, position_on_disk = -1;
   std::shared_ptr<const ClientInfo> client = nullptr;  // its entry in CLIENT LIST
+
+  // An online replica may still be loading its snapshot. Only its ACK shows that it has the keys.
+  bool has_keys() const { return state == ReplicaState::kOnline && offset >= 0; }
 };
 
 // What INFO and ROLE tell.

@@ -35,14 +35,9 @@ bool ReplicaLink::open(Loop& loop, const ConnectedSocket& connected) {
 
 // -- the answer
 
-void ReplicaLink::follow(Backlog& backlog, uint64_t offset) {
-  reader_.emplace(backlog, offset);
-  acknowledged_ = offset;
-}
-
 void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset) {
   ASSERT(state_ == State::kWaits && !reader_);
-  follow(backlog, offset);
+  reader_.emplace(backlog, offset);
   text_ += peer_.knows_continue ? "+CONTINUE " + id + "\r\n" : "+CONTINUE\r\n";
   state_ = State::kOnline;
   send();
@@ -51,7 +46,7 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
                         std::shared_ptr<const Snapshot> snapshot) {
   ASSERT(state_ == State::kWaits && !reader_);
-  follow(backlog, offset);
+  reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
   if (!by_sync_) text_ += "+FULLRESYNC " + id + " " + std::to_string(offset) + "\r\n";
   if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kMarkBytes);
@@ -188,6 +183,7 @@ void ReplicaLink::refuse_request(std::span<const Bytes> words) {
 
 // "ACK offset [FACK offset-on-disk]", and perhaps a CopyReport.
 void ReplicaLink::acknowledge(std::span<const Bytes> words) {
+  if (state_ < State::kConfirms) return;  // it cannot have the snapshot yet
   report_.token.clear();
   for (size_t i = 0; reader_ && i + 1 < words.size(); i += 2) {
     const auto is = [name = words[i]](Bytes other) { return equal_ignore_case(name, other); };
@@ -196,7 +192,7 @@ void ReplicaLink::acknowledge(std::span<const Bytes> words) {
     const std::optional<uint64_t> told = parse_uint(words[i + 1]);
     if (!told) continue;
     const uint64_t offset = std::min(*told, reader_->at());
-    if (is("ack")) acknowledged_ = std::max(acknowledged_, offset);
+    if (is("ack")) acknowledged_ = std::max(acknowledged_.value_or(0), offset);
     if (is("fack")) on_disk_ = std::max(on_disk_, offset);
     if (is("kept")) report_.kept = std::max(report_.kept, static_cast<int64_t>(offset));
   }

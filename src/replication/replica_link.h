@@ -73,8 +73,9 @@ class ReplicaLink final : private Stream::Owner {
     return state_ == State::kWaits ||
            (snapshot_ != nullptr && snapshot_->state() == Snapshot::State::kGrows);
   }
-  uint64_t acknowledged() const { return acknowledged_; }  // an offset
-  uint64_t on_disk() const { return on_disk_; }            // an offset; 0: it has not told one
+  // An offset. Nothing before its first ACK: a snapshot that was sent may never be loaded.
+  std::optional<uint64_t> acknowledged() const { return acknowledged_; }
+  uint64_t on_disk() const { return on_disk_; }  // an offset; 0: it has not told one
   const CopyReport& report() const { return report_; }
   int64_t heard_ms() const { return heard_ms_; }
   int64_t silent_ms() const { return loop_->now_ms() - heard_ms_; }
@@ -93,7 +94,6 @@ class ReplicaLink final : private Stream::Owner {
   void take_request(std::span<const Bytes> words);
   void refuse_request(std::span<const Bytes> words);
   void acknowledge(std::span<const Bytes> words);
-  void follow(Backlog& backlog, uint64_t offset);
   void fill();
   void end_snapshot();
   void close_too_slow();
@@ -117,7 +117,8 @@ class ReplicaLink final : private Stream::Owner {
   std::optional<Backlog::Reader> reader_;
   std::optional<Translator> translator_;  // the stream goes through it, and then through text_
 
-  uint64_t acknowledged_ = 0, on_disk_ = 0;
+  std::optional<uint64_t> acknowledged_;
+  uint64_t on_disk_ = 0;
   CopyReport report_;
   uint64_t wrote_ = 0;                   // bytes, in all
   int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic

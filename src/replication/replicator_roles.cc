@@ -38,7 +38,7 @@ void Replicator::judge() {
   if (is_replica && !rules.read_only) own_keys_.begin();
   state.is_read_only.store(is_replica && rules.read_only);
   const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaFacts& replica) {
-    return replica.state == ReplicaState::kOnline && replica.silent_ms <= rules.lag_most_ms;
+    return replica.has_keys() && replica.silent_ms <= rules.lag_most_ms;
   });
   state.lacks_replicas.store(!is_replica && rules.lag_most_ms > 0 && good < rules.replicas_least);
   server_.saving.watch_writes(Saving::kReplicationWatches,

@@ -20,7 +20,7 @@ constexpr int64_t kBlockedAfterMs = 10'000;  // a client that is not blocked by 
 
 // Whether the replica has acknowledged all changes up to a position of the stream.
 bool has(const ReplicaFacts& replica, uint64_t position, bool on_disk = false) {
-  return replica.state == ReplicaState::kOnline &&
+  return replica.has_keys() &&
          (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
 }
 
@@ -119,7 +119,7 @@ bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   return true;
 }
 
-// Nobody waits for replicas that are still in a full sync.
+// Nobody waits here for replicas whose snapshot is still on its way.
 bool Replicator::have_all(uint64_t position) const {
   const MutexLock lock(mutex_);
   return std::ranges::none_of(facts_.replicas, [&](const ReplicaFacts& replica) {
@@ -133,6 +133,11 @@ void Replicator::tell_who_lags(uint64_t position) const {
   for (const ReplicaFacts& replica : now.replicas) {
     if (has(replica, position)) continue;
     lagging++;
+    if (!replica.has_keys()) {
+      log::warning("replication", "Lagging replica %s:%d has not finished its sync",
+                   printable(replica.address).c_str(), replica.port);
+      continue;
+    }
     log::warning("replication", "Lagging replica %s:%d has offset %lld of %lld",
                  printable(replica.address).c_str(), replica.port,
                  static_cast<long long>(replica.offset), static_cast<long long>(now.offset));

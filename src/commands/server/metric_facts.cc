@@ -118,10 +118,10 @@ void gather_replication(const Server& server, MetricFacts& facts) {
     facts.replicas.push_back({.address = replica.address,
                               .state = kStates[static_cast<size_t>(replica.state)],
                               .port = replica.port,
-                              .offset = replica.offset,
+                              .offset = std::max<int64_t>(replica.offset, 0),
                               .lag_s = replica.silent_ms / 1000});
-    facts.replicas_good += replica.state == ReplicaState::kOnline &&
-                           replica.silent_ms <= options.min_replicas_max_lag * 1000;
+    facts.replicas_good +=
+        replica.has_keys() && replica.silent_ms <= options.min_replicas_max_lag * 1000;
   }
   facts.replicas_wanted = options.min_replicas_to_write;
   facts.failover_state = now.handover;

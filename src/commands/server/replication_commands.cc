@@ -40,7 +40,7 @@ void cmd_role(Context& cx, Args) {
     cx.reply.array(3);
     cx.reply.bulk(replica.address);
     cx.reply.bulk(std::to_string(replica.port));
-    cx.reply.bulk(std::to_string(replica.offset));
+    cx.reply.bulk(std::to_string(std::max<int64_t>(replica.offset, 0)));
   }
 }
 

@@ -1,0 +1,41 @@
+"""What a master and its replica say about each other, and what a restart finds."""
+from link_scene import Node, Scene
+from nodes import until
+
+FOREVER = "2000000000"  # microseconds, for key-load-delay and rdb-key-save-delay
+
+
+def hold_in_load(master: Node, replica: Node) -> None:
+    replica.order("CONFIG", "SET", "key-load-delay", FOREVER)
+    replica.order("REPLICAOF", "127.0.0.1", master.port)
+    until("the replica loads", lambda: "Loading DB in memory" in replica.log())
+
+
+def test_only_ack_counts(scene: Scene) -> None:
+    """A replica that has got its snapshot counts only when it has loaded it."""
+    master, replica = scene.start("master"), scene.start("replica")
+    client, operator = scene.connect(master), scene.connect(replica)
+    assert client.call("SET", "k", "v") == b"OK"
+    hold_in_load(master, replica)
+    until("the snapshot is sent", lambda: "state=online" in master.info("replication")["slave0"])
+    assert client.call("WAIT", 1, 200) == 0
+    master.order("CONFIG", "SET", "min-replicas-to-write", 1)
+    assert str(client.call("SET", "k", "w")).startswith("NOREPLICAS")
+    assert operator.call("CONFIG", "SET", "key-load-delay", 0) == b"OK"
+    assert client.call("WAIT", 1, 0) == 1
+    assert master.number("min_slaves_good_slaves") == 1
+
+
+def test_stop_during_sync(scene: Scene) -> None:
+    """A master that stops names the replicas that are not through their full sync."""
+    master = scene.start("master", "--shutdown-timeout", "1")
+    loading, waiting = scene.start("loading"), scene.start("waiting")
+    master.order("SET", "k", "v")
+    hold_in_load(master, loading)
+    master.order("CONFIG", "SET", "rdb-key-save-delay", FOREVER)
+    waiting.order("REPLICAOF", "127.0.0.1", master.port)
+    until("both are connected", lambda: master.number("connected_slaves") == 2)
+    master.process.terminate()
+    until("the master has given up", lambda: "replicas are in sync" in master.log())
+    assert "0 of 2 replicas are in sync" in master.log()
+    assert master.log().count("has not finished its sync") == 2
