@@ -329,15 +329,16 @@ void ChangeSender::tell(ReplicationFacts& facts) const {
   facts.replicas.clear();
   for (const auto& link : replicas_.links()) {
     using State = ReplicaLink::State;
+    const std::optional<uint64_t> acknowledged = link->acknowledged();
     facts.replicas.push_back(
         {.address = link->address(),
          .port = link->peer().port,
          .state = link->awaits_keys()                 ? ReplicaState::kWaits
                   : link->state() == State::kReceives ? ReplicaState::kReceives
                                                       : ReplicaState::kOnline,
-         .offset = static_cast<int64_t>(link->acknowledged()),
+         .offset = acknowledged ? static_cast<int64_t>(*acknowledged) : -1,
          .silent_ms = link->silent_ms(),
-         .position = position_of(link->acknowledged()),
+         .position = acknowledged ? position_of(*acknowledged) : -1,
          .position_on_disk = link->on_disk() == 0 ? -1 : position_of(link->on_disk()),
          .client = listed_.at(link.get())->info()});
   }
@@ -352,11 +353,11 @@ void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
   copies.clear();
   for (const auto& link : replicas_.links()) {
     const CopyReport& report = link->report();
-    if (report.node.empty() || link->is_closing()) continue;
-    const uint64_t has =
-        report.kept < 0 ? link->acknowledged() : static_cast<uint64_t>(report.kept);
+    const std::optional<uint64_t> acknowledged = link->acknowledged();
+    if (report.node.empty() || !acknowledged || link->is_closing()) continue;
+    const uint64_t has = report.kept < 0 ? *acknowledged : static_cast<uint64_t>(report.kept);
     copies.push_back({.report = &report,
-                      .applied = position_of(link->acknowledged()),
+                      .applied = position_of(*acknowledged),
                       .kept = report.kept < 0 ? -1 : position_of(has),
                       .behind_bytes = backlog_.end() - std::min(has, backlog_.end()),
                       .heard_ms = link->heard_ms()});
