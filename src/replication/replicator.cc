@@ -28,7 +28,7 @@ Replicator::Replicator(Server& server, data_log::ChangeFeed& feed, DumpSaver& sa
       loop_(*this),
       applier_(server, *this, [this](Bytes bytes, int64_t end) { applied(bytes, end); }),
       loader_(
-          server, *this, [this](const Bookmark& bookmark) { begin_history(bookmark); },
+          server, saver, *this, [this](const Bookmark& bookmark) { begin_history(bookmark); },
           [this](uint64_t epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
             if (link_ != nullptr && link_->master().epoch == epoch) link_->loaded(outcome, why);
           }),

@@ -13,6 +13,7 @@
 #include "executor/held_shards.h"
 #include "executor/shards_hold.h"
 #include "persist/dump/dump_file.h"
+#include "persist/dump/staged_dump.h"
 #include "persist/file_bytes.h"
 
 namespace cobnut::replication {
@@ -41,6 +42,11 @@ class Refusing {
   Server& server_;
   bool stays_ = false;
 };
+
+void warn_of_old_dump(const std::string& why) {
+  log::warning("replication", "%s; a restart before the next save will lack the keys of this sync",
+               why.c_str());
+}
 
 }  // namespace
 
@@ -81,13 +87,14 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t epoch) {
   const Status good = check(file, goes_on);
   if (!goes_on()) return {Outcome::kAbandoned, ""};
   if (!good.ok()) return {Outcome::kRefused, good.error()};
+  const std::unique_ptr<StagedDump> dump = stage_dump(file);
   auto* const hold = new ShardsHold(server_);
   server_.loops[0]->post(hold);
   while (!hold->wait(kPoll) && goes_on()) {
   }
   // Only who holds all shards may change the epoch, so it stays from here on.
   const bool is_held = hold->wait(std::chrono::milliseconds(0));
-  End ended = is_held && goes_on() ? replace_all(file) : End{Outcome::kAbandoned, ""};
+  End ended = is_held && goes_on() ? replace_all(file, dump.get()) : End{Outcome::kAbandoned, ""};
   hold->let_go();
   return ended;
 }
@@ -98,8 +105,18 @@ Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
   return bytes.ok() ? check_dump(server_, **bytes, goes_on) : Error{bytes.error()};
 }
 
+// nullptr: there are no save points, or the disk does not take the file.
+std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
+  const Options& options = server_.options.current();
+  if (options.save.empty() || options.dbfilename.empty()) return nullptr;
+  auto staged = StagedDump::of(file, options);
+  if (staged.ok()) return std::move(*staged);
+  warn_of_old_dump(staged.error());
+  return nullptr;
+}
+
 // REQUIRES: all shards are held, as for all that follows.
-SnapshotLoader::End SnapshotLoader::replace_all(int file) {
+SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   Refusing refusing(server_);
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
@@ -111,6 +128,9 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file) {
   if (!loaded.ok()) {
     drop_all();
     refusing.stay();
+  } else if (dump != nullptr) {
+    if (const Status adopted = saver_.adopt(*dump); !adopted.ok())
+      warn_of_old_dump(adopted.error());
   }
   replaced_(loaded.ok() ? bookmark_ : Bookmark());
   advance_clocks(server_.shards.all());

@@ -6,7 +6,7 @@
 //   3. The old keys are dropped, and the new ones loaded. Keys that are due stay: only the master
 //      deletes them.
 //   4. The data log begins anew, and the server takes the history of these keys. So no command
-//      sees the new keys with the old id.
+//      sees the new keys with the old id. With save points the file becomes dump.rdb.
 //   5. Clients that track keys are told, and the shards are left.
 //
 // Owner: the replication thread.
@@ -15,12 +15,14 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "base/thread.h"
 #include "command/record_content.h"
 #include "executor/server.h"
+#include "persist/dump/dump_saver.h"
 
 namespace cobnut::replication {
 
@@ -38,8 +40,12 @@ class SnapshotLoader {
   // history. An empty id stands for none.
   using Replaced = std::function<void(const Bookmark&)>;
 
-  SnapshotLoader(Server& server, LoopPort& home, Replaced replaced, Done done)
-      : server_(server), home_(home), replaced_(std::move(replaced)), done_(std::move(done)) {}
+  SnapshotLoader(Server& server, DumpSaver& saver, LoopPort& home, Replaced replaced, Done done)
+      : server_(server),
+        saver_(saver),
+        home_(home),
+        replaced_(std::move(replaced)),
+        done_(std::move(done)) {}
   ~SnapshotLoader() { end(); }
 
   bool runs() const { return thread_.joinable(); }
@@ -58,11 +64,13 @@ class SnapshotLoader {
   void run(int file, uint64_t epoch);
   End load(int file, uint64_t epoch);
   Status check(int file, const std::function<bool()>& goes_on);
-  End replace_all(int file);
+  std::unique_ptr<StagedDump> stage_dump(int file);
+  End replace_all(int file, StagedDump* dump);
   Status load_keys(int file);
   void drop_all();
 
   Server& server_;
+  DumpSaver& saver_;
   LoopPort& home_;
   const Replaced replaced_;
   const Done done_;

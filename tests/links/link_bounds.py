@@ -126,7 +126,7 @@ def test_no_tmpfile(scene: Scene) -> str:
     """A full sync arrives on disk, also where the file system does not know O_TMPFILE."""
     master = scene.start("master", "--rdbcompression", "no")
     master.order("DEBUG", "POPULATE", 1000, "key", 48 * MB // 1000)
-    capped = Capped(scene, "replica", 48 * MB + SLACK, "--key-load-delay", "2000000000")
+    capped = Capped(scene, "replica", 48 * MB + SLACK, "--key-load-delay", "2000000000", "--save", "3600 1")
     capped.set_fault(NO_TMPFILE)
     client = scene.connect(capped.node)
     assert client.call("REPLICAOF", "127.0.0.1", master.port) == b"OK"
@@ -136,5 +136,6 @@ def test_no_tmpfile(scene: Scene) -> str:
     assert client.call("CONFIG", "SET", "key-load-delay", 0) == b"OK"
     capped.node.await_link()
     assert client.call("DBSIZE") == 1000
-    assert os.listdir(capped.node.folder) == []
+    assert os.listdir(capped.node.folder) == ["dump.rdb"]
+    assert os.path.getsize(os.path.join(capped.node.folder, "dump.rdb")) == size
     return capped.check_peak()

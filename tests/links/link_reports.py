@@ -1,4 +1,6 @@
 """What a master and its replica say about each other, and what a restart finds."""
+import os
+
 from link_scene import Node, Scene
 from nodes import until
 
@@ -39,3 +41,19 @@ def test_stop_during_sync(scene: Scene) -> None:
     until("the master has given up", lambda: "replicas are in sync" in master.log())
     assert "0 of 2 replicas are in sync" in master.log()
     assert master.log().count("has not finished its sync") == 2
+
+
+def test_dump_after_sync(scene: Scene, peer: str) -> None:
+    """With save points, a promoted replica that is killed comes back with the keys of its full sync."""
+    master, replica = scene.start("master", program=peer), scene.start("replica", "--save", "3600 1")
+    master.order("SET", "k", "of the master")
+    replica.order("SET", "old", "of the replica")
+    replica.order("SAVE")
+    dump = os.path.join(replica.folder, "dump.rdb")
+    mode = os.stat(dump).st_mode
+    replica.follow(master)
+    replica.order("REPLICAOF", "NO", "ONE")
+    replica.kill()
+    replica.start()
+    assert replica.ask("KEYS", "*") == [b"k"]
+    assert os.listdir(replica.folder) == ["dump.rdb"] and os.stat(dump).st_mode == mode

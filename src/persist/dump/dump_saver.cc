@@ -15,6 +15,7 @@
 #include "config/option_table.h"
 #include "executor/held_shards.h"
 #include "persist/dump/dump_file.h"
+#include "persist/dump/staged_dump.h"
 
 namespace cobnut {
 namespace {
@@ -56,12 +57,22 @@ void DumpSaver::saved(uint64_t changes_before) {
   watch_writes();
 }
 
+// A BGSAVE that runs has older data than the file that is about to become dump.rdb.
+void DumpSaver::discard_bgsave() {
+  const MutexLock lock(replacing_);
+  cancelled_.store(true);
+}
+
+Status DumpSaver::adopt(StagedDump& dump) {
+  discard_bgsave();
+  Status replaced = dump.replace();
+  if (replaced.ok()) server_.saving.changes_saved.store(changes());
+  return replaced;
+}
+
 Status DumpSaver::save() {
   const Lifecycle::LongStep step(server_.lifecycle);
-  {  // a BGSAVE that runs has older data
-    const MutexLock lock(replacing_);
-    cancelled_.store(true);
-  }
+  discard_bgsave();
   const std::string path = dump_path(server_.options.current());
   const uint64_t before = changes();
   const int64_t began_ms = monotonic_clock_ms();

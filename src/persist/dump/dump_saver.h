@@ -22,6 +22,8 @@
 
 namespace cobnut {
 
+class StagedDump;
+
 class DumpSaver final : public Saver {
  public:
   explicit DumpSaver(Server& server);
@@ -45,6 +47,8 @@ class DumpSaver final : public Saver {
   // All keys as they are now, for replicas. nullptr: it is not their turn, or there is no thread.
   // REQUIRES: all shards are held.
   std::shared_ptr<Snapshot> begin_snapshot(const Snapshot::Order& order);
+  // The dump has all keys as they are now, and becomes dump.rdb. REQUIRES: all shards are held.
+  Status adopt(StagedDump& dump);
   // BGSAVE or a snapshot runs. Any thread.
   bool writes() const {
     return server_.saving.running.load() || server_.saving.snapshot_runs.load();
@@ -64,6 +68,7 @@ class DumpSaver final : public Saver {
   void watch_writes();
   void failed(const std::string& why);
   void saved(uint64_t changes_before);
+  void discard_bgsave();
   void begin_soon();
   void run();
   Status write_moment();
