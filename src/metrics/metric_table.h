@@ -115,10 +115,11 @@ struct MetricFacts {
     int64_t sync_bytes = 0, sync_read_bytes = 0, sync_silent_s = -1;
     int64_t priority = 0;
     bool read_only = true, announced = true;
-    uint64_t link_errors = 0, failed_commands = 0;
+    uint64_t link_errors = 0;
   };
   std::optional<Replica> replica;
-  struct OwnReplica {  // as INFO shows it
+  uint64_t master_commands_failed = 0;  // it stays after a promotion
+  struct OwnReplica {                   // as INFO shows it
     std::string address, state;
     int64_t port = 0, offset = 0, lag_s = 0;
   };

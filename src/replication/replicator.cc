@@ -168,7 +168,6 @@ void Replicator::publish_facts() {
   // Otherwise the role has changed, and the message is on its way.
   if (link_ != nullptr && link_->master().epoch == server_.replication.epoch.load())
     link_->tell(facts_, monotonic_clock_ms());
-  facts_.failed_commands = applier_.failures();
   sender_.tell(facts_);
   server_.replication.has_replicas.store(!facts_.replicas.empty());
   judge();
@@ -199,6 +198,7 @@ ReplicationFacts Replicator::facts() const {
   const MutexLock lock(mutex_);
   ReplicationFacts facts = facts_;
   facts.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
+  facts.failed_commands = applier_.failures();  // after the offset, so it covers all up to there
   std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->is_killed(); });
   if (const int64_t at_ms = stops_at_ms_.load(); at_ms != 0)
     facts.stop_left_ms = std::max<int64_t>(at_ms - monotonic_clock_ms(), 0);

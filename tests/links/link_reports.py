@@ -57,3 +57,18 @@ def test_dump_after_sync(scene: Scene, peer: str) -> None:
     replica.start()
     assert replica.ask("KEYS", "*") == [b"k"]
     assert os.listdir(replica.folder) == ["dump.rdb"] and os.stat(dump).st_mode == mode
+
+
+def test_failed_commands(scene: Scene) -> None:
+    """The count of failed commands is as new as the offset, and stays after a promotion."""
+    master, replica = scene.start("master"), scene.start("replica")
+    master.order("SET", "k", "no list")
+    replica.follow(master)
+    watcher = scene.connect(replica)
+    for count in range(1, 21):
+        master.order("DEBUG", "REPLICATE", "LPOP", "k")
+        while b"errorstat_WRONGTYPE:count=%d\r" % count not in watcher.call("INFO", "errorstats"):
+            pass  # a pause would give an old count time to catch up
+        assert b"cobnut_master_commands_failed:%d\r" % count in watcher.call("INFO", "replication")
+    replica.order("REPLICAOF", "NO", "ONE")
+    assert replica.info("replication").get("cobnut_master_commands_failed") == "20"

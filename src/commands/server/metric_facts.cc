@@ -112,6 +112,7 @@ void gather_replication(const Server& server, MetricFacts& facts) {
   facts.replication_offset = now.offset;
   facts.second_replication_offset = now.second_offset;
   facts.stop_left_ms = now.stop_left_ms;
+  facts.master_commands_failed = now.failed_commands;
   // In the order of ReplicaState.
   constexpr const char* kStates[] = {"wait_bgsave", "send_bulk", "online"};
   for (const ReplicaFacts& replica : now.replicas) {
@@ -153,8 +154,7 @@ void gather_replication(const Server& server, MetricFacts& facts) {
                    .priority = options.replica_priority,
                    .read_only = options.replica_read_only,
                    .announced = options.replica_announced,
-                   .link_errors = now.link_errors,
-                   .failed_commands = now.failed_commands};
+                   .link_errors = now.link_errors};
 }
 
 void gather_backups(const Server& server, MetricFacts::Cluster& node) {
