@@ -5,11 +5,22 @@
 #include "base/text.h"
 
 namespace cobnut::replication {
+namespace {
+
+// SHUTDOWN FAILOVER of Valkey 9 sends CLUSTER FAILOVER FORCE REPLICAID id to all replicas.
+bool names_successor(std::span<const Bytes> words) {
+  return words.size() == 5 && equal_ignore_case(words[0], "cluster") &&
+         equal_ignore_case(words[1], "failover") && equal_ignore_case(words[2], "force") &&
+         equal_ignore_case(words[3], "replicaid");
+}
+
+}  // namespace
 
 void IncomingStream::begin(int64_t offset) {
   bytes_.clear();
   problem_.clear();
   asked_at_ = -1;
+  successor_.clear();
   begin_ = offset;
   read_anew();
 }
@@ -61,6 +72,7 @@ bool IncomingStream::note(std::span<const Bytes> words) {
     const bool asks = words.size() > 1 && equal_ignore_case(words[0], "replconf") &&
                       equal_ignore_case(words[1], "getack");
     if (asks && !in_transaction_) asked_at_ = before;
+    if (!in_transaction_ && names_successor(words)) successor_ = words.back();
   }
   parsed_.words = words_.size();
   parsed_.requests = requests_.size();
@@ -81,6 +93,7 @@ std::optional<StreamPart> IncomingStream::take() {
   part.requests = std::move(requests_);
   part.end = begin_ += static_cast<int64_t>(whole_.bytes);
   part.asked_at = std::exchange(asked_at_, -1);
+  part.successor = std::exchange(successor_, "");
   // What is left is read once more, since its place has changed.
   read_anew();
   parse();

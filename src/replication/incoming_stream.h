@@ -31,6 +31,8 @@ struct StreamPart {
   int64_t end = 0;  // the offset after the part
   // The last request asks how far this replica is: the offset before it. -1: it does not.
   int64_t asked_at = -1;
+  // The master stops, and asks the replica with this node id to take over. Empty: it does not.
+  std::string successor;
 
   std::span<const Bytes> words_of(const Request& request) const {
     return std::span(words).subspan(request.first_word, request.words);
@@ -74,6 +76,7 @@ class IncomingStream {
   Count parsed_, whole_;  // up to where requests were read, and up to where they may be taken
   bool in_transaction_ = false;
   int64_t asked_at_ = -1;
+  std::string successor_;
   std::string problem_;
 };
 

@@ -212,6 +212,8 @@ void MasterLink::ask(Stage stage) {
       return send({"REPLCONF", kNodeIdQuestion, "?"});
     case Stage::kMyId:
       return send({"CLUSTER", "MYID"});
+    case Stage::kOwnId:  // Valkey 9 needs it to name its successor
+      return send({"REPLCONF", "set-cluster-node-id", home_.node_id()});
     case Stage::kPsync:
       return send_psync();
     case Stage::kSync:
@@ -246,6 +248,7 @@ void MasterLink::answered(const std::string& line) {
     case Stage::kAddress:
     case Stage::kCapabilities:
     case Stage::kVersion:
+    case Stage::kOwnId:
       return ask(static_cast<Stage>(static_cast<uint8_t>(stage_) + 1));
     case Stage::kNodeId:
     case Stage::kMyId:
@@ -279,7 +282,8 @@ void MasterLink::id_answered(const std::string& line) {
 }
 
 void MasterLink::check_id(Bytes reached_id) {
-  if (may_sync_from(master_.id, reached_id)) return ask(Stage::kPsync);
+  const bool is_cobnut = stage_ == Stage::kNodeId;
+  if (may_sync_from(master_.id, reached_id)) return ask(is_cobnut ? Stage::kPsync : Stage::kOwnId);
   fail("node " + std::string(reached_id) + " listens there, but this replica follows node " +
        master_.id + " and keeps its keys");
 }
@@ -453,6 +457,7 @@ void MasterLink::apply_more() {
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (auto part = stream_.take()) {
     asked_at_ = part->asked_at;
+    successor_ = part->successor;
     home_.applier().apply(std::move(*part), master_.epoch);
   } else if (!stream_.problem().empty() && stage_ == Stage::kStream) {
     fail("its changes can't be read: " + stream_.problem());
@@ -468,6 +473,9 @@ void MasterLink::applied() {
   note_log();
   if (CopyKeeper* const keeper = home_.copy_keeper()) keeper->applied(home_.applier().offset());
   if (stage_ == Stage::kStream && asked_at_ >= 0) send_ack(std::exchange(asked_at_, -1));
+  if (!successor_.empty() && !master_.id.empty() &&
+      std::exchange(successor_, "") == home_.node_id())
+    home_.take_over();
   apply_more();
 }
 

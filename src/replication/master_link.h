@@ -60,6 +60,8 @@ class MasterLink final : private PeerSocket::Owner {
     // The history goes on under this id.
     virtual void rename_history(const std::string& id) = 0;
     virtual CopyKeeper* copy_keeper() = 0;  // nullptr: this server is no node of a cluster
+    virtual std::string node_id() = 0;      // REQUIRES: it is one, as for take_over()
+    virtual void take_over() = 0;           // CLUSTER FAILOVER FORCE
     virtual bool may_apply() = 0;           // false: changes have to wait, as those of clients
     virtual bool is_log_full() = 0;         // as much waits for the disk as the data log allows
     virtual void link_changed() = 0;        // state()
@@ -98,6 +100,7 @@ class MasterLink final : private PeerSocket::Owner {
     kNodeId,
     kMyId,
     kAwaitsBus,  // no request: the server has refused both questions for its id
+    kOwnId,
     kPsync,
     kSync,  // all keys are to come; SYNC asks masters that do not know PSYNC
     kSnapshot,
@@ -146,6 +149,7 @@ class MasterLink final : private PeerSocket::Owner {
   IncomingStream stream_;
   bool follows_ = false;   // what is in stream_ follows what was applied
   int64_t asked_at_ = -1;  // StreamPart::asked_at of the part that is applied
+  std::string successor_;  // and its StreamPart::successor
   // Offsets, and positions of the data log that have all changes up to them. At most kLogMarksMax.
   struct LogMark {
     uint64_t position;

@@ -123,6 +123,8 @@ class Replicator final : public Replication,
   bool may_apply() override;
   bool is_log_full() override { return feed_.is_full(); }
   CopyKeeper* copy_keeper() override { return copy_keeper_; }
+  std::string node_id() override;
+  void take_over() override;
   void link_changed() override;
   void handed_over(bool done) override;
 

@@ -2,6 +2,8 @@
 // where that says so.
 #include <utility>
 
+#include "base/log.h"
+#include "executor/cluster.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {
@@ -15,6 +17,21 @@ void Replicator::master_answered(MasterAnswer answer) {
   post_call([this, answer = std::move(answer)] {
     if (link_ != nullptr) link_->master_answered(answer);
   });
+}
+
+std::string Replicator::node_id() { return server_.cluster.cluster->view()->myself().id; }
+
+// The job for the shards must not outlive the bus, so a server that stops begins none.
+void Replicator::take_over() {
+  if (server_.lifecycle.phase() != Phase::kServing) return;
+  if (link_->master().epoch != server_.replication.epoch.load()) return;  // it has another master
+  log::info("replication", "Forced failover primary request accepted: the master stops");
+  using cluster_order::Failover;
+  server_.cluster.cluster->submit(
+      Failover{Failover::How::kForce}, [](const Cluster::Answer& answer) {
+        if (answer.is_error)
+          log::warning("replication", "this replica cannot take over: %s", answer.text.c_str());
+      });
 }
 
 void Replicator::with_final_offset(std::function<void(int64_t)> then) {

@@ -1,4 +1,8 @@
 """A replica in a cluster: whom it takes data from, and what it learns from the bus."""
+import contextlib
+from unittest import SkipTest
+
+import peers
 from link_scene import Node, Scene
 from nodes import SLOTS, until
 
@@ -49,3 +53,23 @@ def test_stranger(scene: Scene, peer: str) -> None:
 def test_stranger_with_user(scene: Scene, peer: str) -> None:
     """The same with a user that may not send CLUSTER MYID. The true master is still followed."""
     replace_master(scene, peer, CLUSTER + WITH_USER)
+
+
+def test_named_successor(scene: Scene, peer: str) -> None:
+    """A master that stops names a replica, which takes over. Only Valkey 9 does that by itself."""
+    is_valkey_9 = peers.version(peer).startswith("Valkey 9")
+    if not is_valkey_9 and not peers.is_cobnut(peer):
+        raise SkipTest("this server names no successor")
+    master, replica = scene.start("master", *CLUSTER, program=peer), scene.start("replica", *CLUSTER)
+    form_group(master, replica)
+    if is_valkey_9:
+        with contextlib.suppress(ConnectionError):
+            master.ask("SHUTDOWN", "NOSAVE", "FAILOVER")
+        # A master that has gone does not vote, so a group alone cannot finish the election.
+        until("the replica asks for votes", lambda: "Manual failover begins" in replica.log())
+        return
+    master.order("DEBUG", "REPLICATE", "CLUSTER", "FAILOVER", "FORCE", "REPLICAID", "0" * 40)
+    master.await_replica(0)
+    assert "Manual failover" not in replica.log()
+    master.order("DEBUG", "REPLICATE", "CLUSTER", "FAILOVER", "FORCE", "REPLICAID", replica.id)
+    until("the replica has taken over", lambda: "Manual failover begins" in replica.log() and replica.is_master())
