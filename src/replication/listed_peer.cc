@@ -11,7 +11,6 @@ ListedPeer::ListedPeer(Clients& clients, ClientInfo::Peer kind, const std::strin
   info_->connected_ms = monotonic_clock_ms();
   info_->peer = kind;
   info_->last_active_ms.store(info_->connected_ms, std::memory_order_relaxed);
-  info_->no_evict.store(true, std::memory_order_relaxed);
   clients.add(info_);
 }
 

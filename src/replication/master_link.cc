@@ -33,8 +33,12 @@ std::string request_text(std::span<const Bytes> words) {
 
 }  // namespace
 
-MasterLink::MasterLink(Home& home, Master master)
-    : home_(home), master_(std::move(master)), options_(home.options()) {}
+MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
+    : home_(home), master_(std::move(master)), options_(home.options()), broke_ms_(broke_ms) {
+  if (master_.host.empty())
+    log::info("replication", "the address of master %s is not known: this replica waits for it",
+              master_.id.c_str());
+}
 
 MasterLink::~MasterLink() {
   if (socket_ != nullptr) socket_->close();
@@ -55,7 +59,7 @@ void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
   facts.read_offset = follows_ ? stream_.received() : facts.offset;
   const bool is_up = stage_ == Stage::kStream;
   facts.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
-  if (!is_up && broke_ms_ != 0) facts.down_s = (now_ms - broke_ms_) / 1000;
+  facts.down_s = is_up || broke_ms_ == 0 ? -1 : (now_ms - broke_ms_) / 1000;
   if (snapshot_ != nullptr) {
     facts.sync_bytes = snapshot_->size();
     facts.sync_read_bytes = snapshot_->received();
@@ -71,7 +75,8 @@ void MasterLink::tick(int64_t now_ms) {
   watch_log();
   if (stage_ == Stage::kWaits) {
     is_held_ |= home_.copy_keeper() != nullptr && !home_.copy_keeper()->may_follow();
-    if (!is_held_ && now_ms >= retry_ms_ && is_drained() && !home_.is_log_full()) connect();
+    const bool may_connect = !is_held_ && !master_.host.empty() && now_ms >= retry_ms_;
+    if (may_connect && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
   }
   if (stage_ == Stage::kConnecting) return;
@@ -99,8 +104,9 @@ bool MasterLink::obey_keeper() {
   CopyKeeper& keeper = *home_.copy_keeper();
   const bool was_held = std::exchange(is_held_, !keeper.may_follow());
   if (is_held_ && stage_ != Stage::kWaits) {
-    connecting_.reset();
-    fail("this copy has promised a later epoch, or its master has not been elected yet");
+    log::info("replication", "the link to master %s:%lld is closed until an election has ended",
+              master_.host.c_str(), static_cast<long long>(master_.port));
+    disconnect();
   } else if (was_held && !is_held_) {
     retry_ms_ = 0;
     tick(monotonic_clock_ms());
@@ -161,11 +167,16 @@ void MasterLink::fail(const std::string& why) {
   errors_++;
   log::warning("replication", "Connection with master lost: %s:%lld: %s", master_.host.c_str(),
                static_cast<long long>(master_.port), printable(why, 512).c_str());
+  disconnect();
+}
+
+void MasterLink::disconnect() {
+  connecting_.reset();
   if (socket_ != nullptr) std::exchange(socket_, nullptr)->close();
   listed_.reset();
   const int64_t now_ms = monotonic_clock_ms();
   const bool was_up = stage_ == Stage::kStream;
-  if (was_up || broke_ms_ == 0) broke_ms_ = now_ms;
+  if (was_up) broke_ms_ = now_ms;
   const bool at_once = was_up && wait_ms_ == 0;
   retry_ms_ = at_once ? now_ms : now_ms + std::max(wait_ms_, kRetryLeastMs);
   stage_ = Stage::kWaits;

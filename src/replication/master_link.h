@@ -69,7 +69,8 @@ class MasterLink final : private PeerSocket::Owner {
     virtual void handed_over(bool done) = 0;
   };
 
-  MasterLink(Home& home, Master master);
+  // `broke_ms`: what the link before this one says of itself; 0: there was none.
+  MasterLink(Home& home, Master master, int64_t broke_ms);
   ~MasterLink() override;
 
   void tick(int64_t now_ms);  // ten times a second
@@ -83,6 +84,8 @@ class MasterLink final : private PeerSocket::Owner {
 
   const Master& master() const { return master_; }
   LinkState state() const;
+  // Since when this server has been without a master, if the link ends now; 0: it never had one.
+  int64_t broke_ms(int64_t now_ms) const { return stage_ == Stage::kStream ? now_ms : broke_ms_; }
   // Everything but ids and offset().
   void tell(ReplicationFacts& facts, int64_t now_ms) const;
 
@@ -114,6 +117,7 @@ class MasterLink final : private PeerSocket::Owner {
   void connect();
   void connected(Result<int> socket);
   void fail(const std::string& why);
+  void disconnect();
   void wait_longer();
   void ask(Stage stage);
   void send(std::initializer_list<Bytes> words);
@@ -168,7 +172,7 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t heard_sync_ms_ = 0;  // and when some of its keys
   int64_t refused_ms_ = 0;     // when it has refused to tell its node id
   int64_t told_ms_ = 0;        // when it was told that this replica lives
-  int64_t broke_ms_ = 0;       // 0: never
+  int64_t broke_ms_ = 0;       // when the link was last up; 0: never
   int64_t wait_ms_ = 0;        // before the next attempt
   uint64_t errors_ = 0;
 };

@@ -71,6 +71,7 @@ bool Replicator::follow(const MasterLink::Master& master) {
                          facts_.master_id == master.id;
     if (!was_master && is_same) return false;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
+    if (facts_.link == LinkState::kConnected) facts_.down_s = 0;
     facts_.link = LinkState::kConnect;
     facts_.master_host = master.host;
     facts_.master_port = master.port;
@@ -81,8 +82,9 @@ bool Replicator::follow(const MasterLink::Master& master) {
     if (was_master) wake_client(*client, Wake::kRoleChanged);
   }
   show_master(master.host + " " + std::to_string(master.port));
-  log::info("replication", "this server is a replica of %s:%lld from now on", master.host.c_str(),
-            static_cast<long long>(master.port));
+  if (!master.host.empty())
+    log::info("replication", "this server is a replica of %s:%lld from now on", master.host.c_str(),
+              static_cast<long long>(master.port));
   post_role({master});
   return true;
 }
@@ -96,6 +98,7 @@ void Replicator::lead() {
   {
     const MutexLock lock(mutex_);
     facts_.link = LinkState::kNone;
+    facts_.down_s = -1;
     has_history = has_history_;
     has_history ? continue_history(random_hex(kIdDigits)) : set_history("");
   }
@@ -145,8 +148,10 @@ void Replicator::begin_link(MasterLink::Master master) {
   tell_history();
   if (was_master || history().empty()) sender_.close_replicas("this server has another master");
   MasterLink::Home& home = *this;
-  link_ = std::make_unique<MasterLink>(home, std::move(master));
-  link_->tick(monotonic_clock_ms());
+  const int64_t now_ms = monotonic_clock_ms();
+  link_ = std::make_unique<MasterLink>(home, std::move(master),
+                                       was_master ? 0 : link_->broke_ms(now_ms));
+  link_->tick(now_ms);
 }
 
 void Replicator::begin_leading(bool has_history) {

@@ -41,6 +41,9 @@ def replace_master(scene: Scene, peer: str, flags: list[str]) -> None:
     drop_on_bus(replica, NO_MESSAGES)
     replica.order("DEBUG", "CLUSTERLINK", "KILL", "ALL", master.id)  # else the bus waits for a dropped answer
     until("the bus has met the stranger", lambda: "noaddr" in replica.table()[master.id].flags)
+    until("the replica has no address to call", lambda: replica.info("replication")["master_host"] == "")
+    until("the replica says so", lambda: "is not known" in replica.log() or "cannot look up" in replica.log())
+    assert "cannot look up" not in replica.log()
     assert replica.ask("DBSIZE") == 1
     assert stranger.number("sync_full") == 0
 
@@ -73,3 +76,14 @@ def test_named_successor(scene: Scene, peer: str) -> None:
     assert "Manual failover" not in replica.log()
     master.order("DEBUG", "REPLICATE", "CLUSTER", "FAILOVER", "FORCE", "REPLICAID", replica.id)
     until("the replica has taken over", lambda: "Manual failover begins" in replica.log() and replica.is_master())
+
+
+def test_quiet_failover(scene: Scene) -> None:
+    """A graceful failover in a group with a backup is no reason for a warning."""
+    master, replica = (scene.start(name, *CLUSTER, "--backup-count", "1") for name in ("master", "replica"))
+    form_group(master, replica)
+    until("the replica is a backup", lambda: master.number("cluster_backups_missing") == 0)
+    seen = len(replica.log())
+    replica.order("CLUSTER", "FAILOVER")
+    until("the replica has taken over", replica.is_master)
+    assert "Connection with master lost" not in replica.log()[seen:]

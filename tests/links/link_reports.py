@@ -72,3 +72,28 @@ def test_failed_commands(scene: Scene) -> None:
         assert b"cobnut_master_commands_failed:%d\r" % count in watcher.call("INFO", "replication")
     replica.order("REPLICAOF", "NO", "ONE")
     assert replica.info("replication").get("cobnut_master_commands_failed") == "20"
+
+
+def test_link_down_since(scene: Scene, peer: str) -> None:
+    """The link is down since -1 seconds until it has been up once. The peer is the replica here."""
+    master, replica = scene.start("master"), scene.start("replica", program=peer)
+
+    def down_since(port: int) -> int:
+        seen = len(replica.log())
+        replica.order("REPLICAOF", "127.0.0.1", port)
+        until("an attempt has failed", lambda: "Connection refused" in replica.log()[seen:])
+        return replica.number("master_link_down_since_seconds")
+
+    assert down_since(scene.free_port()) == -1
+    replica.follow(master)
+    assert down_since(scene.free_port()) >= 0
+    replica.order("REPLICAOF", "NO", "ONE")
+    assert down_since(scene.free_port()) == -1
+
+
+def test_client_list(scene: Scene, peer: str) -> None:
+    """CLIENT LIST shows the link with the flags S and M alone."""
+    master, replica = scene.start("master", program=peer), scene.start("replica", program=peer)
+    replica.follow(master)
+    assert " flags=S " in master.text("CLIENT", "LIST", "TYPE", "replica")
+    assert " flags=M " in replica.text("CLIENT", "LIST", "TYPE", "master")
