@@ -20,6 +20,9 @@ constexpr int64_t kTellEveryMs = 1000;
 constexpr int64_t kRetryLeastMs = 1000;
 // After keys that this server can't take: the master would write them all for nothing each time.
 constexpr int64_t kRetryMostMs = 60'000;
+// The bus has not heard the master for so long: packets may have been dropped. A link that works
+// catches up within the same time, since a master in a full sync sends something every second.
+constexpr int64_t kOutageMs = 2000;
 constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
 // A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
 constexpr uint64_t kSnapshotShare = 2;
@@ -79,9 +82,14 @@ void MasterLink::tick(int64_t now_ms) {
     if (may_connect && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
   }
+  if (stream_.is_full()) heard(now_ms);  // this replica does not listen
+  if (due_ms_ != 0 && now_ms >= due_ms_ && stage_ != Stage::kLoading) {
+    fail("it answers on the cluster bus again, but not on this connection");
+    retry_ms_ = now_ms;
+    return;
+  }
   if (stage_ == Stage::kConnecting) return;
   if (listed_->is_killed()) return fail("CLIENT KILL");
-  if (stream_.is_full()) heard_ms_ = now_ms;  // this replica does not listen
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
     return fail("it was silent for longer than repl-timeout");
@@ -116,7 +124,17 @@ bool MasterLink::obey_keeper() {
   return home_.applier().is_idle() && !home_.loader().runs();
 }
 
+void MasterLink::heard(int64_t now_ms) {
+  heard_ms_ = now_ms;
+  due_ms_ = 0;
+}
+
+// TCP doubles its pause after each lost packet. So after an outage an old connection may stay
+// silent for as long again, while a new one works at once.
 void MasterLink::master_answered(const MasterAnswer& answer) {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (due_ms_ == 0 && std::min(answer.waited_ms, now_ms - heard_ms_) >= kOutageMs)
+    due_ms_ = now_ms + kOutageMs;
   if (stage_ != Stage::kAwaitsBus) return;
   if (const auto id = id_by_bus({master_.host, master_.port, refused_ms_}, answer)) check_id(*id);
 }
@@ -133,6 +151,7 @@ void MasterLink::connect() {
   follows_ = false;
   stream_.begin(0);
   stage_ = Stage::kConnecting;
+  heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
             static_cast<long long>(master_.port));
   connecting_ =
@@ -152,7 +171,8 @@ void MasterLink::connected(Result<int> socket) {
   if (socket_ == nullptr) return fail("its socket cannot be polled");
   listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster,
                                          master_.host + ":" + std::to_string(master_.port));
-  heard_ms_ = told_ms_ = monotonic_clock_ms();
+  told_ms_ = monotonic_clock_ms();
+  heard(told_ms_);
   line_.clear();
   ask(Stage::kPing);
   home_.link_changed();
@@ -332,7 +352,7 @@ void MasterLink::psync_answered(const std::string& line) {
 // ---- what arrives
 
 void MasterLink::on_bytes(Bytes bytes) {
-  heard_ms_ = monotonic_clock_ms();
+  heard(monotonic_clock_ms());
   home_.counts().input_bytes.fetch_add(bytes.size());
   if (stage_ < Stage::kSnapshot) bytes = read_lines(bytes);
   if (stage_ == Stage::kSnapshot && !bytes.empty()) bytes = read_snapshot(bytes);

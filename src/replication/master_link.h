@@ -138,6 +138,7 @@ class MasterLink final : private PeerSocket::Owner {
   void apply_more();
   bool is_drained();
   void watch_log();
+  void heard(int64_t now_ms);
 
   Home& home_;
   Master master_;
@@ -173,6 +174,7 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t refused_ms_ = 0;     // when it has refused to tell its node id
   int64_t told_ms_ = 0;        // when it was told that this replica lives
   int64_t broke_ms_ = 0;       // when the link was last up; 0: never
+  int64_t due_ms_ = 0;         // by when it must send something after an outage; 0: there was none
   int64_t wait_ms_ = 0;        // before the next attempt
   uint64_t errors_ = 0;
 };

@@ -1,10 +1,12 @@
 """A replica in a cluster: whom it takes data from, and what it learns from the bus."""
 import contextlib
+import threading
 from unittest import SkipTest
 
 import peers
 from link_scene import Node, Scene
-from nodes import SLOTS, until
+from nodes import BUS_PORT_ABOVE, SLOTS, until
+from relay import Relay
 
 CLUSTER = ["--cluster-enabled", "yes", "--cluster-node-timeout", "60000"]
 # The permissions that conf/USERS.md names for a replica.
@@ -15,7 +17,7 @@ ALL_MESSAGES, NO_MESSAGES = -2, -1
 def form_group(master: Node, replica: Node) -> None:
     """The master has all slots, and both have the key `k`."""
     master.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
-    replica.order("CLUSTER", "MEET", "127.0.0.1", master.port)
+    replica.order("CLUSTER", "MEET", "127.0.0.1", master.port, master.port + BUS_PORT_ABOVE)
     until("both know each other", lambda: master.id in replica.table() and replica.id in master.table())
     replica.order("CLUSTER", "REPLICATE", master.id)
     replica.await_link()
@@ -87,3 +89,25 @@ def test_quiet_failover(scene: Scene) -> None:
     replica.order("CLUSTER", "FAILOVER")
     until("the replica has taken over", replica.is_master)
     assert "Connection with master lost" not in replica.log()[seen:]
+
+
+def test_after_outage(scene: Scene) -> None:
+    """The bus hears the master again while the old connection stays silent. The replica connects anew."""
+    port = scene.free_port()
+    relay = scene.endings.enter_context(contextlib.closing(Relay(port, f"{scene.folder}/sent")))
+    flags = [*CLUSTER, "--cluster-node-timeout", "2500", "--repl-timeout", "3600"]
+    master = scene.start("master", *flags, "--cluster-announce-port", str(relay.port), "--cluster-announce-bus-port",
+                         str(port + BUS_PORT_ABOVE), port=port)
+    replica = scene.start("replica", *flags)
+    form_group(master, replica)
+    replica.ask("CLIENT", "KILL", "TYPE", "master")
+    until("the link passes the relay", lambda: relay.passed > 0 and master.number("sync_partial_ok") > 0)
+    relay.flows.clear()
+    drop_on_bus(replica, ALL_MESSAGES)
+    assert master.ask("SET", "later", "v") == b"OK"
+    until("the bus misses the master", lambda: "fail?" in replica.table()[master.id].flags)
+    relay.flows = threading.Event()  # the old connection waits for the old one for ever
+    relay.flows.set()
+    drop_on_bus(replica, NO_MESSAGES)
+    until("the replica has caught up", lambda: replica.ask("DBSIZE") == 2)
+    assert master.number("sync_full") == 1
