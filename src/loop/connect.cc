@@ -10,12 +10,15 @@
 #include <climits>
 #include <cstring>
 #include <memory>
+#include <optional>
 
 #include "base/clock.h"
 #include "loop/descriptor_budget.h"
 
 namespace cobnut {
 namespace {
+
+constexpr int64_t kHeadStartMs = 250;  // of one address before the next one is tried too
 
 using Addresses = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 
@@ -56,46 +59,87 @@ int connecting_socket(const addrinfo& to, const std::string& from) {
   return -1;
 }
 
-// 0, or the error of the connection that has begun.
-int await_connected(int socket, int64_t until_ms) {
-  pollfd look{.fd = socket, .events = POLLOUT};
-  for (;;) {
-    const int64_t left_ms = std::clamp<int64_t>(until_ms - monotonic_clock_ms(), 0, INT_MAX);
-    const int ready = poll(&look, 1, static_cast<int>(left_ms));
-    if (ready == 0) return ETIMEDOUT;
-    if (ready > 0) break;
-    if (errno != EINTR) return errno;
-  }
+std::string cannot_connect(int error) { return "cannot connect: " + std::string(strerror(error)); }
+
+// 0: the socket is connected.
+int error_of_connecting(int socket) {
   int error = 0;
   socklen_t size = sizeof error;
   return getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
+// Connections to the addresses of one name that have begun. All but the winner are closed.
+class Attempts {
+ public:
+  Attempts() = default;
+  ~Attempts() {
+    for (const pollfd& attempt : open_) close(attempt.fd);
+  }
+  Attempts(const Attempts&) = delete;
+  Attempts& operator=(const Attempts&) = delete;
+
+  bool begin(const std::string& address, const ConnectTo& to) {
+    Result<int> socket = begin_connecting({.host = address, .port = to.port, .from = to.from});
+    if (socket.ok()) open_.push_back({.fd = *socket, .events = POLLOUT});
+    if (!socket.ok()) error_ = socket.error();
+    return socket.ok();
+  }
+
+  // The first socket that connects. Nothing: the time is over, or all attempts have failed.
+  std::optional<int> await(int64_t until_ms) {
+    while (!open_.empty()) {
+      const int64_t left_ms = std::clamp<int64_t>(until_ms - monotonic_clock_ms(), 0, INT_MAX);
+      const int ready = poll(open_.data(), open_.size(), static_cast<int>(left_ms));
+      if (ready < 0 && errno == EINTR) continue;
+      if (ready <= 0) {
+        error_ = cannot_connect(ready == 0 ? ETIMEDOUT : errno);
+        break;
+      }
+      const auto ended =
+          std::ranges::find_if(open_, [](const pollfd& each) { return each.revents != 0; });
+      const int socket = ended->fd;
+      open_.erase(ended);
+      const int error = error_of_connecting(socket);
+      if (error == 0) return socket;
+      error_ = cannot_connect(error);
+      close(socket);
+    }
+    return std::nullopt;
+  }
+
+  const std::string& error() const { return error_; }  // the last one
+
+ private:
+  std::vector<pollfd> open_;
+  std::string error_ = cannot_connect(EADDRNOTAVAIL);
+};
+
 }  // namespace
 
 Result<int> connect_tcp(const ConnectTo& to) {
-  auto addresses = look_up(to.host, std::to_string(to.port), 0);
-  if (!addresses.ok()) return Error{addresses.error()};
+  auto addresses = addresses_of(to.host);
+  return addresses.ok() ? connect_to_any(*addresses, to) : Error{addresses.error()};
+}
+
+// An address that drops packets must not use up the time of the others (RFC 8305).
+Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectTo& to) {
   const int64_t until_ms = monotonic_clock_ms() + to.timeout_ms;
-  int error = EADDRNOTAVAIL;
-  for (const addrinfo* at = addresses->get(); at != nullptr; at = at->ai_next) {
-    const int connecting = connecting_socket(*at, to.from);
-    if (connecting < 0) {
-      error = errno;
-      continue;
-    }
-    error = await_connected(connecting, until_ms);
-    if (error == 0) return connecting;
-    close(connecting);
+  const int64_t head_start_ms =
+      std::min(kHeadStartMs, to.timeout_ms / std::max<int64_t>(std::ssize(addresses), 1));
+  Attempts attempts;
+  for (const std::string& address : addresses) {
+    if (!attempts.begin(address, to)) continue;
+    if (const auto socket = attempts.await(monotonic_clock_ms() + head_start_ms)) return *socket;
   }
-  return Error{"cannot connect: " + std::string(strerror(error))};
+  if (const auto socket = attempts.await(until_ms)) return *socket;
+  return Error{attempts.error()};
 }
 
 Result<int> begin_connecting(const ConnectTo& to) {
   auto addresses = look_up(to.host, std::to_string(to.port), AI_NUMERICHOST);
   if (!addresses.ok()) return Error{addresses.error()};
   const int connecting = connecting_socket(**addresses, to.from);
-  if (connecting < 0) return Error{"cannot connect: " + std::string(strerror(errno))};
+  if (connecting < 0) return Error{cannot_connect(errno)};
   return connecting;
 }
 

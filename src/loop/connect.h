@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,9 +21,12 @@ struct ConnectTo {
   std::shared_ptr<const TlsContext> tls;  // for who takes the socket; nullptr: it stays plain
 };
 
-// Looks the name up, which may take long whatever the timeout says, and tries its addresses one
-// after the other. Returns a socket that does not block.
+// Looks the name up, which may take long whatever the timeout says, and connects to one of its
+// addresses. Returns a socket that does not block.
 Result<int> connect_tcp(const ConnectTo& to);
+// The same with these addresses in place of the host. Each one is tried when the one before has
+// failed, or has not answered for a moment. The first connection wins.
+Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectTo& to);
 // Returns at once, with a socket that becomes writable when it is connected or has failed. The
 // host must be an address, and the timeout is left to the caller.
 Result<int> begin_connecting(const ConnectTo& to);
