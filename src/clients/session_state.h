@@ -90,6 +90,8 @@ class SessionState {
   // Nothing more of it runs, and the connection is closed when its output is written.
   bool closing = false;
   void close_after_reply() { closing = true; }  // QUIT, protocol errors
+  // For WAIT: it has sent a command that may write.
+  bool has_written = false;
   // The replies went above kOutputStall in its last batch: it runs one request a batch.
   bool large_replies = false;
   bool in_turn = false;      // at the end of the turn the executor writes its output

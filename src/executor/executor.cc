@@ -11,6 +11,7 @@
 #include "executor/key_waits.h"
 #include "executor/log_needs.h"
 #include "executor/multi.h"
+#include "executor/note_command.h"
 #include "executor/route.h"
 #include "executor/travelling_command.h"
 #include "keyspace/collection.h"
@@ -287,7 +288,7 @@ void Executor::run_one(const Request& request) {
     heed_alerts(session);
     if (session.closing) return;
   }
-  info.last_command.store(request.spec, std::memory_order_relaxed);
+  note_command(session, request.spec);
   info.last_active_ms.store(active_ms_, std::memory_order_relaxed);
   if (session.has_modes) [[unlikely]]
     return run_with_modes(request, refusal_of_state(request, server_));
@@ -457,7 +458,7 @@ void Executor::gather_script(Session& session, const Request& request) {
   session.consume_request();
   session.await_letter();
   session.keep_pushes();
-  session.info().last_command.store(request.spec, std::memory_order_relaxed);
+  note_command(session, request.spec);
   wanted_shards(request, wanted_);
   scripts_.push_back(new SequencedCommand(*this, request, wanted_));
   batch_keys_ += kBatchKeys / kBatchCommands;
@@ -537,7 +538,7 @@ void Executor::queue_again(const Request& request) {
 void Executor::wait_for(Session& session, const Request& request, std::span<Shard* const> shards) {
   session.await_letter();
   session.keep_pushes();
-  session.info().last_command.store(request.spec, std::memory_order_relaxed);
+  note_command(session, request.spec);
   if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
     counters_.commands_queued.add();
     shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0]), port_);

@@ -9,6 +9,7 @@
 #include "executor/admission.h"
 #include "executor/executor.h"
 #include "executor/multi.h"
+#include "executor/note_command.h"
 #include "keyspace/collection.h"
 
 namespace cobnut {
@@ -217,7 +218,7 @@ bool Executor::answers_at_once(Session& session) const {
 void Executor::note_answered(const Request& request) {
   Session& session = *request.session;
   session.consume_request();
-  session.info().last_command.store(request.spec, std::memory_order_relaxed);
+  note_command(session, request.spec);
   session.info().last_active_ms.store(active_ms_, std::memory_order_relaxed);
 }
 
