@@ -1,6 +1,9 @@
 """What a master and its replica say about each other, and what a restart finds."""
 import os
+import signal
+from unittest import SkipTest
 
+import peers
 from link_scene import Node, Scene
 from nodes import until
 
@@ -97,3 +100,22 @@ def test_client_list(scene: Scene, peer: str) -> None:
     replica.follow(master)
     assert " flags=S " in master.text("CLIENT", "LIST", "TYPE", "replica")
     assert " flags=M " in replica.text("CLIENT", "LIST", "TYPE", "master")
+
+
+def test_wait_for_own_writes(scene: Scene, peer: str) -> None:
+    """WAIT covers each way in which its client has written, and no write of others if it has not."""
+    if peers.version(peer).startswith(("Redis 6", "Redis 7.0")):
+        raise SkipTest("this server waits for all writes before the client's last command")
+    master, replica = scene.start("master", program=peer), scene.start("replica")
+    replica.follow(master)
+    idle = scene.connect(master)
+    assert scene.connect(master).call_all([("SET", "k", 1), ("WAIT", 1, 0)]) == [b"OK", 1]
+    replica.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, replica.process.pid, os.WSTOPPED)
+    for writes in ("SET k 2", "MSET a 1 b 2", "EVAL redis.call('INCR','k') 0", "MULTI|INCR k|EXEC",
+                   "MULTI|INCR k|WAIT 1 1|EXEC", "FLUSHALL"):
+        requests = [request.split() for request in f"{writes}|WAIT 1 20|WAIT 1 20".split("|")]
+        assert scene.connect(master).call_all(requests)[-2:] == [0, 0], writes
+    assert idle.call_all([("GET", "k"), ("WAIT", 1, 1000)]) == [None, 1]
+    if peers.is_cobnut(peer):
+        assert idle.call_all([("CLIENT", "PAUSE", 60000, "WRITE"), ("WAIT", 1, 20)]) == [b"OK", 0]

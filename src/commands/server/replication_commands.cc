@@ -51,9 +51,16 @@ size_t replicas_with(const Server& server, uint64_t position, bool on_disk) {
   return replication == nullptr ? 0 : replication->count_with(position, on_disk);
 }
 
-uint64_t position_now(const Server& server) {
-  const Replication* const replication = server.replication.replication;
-  return replication == nullptr ? 0 : replication->position();
+// A position in the stream of changes that covers the writes of this client. Commands do not note
+// their own positions, so it is the end of the stream if the client has written at all.
+uint64_t position_to_wait_for(const Context& cx) {
+  const Replication* const replication = cx.server.replication.replication;
+  if (replication == nullptr) return 0;
+  // EXEC and scripts may run on another thread than the session's.
+  const bool has_written = cx.client.never_waits || cx.session->has_written;
+  // An operator who has paused all writes wants to know whether the replicas have them.
+  const bool is_paused = cx.server.pause.state(monotonic_clock_ms()).kind != Pause::Kind::kNone;
+  return has_written || is_paused ? replication->position() : 0;
 }
 
 void reply_replicas(Session& session, Reply& reply) {
@@ -73,7 +80,7 @@ void cmd_wait(Context& cx, Args args) {
   if (!replicas) return;
   const std::optional<int64_t> timeout_ms = timeout_argument(cx, args[2]);
   if (!timeout_ms) return;
-  const uint64_t position = position_now(cx.server);
+  const uint64_t position = position_to_wait_for(cx);
   const auto count = static_cast<int64_t>(replicas_with(cx.server, position, false));
   if (count >= *replicas) return cx.reply.integer(count);
   const auto wanted = static_cast<size_t>(*replicas);
@@ -110,7 +117,7 @@ void cmd_waitaof(Context& cx, Args args) {
   const bool has_log = data_log.on.load();
   if (*local > 0 && !has_log) return cx.reply.error(err::kNoLocalToWaitFor);
   const uint64_t log_position = has_log ? data_log.log->appended() : UINT64_MAX;
-  const uint64_t position = position_now(cx.server);
+  const uint64_t position = position_to_wait_for(cx);
   const bool on_disk = data_log.durable.load() >= log_position;
   const auto wanted = static_cast<size_t>(*replicas);
   const size_t count = replicas_with(cx.server, position, true);
