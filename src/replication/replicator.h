@@ -130,6 +130,8 @@ class Replicator final : public Replication,
 
   bool follow(const MasterLink::Master& master);
   std::optional<MasterLink::Master> followed() const NEEDS(mutex_);
+  void show_link_down() NEEDS(mutex_);
+  int64_t link_broke_ms(int64_t now_ms) const;
   void tend_handover(int64_t now_ms);
   void end_handover();
   void change_role(bool is_replica);

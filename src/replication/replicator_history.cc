@@ -108,7 +108,7 @@ void Replicator::forget_history() {
     const MutexLock lock(mutex_);
     set_history("");
     role.master = followed();
-    if (role.master) facts_.link = LinkState::kConnect;
+    if (role.master) show_link_down();
   }
   post_role(std::move(role));
 }

@@ -63,6 +63,18 @@ std::optional<MasterLink::Master> Replicator::followed() const {
       .host = facts_.master_host, .port = facts_.master_port, .id = facts_.master_id};
 }
 
+void Replicator::show_link_down() {
+  if (facts_.link == LinkState::kConnected) facts_.down_s = 0;
+  facts_.link = LinkState::kConnect;
+}
+
+// For the next link: since when this replica has been without a master; 0: it never had one. The
+// old link may be from before a promotion that this thread has skipped, so the facts decide.
+int64_t Replicator::link_broke_ms(int64_t now_ms) const {
+  const MutexLock lock(mutex_);
+  return link_ == nullptr || facts_.down_s < 0 ? 0 : link_->broke_ms(now_ms);
+}
+
 bool Replicator::follow(const MasterLink::Master& master) {
   const bool was_master = !server_.replication.is_replica.load();
   {
@@ -71,8 +83,7 @@ bool Replicator::follow(const MasterLink::Master& master) {
                          facts_.master_id == master.id;
     if (!was_master && is_same) return false;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
-    if (facts_.link == LinkState::kConnected) facts_.down_s = 0;
-    facts_.link = LinkState::kConnect;
+    show_link_down();
     facts_.master_host = master.host;
     facts_.master_port = master.port;
     facts_.master_id = master.id;
@@ -149,8 +160,7 @@ void Replicator::begin_link(MasterLink::Master master) {
   if (was_master || history().empty()) sender_.close_replicas("this server has another master");
   MasterLink::Home& home = *this;
   const int64_t now_ms = monotonic_clock_ms();
-  link_ = std::make_unique<MasterLink>(home, std::move(master),
-                                       was_master ? 0 : link_->broke_ms(now_ms));
+  link_ = std::make_unique<MasterLink>(home, std::move(master), link_broke_ms(now_ms));
   link_->tick(now_ms);
 }
 

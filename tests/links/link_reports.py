@@ -81,17 +81,17 @@ def test_link_down_since(scene: Scene, peer: str) -> None:
     """The link is down since -1 seconds until it has been up once. The peer is the replica here."""
     master, replica = scene.start("master"), scene.start("replica", program=peer)
 
-    def down_since(port: int) -> int:
+    def down_since(port: int, promoted: bool = False) -> int:
         seen = len(replica.log())
-        replica.order("REPLICAOF", "127.0.0.1", port)
+        requests = [("REPLICAOF", "NO", "ONE")] * promoted + [("REPLICAOF", "127.0.0.1", port)]
+        assert scene.connect(replica).call_all(requests) == [b"OK"] * len(requests)
         until("an attempt has failed", lambda: "Connection refused" in replica.log()[seen:])
         return replica.number("master_link_down_since_seconds")
 
     assert down_since(scene.free_port()) == -1
     replica.follow(master)
     assert down_since(scene.free_port()) >= 0
-    replica.order("REPLICAOF", "NO", "ONE")
-    assert down_since(scene.free_port()) == -1
+    assert down_since(scene.free_port(), promoted=True) == -1
 
 
 def test_client_list(scene: Scene, peer: str) -> None:
