@@ -93,8 +93,10 @@ def outrun_replica(scene: Scene, capped: Capped) -> int:
     client = scene.connect(master)
     replica.process.send_signal(signal.SIGSTOP)
     largest = shown = 0
-    for _ in range(24):
+    for written in range(4, 100, 4):
         write_megabytes(client, 4)
+        # Otherwise up to 64 MB would wait for a replication thread that gets no processor.
+        until("the writes are in the backlog", lambda: master.number("master_repl_offset") >= written * MB)
         largest = max(largest, sum(capped.unnamed_files().values()))
         shown = max(shown, int(master.info("replication").get("cobnut_repl_backlog_disk_bytes", 0)))
     capped.check_peak()
