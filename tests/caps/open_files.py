@@ -36,6 +36,13 @@ def expect_files_work(server: Capped) -> None:
     server.ok("SAVE")
 
 
+def can_migrate(server: Capped) -> bool:
+    with Capped(server.binary) as target:
+        reply = server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 60_000, "COPY")
+    assert reply == b"OK" or str(reply).startswith("IOERR"), reply
+    return reply == b"OK"
+
+
 def test_idle_connections_to_the_bus(binary: str) -> None:
     bus = servers.free_port()
     cluster = [*LOG, "--cluster-enabled", "yes", "--cluster-port"]
@@ -55,7 +62,7 @@ def test_idle_connections_to_the_bus(binary: str) -> None:
 def test_replicas_leave_files_to_the_log(binary: str) -> None:
     """A replica does not count for maxclients. When replicas have all sockets, every other kind is refused."""
     http = servers.free_port()
-    with Capped(binary, [*LOG, "--http-port", str(http)], files=FILES) as server, Capped(binary) as target:
+    with Capped(binary, [*LOG, "--http-port", str(http)], files=FILES) as server:
         first = server.client()
         first.send_requests([["PSYNC", "?", -1]])
         eventually(lambda: server.info("connected_slaves") == "1", "the server has a backlog")
@@ -66,12 +73,13 @@ def test_replicas_leave_files_to_the_log(binary: str) -> None:
         assert waiting[-1].recv(1) == b""
         assert server.open_files() <= FILES - FOR_FILES + 2
         server.ok("SET", "key", "value")
-        assert server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 1000).startswith("IOERR")
+        # The file of the first sync may have closed meanwhile. A link that gets its descriptor keeps it.
+        assert not all(can_migrate(server) for _ in range(5))
         expect_files_work(server)
         for replica in replicas:
             replica.close()
         eventually(lambda: int(server.info("connected_slaves")) <= 1, "the replicas have left")
-        assert server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 60_000) == b"OK"
+        assert can_migrate(server)
 
 
 def test_maxclients_leaves_room_for_other_connections(binary: str) -> None:
