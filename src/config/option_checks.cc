@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdio>
 
 #include "base/numbers.h"
@@ -50,6 +51,21 @@ std::string check_bind(std::string& text) {
     if (!is_address(address)) return "'" + address + "' is not an IPv4 or IPv6 address";
   }
   text = join(addresses, " ");
+  return {};
+}
+
+// CONFIG REWRITE writes the words without quotes.
+std::string check_address_globs(std::string& text) {
+  const std::vector<std::string> globs = split_words(text);
+  const auto fits = [](char c) {
+    return isalnum(static_cast<unsigned char>(c)) != 0 ||
+           Bytes(".:-_%*?[]^").find(c) != Bytes::npos;
+  };
+  for (const std::string& glob : globs) {
+    if (!std::ranges::all_of(glob, fits))
+      return "it must be patterns of address:port, such as 10.0.1.*:6379";
+  }
+  text = join(globs, " ");
   return {};
 }
 

@@ -44,6 +44,7 @@ std::string check_ip6(std::string& text);
 std::string check_title_template(std::string& text);
 std::string check_client_memory(std::string& text);  // bytes or a percentage
 std::string check_oom_values(std::string& text);
+std::string check_address_globs(std::string& text);
 std::string check_shutdown_words(std::string& text);
 
 }  // namespace cobnut

@@ -159,6 +159,7 @@ const Option kTable[] = {
      .runtime = true,
      .ours = true,
      .words = true,
+     .check = check_address_globs,
      .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
             "patterns of address:port. It holds from their next connection on."},
     {.table = "redis",
