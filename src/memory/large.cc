@@ -49,7 +49,7 @@ size_t block_padding() {
   bool pads = false;
   size_t bytes = sizeof(pads);
   mallctl("config.cache_oblivious", &pads, &bytes, nullptr, 0);
-  return pads ? static_cast<size_t>(getpagesize()) : 0;
+  return pads ? static_cast<size_t>(sysconf(_SC_PAGESIZE)) : 0;
 }
 
 // jemalloc by the flags of mallocx().
