@@ -50,12 +50,10 @@ TEST_CASE("admission: a client that may not write now may not do so in any way")
     disk.passes = 1;
     CHECK_EQ(party.send(1, "MULTI\r\nSET a 1\r\nEXEC"),
              "1: +OK +QUEUED -EXECABORT Transaction discarded because of: " + kRefused);
-    // The disk fails while the transaction runs.
+    // The disk fails while the transaction runs, which was judged as a whole before (I36).
     disk.passes = 3;
-    CHECK_EQ(party.send(1, "MULTI\r\nSET a 1\r\nEXEC\r\nEXISTS a"), "1: +OK +QUEUED *1 +OK :1");
-    disk.passes = 2;
-    CHECK_EQ(party.send(1, "MULTI\r\nSET b 1\r\nEXEC\r\nEXISTS b"),
-             "1: +OK +QUEUED *1 -" + kRefused + " :0");
+    CHECK_EQ(party.send(1, "MULTI\r\nSET a 1\r\nSET c 1\r\nEXEC\r\nEXISTS a c\r\nSET b 1"),
+             "1: +OK +QUEUED +QUEUED *2 +OK +OK :2 -" + kRefused);
 
     const std::string called = party.send(1, "EVAL \"return redis.call('SET','b','1')\" 1 b");
     CHECK(called.starts_with("1: -" + kRefused.substr(0, kRefused.find(' '))));
