@@ -304,7 +304,7 @@ template <bool kHasModes>
   const Outcome outcome = kHasModes ? call.run(Way::kRun) : call.run();
   clock_.ended(request, outcome, call.reply);
   if (outcome != Outcome::kRan) [[unlikely]]
-    spare_refused(request);
+    spare_refused(request, call.reply);
   if (clock_.weighs()) [[unlikely]]
     clock_.weigh(request, output.written() - before);
   return outcome;
@@ -349,7 +349,7 @@ void Executor::run_transaction(const Request& exec) {
   Call call(server_, exec, session.client, {now_ms_, &entered_mark_, recording_}, session.output);
   if (call.run_timed(Way::kRun) != Outcome::kRan) {
     note_refusal(session, exec, server_);
-    spare_refused(exec);
+    spare_refused(exec, call.reply);
   }
   call.account(clock_);
   if (clock_.weighs()) clock_.weigh(exec, session.output.written() - before);

@@ -185,7 +185,7 @@ class Executor {
   static void hand_over(Session& session, Output& reply);
   void leave_entered();
   void record_effects();
-  void spare_refused(const Request& request);
+  void spare_refused(const Request& request, const Reply& reply);
   void hold_replies();
   void serve_entered();
   bool enter_targets(const Request& request);

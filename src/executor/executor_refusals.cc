@@ -2,6 +2,7 @@
 #include "base/errors.h"
 #include "executor/admission.h"
 #include "executor/executor.h"
+#include "executor/log_needs.h"
 #include "executor/multi.h"
 #include "executor/travelling_command.h"
 
@@ -48,8 +49,9 @@ void refuse_queued_everywhere(Server& server) {
 }
 
 // A refusal shows no key, so it does not wait. A client must learn that its write has not happened.
-[[gnu::cold, gnu::noinline]] void Executor::spare_refused(const Request& request) {
-  if (recording_ != nullptr) refused_.push_back(&request);
+[[gnu::cold, gnu::noinline]] void Executor::spare_refused(const Request& request,
+                                                          const Reply& reply) {
+  if (recording_ != nullptr && !shows_absent_key(reply.error_code())) refused_.push_back(&request);
 }
 
 }  // namespace cobnut

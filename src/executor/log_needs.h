@@ -15,4 +15,8 @@ inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
   return !operates && (!counts || backups.holds.load());
 }
 
+// The one refusal that waits. ASK sends a client to the target, so the successor of this master
+// must know that the key has gone there.
+inline bool shows_absent_key(Bytes error_code) { return error_code == "ASK"; }
+
 }  // namespace cobnut

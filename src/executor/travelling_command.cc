@@ -130,7 +130,8 @@ void Completion::deliver() {
   home_.clock().account(request, {outcome_, took_ns_, error_code_, words});
   if (home_.clock().weighs()) home_.clock().weigh(request, output_.bytes(), words);
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
-  if (outcome_ == Outcome::kRan && tells_of_keys(*spec_, home_.server().backups))
+  if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server().backups)
+                                : shows_absent_key(error_code_))
     session_.need_log(log_needs_);
   if (home_.server().cluster.enabled() && depends_on_lease(*spec_))
     home_.lease_waits().check(session_, forfeits_);
