@@ -14,7 +14,7 @@ constexpr size_t kAddressBytes = 46;
 // Redis and Valkey leave 30 bytes of the header unused. Ours have a mark, a version and flags.
 constexpr size_t kReservedBytes = 30;
 constexpr Bytes kOwnMark = "CBNT\1";
-constexpr uint8_t kLacksData = 1;
+constexpr uint8_t kLacksData = 1, kSyncs = 2;
 // Valkey has messages with a short header. It sends them to a node that took the place of a Valkey
 // node, until it has seen the new flags. Their types are unknown here.
 constexpr size_t kShortHeaderBytes = 16;
@@ -72,14 +72,27 @@ void write_header(const BusMessage& message, size_t bytes, Writer& out) {
   out.text(message.ip, kAddressBytes);
   out.number(static_cast<uint16_t>(message.extensions.size()));
   out.bytes(kOwnMark);
-  out.number(static_cast<uint8_t>((message.lacks_data ? kLacksData : 0) | message.scaling_flags));
-  out.text({}, kReservedBytes - kOwnMark.size() - 1);
+  out.number(static_cast<uint8_t>((message.lacks_data ? kLacksData : 0) |
+                                  (message.syncs ? kSyncs : 0) | message.scaling_flags));
+  out.number(static_cast<uint8_t>(message.backup_count ? *message.backup_count + 1 : 0));
+  out.text({}, kReservedBytes - kOwnMark.size() - 2);
   out.number(message.other_port);
   out.number(message.bus_port);
   out.number(message.flags);
   out.number(static_cast<uint8_t>(message.is_down));
   out.number(message.message_flags);
   out.number(uint16_t{0});
+}
+
+void read_own_fields(Bytes reserved, BusMessage* message) {
+  message->is_cobnut = reserved.starts_with(kOwnMark);
+  if (!message->is_cobnut) return;
+  const auto flags = number_at<uint8_t>(reserved, kOwnMark.size());
+  message->lacks_data = (flags & kLacksData) != 0;
+  message->syncs = (flags & kSyncs) != 0;
+  message->scaling_flags = flags & scaling_flag::kAll;
+  const auto count = number_at<uint8_t>(reserved, kOwnMark.size() + 1);
+  if (count != 0) message->backup_count = count - 1;
 }
 
 ReadError read_heartbeat(Bytes raw, uint16_t gossip, uint16_t extensions, BusMessage* message) {
@@ -158,20 +171,19 @@ ReadError read_message(Bytes raw, BusMessage* message) {
   message->offset = number_at<uint64_t>(raw, 32);
   message->sender = raw.substr(40, kNodeIdBytes);
   message->slots = raw.substr(80, kSlotMapBytes);
-  message->master = text_at(raw, 2128, kNodeIdBytes);
-  message->ip = text_at(raw, 2168, kAddressBytes);
-  message->is_cobnut = raw.substr(2216).starts_with(kOwnMark);
-  message->lacks_data = message->is_cobnut && (raw[2221] & kLacksData) != 0;
-  message->scaling_flags = message->is_cobnut ? raw[2221] & scaling_flag::kAll : 0;
-  message->other_port = number_at<uint16_t>(raw, 2246);
-  message->bus_port = number_at<uint16_t>(raw, 2248);
-  message->flags = number_at<uint16_t>(raw, 2250);
-  message->is_down = raw[2252] != 0;
-  message->message_flags = static_cast<uint8_t>(raw[2253]);
+  const Bytes rest = raw.substr(80 + kSlotMapBytes);
+  message->master = text_at(rest, 0, kNodeIdBytes);
+  message->ip = text_at(rest, 40, kAddressBytes);
+  read_own_fields(rest.substr(88), message);
+  message->other_port = number_at<uint16_t>(rest, 118);
+  message->bus_port = number_at<uint16_t>(rest, 120);
+  message->flags = number_at<uint16_t>(rest, 122);
+  message->is_down = rest[124] != 0;
+  message->message_flags = static_cast<uint8_t>(rest[125]);
   if (!is_node_id(message->sender) || !(message->master.empty() || is_node_id(message->master)))
     return ReadError::kBroken;
   if (is_heartbeat(message->type))
-    return read_heartbeat(raw, number_at<uint16_t>(raw, 14), number_at<uint16_t>(raw, 2214),
+    return read_heartbeat(raw, number_at<uint16_t>(raw, 14), number_at<uint16_t>(rest, 86),
                           message);
   message->data = raw.substr(kHeaderBytes);
   return is_whole(message->type, message->data) ? ReadError::kNone : ReadError::kBroken;

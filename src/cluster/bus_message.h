@@ -4,8 +4,10 @@
 // A message that was read is a view: its texts point into the bytes that it was read from.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,7 +20,24 @@ namespace cobnut::cluster {
 constexpr size_t kNodesMax = 10'000;  // in a table; a heartbeat counts its entries in 16 bits
 constexpr size_t kNodeIdBytes = 40;
 constexpr size_t kSlotMapBytes = kSlots / 8;
-constexpr size_t kHeaderBytes = 2256;
+constexpr size_t kHeaderBytes = 208 + kSlotMapBytes;
+
+// A slot map is the form that messages have: kSlotMapBytes, with one bit a slot.
+inline bool has_slot(Bytes map, uint32_t slot) { return (map[slot / 8] >> (slot % 8) & 1) != 0; }
+inline void add_slot(std::string& map, uint32_t slot) {
+  map[slot / 8] = static_cast<char>(map[slot / 8] | 1 << (slot % 8));
+}
+
+template <typename Visit>
+void for_each_slot(Bytes map, const Visit& visit) {
+  static_assert(std::endian::native == std::endian::little);
+  for (uint32_t first = 0; first < kSlots; first += 64) {
+    uint64_t bits = 0;
+    std::memcpy(&bits, map.data() + first / 8, sizeof(bits));
+    for (; bits != 0; bits &= bits - 1)
+      visit(static_cast<uint16_t>(first + std::countr_zero(bits)));
+  }
+}
 
 enum class MessageType : uint16_t {
   kPing = 0,
@@ -44,10 +63,11 @@ constexpr uint8_t kExtensions = 4;
 // What a node of Cobnut shows of its part in state/scaling.h.
 namespace scaling_flag {
 constexpr uint8_t kBalances = 4;
+constexpr uint8_t kBacked = 8;  // its roster has all the backups that it wants
 constexpr uint8_t kMoves = 32;  // slots move from or to it
 constexpr uint8_t kLeaves = 64;
 constexpr uint8_t kHasLeft = 128;  // the others shall forget it
-constexpr uint8_t kAll = kBalances | kMoves | kLeaves | kHasLeft;
+constexpr uint8_t kAll = kBalances | kBacked | kMoves | kLeaves | kHasLeft;
 }  // namespace scaling_flag
 
 // Type 4 is never sent or read: it is a secret to Redis 8, and an address to Valkey.
@@ -89,7 +109,9 @@ struct BusMessage {
   bool is_down = false;     // the cluster, as the sender sees it
   bool is_cobnut = false;   // write_message() always says so, in bytes that the others ignore
   bool lacks_data = false;  // only Cobnut says this
+  bool syncs = false;       // the same: it receives or loads a snapshot
   uint8_t scaling_flags = 0;
+  std::optional<uint8_t> backup_count;  // Cobnut says it if it keeps a SlotRecord; at most 254
 
   std::vector<Gossip> gossip;         // in heartbeats
   std::vector<Extension> extensions;  // the same

@@ -2,6 +2,7 @@
 
 #include "cluster/backups/backups.h"
 #include "cluster/nodes_text.h"
+#include "cluster/ownership/ownership.h"
 #include "cluster/state/duties.h"
 #include "cluster/state/election.h"
 #include "cluster/state/failure_detector.h"
@@ -69,6 +70,7 @@ class BusState::Parts {
   Serving serving_;
   Duties duties_;
   Backups backups_;
+  Ownership ownership_;
   Scaling scaling_;
   std::optional<action::Serve> serve_;  // as it was last told
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
@@ -91,6 +93,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.hostname = is_host_text(settings.hostname) ? settings.hostname : "";
   myself.name = is_name_text(settings.name) ? settings.name : "";
   myself.set(node_flag::kNoFailover, settings.replica_no_failover);
+  myself.backup_count = std::min<int64_t>(settings.backup_count, UINT8_MAX - 1);
 }
 
 void BusState::Parts::take(const BusSettings& settings) {
@@ -99,7 +102,8 @@ void BusState::Parts::take(const BusSettings& settings) {
   const Node& after = bus.myself();
   bus.changed_view();
   if (before.address == after.address && before.hostname == after.hostname &&
-      before.name == after.name && before.flags == after.flags)
+      before.name == after.name && before.flags == after.flags &&
+      before.backup_count == after.backup_count)
     return;
   bus.changed();
   bus.announces = true;
@@ -111,8 +115,12 @@ void BusState::Parts::take(const input::Start& start) {
   for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
   bus.replication = {
       .link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty(), .copy = start.copy};
+  ownership_.start(bus);
+  const SlotRecord& record = bus.ownership.record;
   for (const uint16_t slot : start.slots_with_keys) {
     Node* owner = bus.slots.owner(slot);
+    if (record.held[slot] || record.given[slot] || (record.gone[slot] && owner == nullptr))
+      continue;
     if (!myself.is_master() || owner == &myself || bus.slots.moves().contains(slot)) continue;
     if (owner == nullptr) {
       bus.slots.assign(slot, &myself);
@@ -130,6 +138,10 @@ void BusState::Parts::take(const input::Start& start) {
 
 void BusState::Parts::take(const input::Tick& tick) {
   bus.replication = tick;
+  // A closed gate ends the link, but not a load that has begun.
+  bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
+                           bus.copy.gate.epoch == 0 && !tick.copy.is_still;
+  if (tick.moves_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
   if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
   // Replication takes a master that has lost its address for a new one, but the data are still
   // good.
@@ -186,6 +198,9 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.offset = message.offset;
   sender.make = message.is_cobnut ? Node::Make::kCobnut : Node::Make::kOther;
   sender.scaling_flags = message.scaling_flags;
+  sender.syncs = message.syncs;
+  if (std::exchange(sender.backup_count, message.backup_count) != message.backup_count)
+    bus.changed_view();
   // The flag means more for a master, so it does not count in a message from its time as a replica.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {
@@ -226,7 +241,9 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
     }
     case MessageType::kModule:
       if (const std::optional<Note> note = read_note(message.data))
-        backups_.take(bus, sender.id, *note);
+        return backups_.take(bus, sender.id, *note);
+      if (const std::optional<Inquiry> inquiry = read_inquiry(message.data))
+        ownership_.take(bus, sender, *inquiry);
       return;
   }
 }
@@ -246,7 +263,7 @@ void BusState::Parts::take(const input::Saved& saved) {
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
-  if (duties_.update(bus)) {
+  if (duties_.update_role(bus)) {
     election_ = {};
     manual_.end(bus);
   }
@@ -256,6 +273,8 @@ void BusState::Parts::settle() {
   } else {
     election_.advance(bus, manual_.wants_votes(bus));
   }
+  ownership_.advance(bus);
+  duties_.update_slots(bus);
   const action::Serve serve = serving_.judge(bus);
   if (serve != serve_) bus.actions->serve = serve_ = serve;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "cluster/backups/gate.h"
 #include "cluster/bus_message.h"
+#include "cluster/safeguards.h"
 #include "config/seeds.h"
 #include "executor/backup_state.h"
 #include "executor/cluster_view.h"
@@ -36,6 +37,7 @@ struct BusSettings {
   int64_t node_timeout_ms = 15'000;
   int64_t ping_interval_ms = 0;  // 0: half of the node timeout
   int64_t manual_failover_timeout_ms = 5'000;
+  int64_t shutdown_timeout_ms = 10'000;
   int64_t forget_s = 60;  // cluster-blacklist-ttl
   int64_t replica_validity_factor = 10;
   int64_t replica_ping_period_s = 10;  // repl-ping-replica-period
@@ -49,6 +51,9 @@ struct BusSettings {
   int dropped_type = kDropNone;  // messages of this type are not read
   bool closes_link_on_drop = false;
   bool pings_at_random = true;
+
+  Safeguard left_out = Safeguard::kNone;  // only the simulator sets it
+  bool keeps(Safeguard safeguard) const { return safeguard != left_out; }
 };
 
 namespace input {
@@ -65,6 +70,7 @@ struct Tick {
   int64_t link_down_ms = 0;  // for how long; 0: it is up; kForever: it never was, to this master
   bool has_keys = false;
   bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
+  bool syncs = false;          // a snapshot arrives, or is loaded
   CopyFacts copy;
   size_t moves_active = 0;           // atomic moves of slots, from or to this node
   bool wants_master_pinged = false;  // replication waits for Actions::master_answer
@@ -153,6 +159,10 @@ struct WriteRoster {
   // It follows no election, so another master may have led meanwhile. Replies that wait are lost.
   bool gives_up_writes = false;
 };
+struct WriteSlots {
+  std::shared_ptr<const SlotRecord> record;
+  uint64_t number;  // CopyFacts::slot_writes_answered reaches it when the write is acknowledged
+};
 struct Serve {
   bool is_down = true;
   int64_t until_ms = kForever;  // from then on, commands with keys and their replies wait
@@ -187,7 +197,8 @@ struct Actions {
 
   // -- 2. The shards know first.
   std::optional<action::SetRole> role;
-  std::vector<action::SetSlot> slots;  // of two entries for one slot, the later counts
+  std::vector<action::SetSlot> slots;             // of two entries for one slot, the later counts
+  std::optional<action::WriteSlots> slot_record;  // before the roster, and before keys are dropped
   std::optional<action::WriteRoster> roster;
 
   // -- 3. nodes.conf is written and synced. If that fails, the links of `sends` are closed in place
@@ -202,6 +213,7 @@ struct Actions {
   std::vector<action::Answer> answers;
   std::optional<MoveOrder> gift;  // these slots begin to move
   bool may_stop = false;
+  bool is_last_copy = false;  // with may_stop: no other node is known to have these keys
 };
 
 }  // namespace cobnut::cluster

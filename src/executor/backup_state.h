@@ -23,6 +23,7 @@ struct BackupFacts {
   };
   std::vector<Copy> copies;            // on a master: its replicas that are Cobnut nodes
   uint64_t backups_missing = 0;        // on a master: copies that the options want, and it lacks
+  uint64_t other_backup_counts = 0;    // nodes whose backup-count differs from this one's
   std::string roster;                  // ids between commas; lists between semicolons
   bool is_settled = false;             // one list, which its copies and most witnesses have
   bool is_whole = true;                // this node has all that it has ever acknowledged

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -32,6 +33,7 @@ struct SlotRange {
   uint16_t first, last;  // both are included
   bool operator==(const SlotRange&) const = default;
 };
+using SlotSet = std::bitset<kSlots>;
 
 // The port of a node for a connection with or without TLS. If it has only one, that one.
 inline uint16_t client_port(uint16_t plain_port, uint16_t tls_port, bool tls) {
@@ -47,6 +49,8 @@ struct NodeView {
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // 0: it has none of this kind
   uint16_t flags = 0;
   bool is_connected = false;
+  // It was heard as a Cobnut node that keeps a cluster::SlotRecord, or as an older one.
+  bool keeps_records = false, predates_records = false;
   int64_t ping_sent_ms = 0, pong_received_ms = 0;  // Unix time; 0: none
   uint64_t config_epoch = 0;                       // a replica shows its master's
   uint64_t offset = 0;                             // in the replication stream
@@ -88,6 +92,7 @@ struct ClusterView {
   std::vector<NodeView> nodes;                                            // the first is this node
   std::vector<uint16_t> owners = std::vector<uint16_t>(kSlots, kNobody);  // indexes into `nodes`
   std::vector<OpenSlot> open_slots;                                       // ascending
+  SlotSet unclaimed;  // their owner has stopped claiming them
   uint64_t current_epoch = 0, last_vote_epoch = 0;
   SavedCopy copy;
   std::vector<SavedWitness> witnessed;
@@ -126,7 +131,9 @@ struct Replicate {
 struct Failover {
   enum class How : uint8_t { kAgreed, kForce, kTakeover } how;
 };
-struct Leave {};
+struct Leave {
+  bool is_called_off = false;
+};
 struct Reset {
   bool is_hard;
   bool has_keys;
@@ -146,10 +153,11 @@ struct SetSlot {
   std::string id;
   bool has_keys;  // in this slot
 };
-// The end of a move of whole slots: this node claims those that the source still has.
-struct TakeSlots {
+// A step of an atomic slot migration. cluster/ownership/slot_changes.h explains them.
+struct MoveSlots {
+  enum class Step : uint8_t { kGive, kTake, kSettle } step;
   std::vector<SlotRange> ranges;  // REQUIRES: as in AddSlots
-  std::string source;
+  std::string source_group;       // of kTake; empty: the source will not ask again
 };
 struct BumpEpoch {};
 struct SetConfigEpoch {
@@ -158,7 +166,7 @@ struct SetConfigEpoch {
 struct SaveConfig {};
 
 using Any = std::variant<Meet, Forget, Replicate, Failover, Leave, Reset, AddSlots, DeleteSlots,
-                         FlushSlots, SetSlot, TakeSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
+                         FlushSlots, SetSlot, MoveSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
 }  // namespace cluster_order
 using ClusterOrder = cluster_order::Any;
 

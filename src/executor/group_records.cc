@@ -10,9 +10,14 @@ std::string GroupRecords::get(Bytes name) const {
   return found == records_.end() ? std::string() : found->second;
 }
 
-GroupRecords::All GroupRecords::all() const {
+GroupRecords::All GroupRecords::all(Bytes prefix) const {
   const MutexLock lock(mutex_);
-  return records_;
+  All found;
+  for (auto at = records_.lower_bound(prefix); at != records_.end(); ++at) {
+    if (!at->first.starts_with(prefix)) break;
+    found.insert(*at);
+  }
+  return found;
 }
 
 bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
@@ -28,6 +33,7 @@ bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
 void GroupRecords::clear() {
   const MutexLock lock(mutex_);
   records_.clear();
+  clears_.fetch_add(1);
   changes_.fetch_add(1);
 }
 

@@ -1,5 +1,6 @@
 // Named texts that belong to the data of a master and its replicas, but are no keys: the roster of
-// the group's copies, and slots that are moving. Clients see none of them, and FLUSHALL keeps them.
+// the group's copies, its slots, and those that are moving. Clients see none of them, and FLUSHALL
+// keeps them.
 //
 // They travel as libraries of functions do. A change is the record "GROUPRECORD name value" in the
 // stream, which only Cobnut's replicas unwrap. Each cycle of the data log repeats them all.
@@ -27,9 +28,10 @@ class GroupRecords {
   static constexpr size_t kRecordsMax = 4096;
   using All = std::map<std::string, std::string, std::less<>>;
 
-  std::string get(Bytes name) const;  // empty: there is none
-  All all() const;
+  std::string get(Bytes name) const;                    // empty: there is none
+  All all(Bytes prefix = {}) const;                     // whose names begin with it
   uint64_t changes() const { return changes_.load(); }  // rises with each change
+  uint64_t clears() const { return clears_.load(); }    // rises when all keys are replaced
 
   // An empty value removes the record. `effects`: nullptr if nobody is to hear of it. False: there
   // are kRecordsMax others, and nothing has changed.
@@ -43,7 +45,7 @@ class GroupRecords {
  private:
   mutable Mutex mutex_;
   All records_ GUARDED_BY(mutex_);
-  std::atomic<uint64_t> changes_{0};
+  std::atomic<uint64_t> changes_{0}, clears_{0};
 };
 
 }  // namespace cobnut

@@ -3,7 +3,6 @@
 // None of them waits for a shard, the disk or the network.
 #pragma once
 
-#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -18,8 +17,6 @@ namespace cobnut {
 
 class Keyspace;
 struct Server;
-
-using SlotSet = std::bitset<kSlots>;
 
 struct MoveOrder {
   std::vector<SlotRange> ranges;  // REQUIRES: first <= last < kSlots

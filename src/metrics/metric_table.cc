@@ -463,6 +463,8 @@ const Metric kTable[] = {
      "on a master: the bytes that each copy has not acknowledged"},
     {"Cluster", "cluster_backups_missing", kGauge, of_node<&Node::backups_missing>,
      "on a master: copies that backup-count and async-backup-count want, and the roster lacks"},
+    {"Cluster", "cluster_nodes_with_other_backup_count", kGauge,
+     of_node<&Node::other_backup_counts>, "nodes whose backup-count differs from that of this one"},
     {"Cluster", "cluster_replies_without_backup", kCounter, of_node<&Node::replies_without_backup>,
      "times that replies have left without their backups: fail-on-indeterminate no"},
     {"Cluster", "cluster_election_waits_for", kInfo, of_node<&Node::waits_for>,

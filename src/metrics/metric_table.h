@@ -61,7 +61,7 @@ struct MetricFacts {
   uint64_t cluster_links = 0, cluster_link_bytes = 0, migrate_links = 0;
   struct Cluster {
     std::string copies_behind, roster, waits_for;
-    uint64_t backups_missing = 0, replies_without_backup = 0, moves = 0;
+    uint64_t backups_missing = 0, other_backup_counts = 0, replies_without_backup = 0, moves = 0;
     bool is_settled = false, is_whole = false, serves = false;
   } cluster;
   uint64_t client_input_most = 0, client_output_most = 0;

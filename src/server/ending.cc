@@ -32,6 +32,15 @@ void forget_stops() {
   }
 }
 
+void tell_of_lost_keys(const Server& server) {
+  unsigned long long keys = 0;
+  for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
+  log::warning("server",
+               "%llu keys are lost with this stop: they are in no file, and no other node of this "
+               "group is known to have them",
+               keys);
+}
+
 }  // namespace
 
 Ending::Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
@@ -70,6 +79,7 @@ Ending::Outcome Ending::attempt() {
     const MutexLock lock(mutex_);
     runs_ = true;
   }
+  is_last_copy_ = false;
   hand_over();
   replicator_.stop_loading();
   if (server_.data_log.failed.load()) keeper_.begin_cycle();  // tries the disk at once
@@ -85,7 +95,7 @@ void Ending::hand_over() {
     if (bus_ == nullptr || wish_.now || wish_.nosave) return;
   }
   const OnInterrupt hurries(&server_.lifecycle);
-  bus_->hand_over();
+  is_last_copy_ = bus_->hand_over();
 }
 
 Ending::Outcome Ending::try_to_end() {
@@ -102,6 +112,7 @@ Ending::Outcome Ending::try_to_end() {
       continue;
     }
     saved = save();
+    if (saved.ok() && is_last_copy_ && !has_stored_all_) tell_of_lost_keys(server_);
     if (saved.ok()) return outcome;
   }
   log::warning("server",

@@ -57,6 +57,7 @@ class Ending {
   void answer(bool ends);
 
   bool has_stored_all_ = false;  // the main thread
+  bool is_last_copy_ = false;    // the same: no other node of the cluster is known to have the keys
   Server& server_;
   DumpSaver& saver_;
   data_log::LogKeeper& keeper_;

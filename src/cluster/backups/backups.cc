@@ -9,11 +9,42 @@ namespace {
 // Replication and the disk report with the ticks. The pauses grow with the time that a step takes.
 constexpr int64_t kStirredTickMsMin = 2, kTicksWhileStirred = 4;
 
+// A node that has left a group has none of its data. The roster of a candidate may still name it.
+void answer_former_group(BusContext& bus, const NodeId& candidate, const Note& request) {
+  if (!bus.settings.keeps(Safeguard::kReleaseBeforeRegroup)) return;
+  send_note(bus, candidate,
+            {.kind = Note::Kind::kAnswer,
+             .group = request.group,
+             .epoch = request.epoch,
+             .is_granted = true});
+}
+
+bool has_all_backups(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  const auto wanted = static_cast<size_t>(bus.settings.backup_count);
+  return bus.myself().is_master() && copy.is_ruled && copy.term != 0 && !copy.is_deposed() &&
+         std::ranges::all_of(copy.roster->lists,
+                             [&](const CopyList& list) { return list.backups() >= wanted; });
+}
+
+uint64_t count_other_backup_counts(const BusContext& bus) {
+  return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
+    return node->keeps_records() && node->backup_count != bus.myself().backup_count;
+  });
+}
+
 }  // namespace
+
+void Backups::start(const BusContext& bus) {
+  was_master_ = bus.myself().is_master();
+  own_.start(bus);
+}
 
 void Backups::take(BusContext& bus, const NodeId& sender, const Note& note) {
   if (note.kind == Note::Kind::kTellRoster) return take_told_roster(bus, sender, note);
   if (note.kind == Note::Kind::kAskWitness) return take_witness_request(bus, sender, note);
+  if (note.group != bus.copy.group && note.kind == Note::Kind::kAskCopy)
+    return answer_former_group(bus, sender, note);
   if (note.group != bus.copy.group) return;
   if (note.kind == Note::Kind::kStatus) return own_.take_status(bus, sender, note);
   if (note.kind == Note::Kind::kStored) return lead_.take_stored(bus, sender, note);
@@ -41,7 +72,8 @@ void Backups::advance(BusContext& bus, Election& election, const ManualFailover&
   } else {
     campaign_ = {};
   }
-  own_.tell(bus);
+  bus.show(scaling_flag::kBacked, has_all_backups(bus));
+  own_.tell(bus, lead_);
   report(bus);
   const int64_t pause_ms = bus.since(bus.copy.stirred_ms) / kTicksWhileStirred;
   if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kStirredTickMsMin));
@@ -72,7 +104,8 @@ void Backups::take_own_notes(BusContext& bus) {
 
 void Backups::report(BusContext& bus) {
   const CopyState& copy = bus.copy;
-  BackupFacts facts = {.is_settled = lead_.is_settled(bus),
+  BackupFacts facts = {.other_backup_counts = count_other_backup_counts(bus),
+                       .is_settled = lead_.is_settled(bus),
                        .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
   for (const NodeId& id : campaign_.waits_for()) facts.waits_for.emplace_back(id.bytes());
   const Roster* const roster = copy.is_ruled ? copy.roster.get() : nullptr;
@@ -93,6 +126,10 @@ void Backups::report(BusContext& bus) {
     const size_t had = roster != nullptr ? roster->lists.back().copies.size() - 1 : linked;
     if (bus.myself().is_voter()) facts.backups_missing = wanted - std::min(wanted, had);
   }
+  if (facts.other_backup_counts > reported_.other_backup_counts)
+    bus.warn("This node has backup-count " + std::to_string(bus.settings.backup_count) + ", and " +
+             std::to_string(facts.other_backup_counts) +
+             " of the others have another. A group keeps only the promise of its present master");
   if (facts != reported_) bus.actions->backups = reported_ = std::move(facts);
 }
 

@@ -12,11 +12,12 @@ constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
 constexpr int64_t kBackOffMax = 8;  // times these pauses
 
-// The failure of a master is remembered for a while after it has come back.
+// The failure of a master is remembered for a while after it has come back. A master without slots
+// is replaced too, because its group may have taken some that the table does not show yet.
 bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
-  if (!myself.master->is_voter() || bus.settings.replica_no_failover) return false;
+  if (bus.settings.replica_no_failover) return false;
   const Note* const status = fresh_status(bus, myself.master->id);
   if (status != nullptr && status->is_heard) return status->role == Note::Role::kDeposed;
   return myself.master->is_failed();
@@ -70,18 +71,19 @@ void Campaign::advance(BusContext& bus, Election& election, Lead& lead, bool is_
   if (gives_up_) finish(bus, election, lead);
 }
 
-// A master without slots has no successor. One without data needs none if no replica has any.
+// A master without data needs no election if no other node of its group has any. Its successor may
+// be in the table as a master.
 bool Campaign::is_alone_with_nothing(const BusContext& bus) {
-  const Node& myself = bus.myself();
-  if (!myself.is_voter()) return true;
   if (!own_holding(bus).is_empty()) return false;
+  const bool minds_syncs = bus.settings.keeps(Safeguard::kLastCopy);
   waits_for_.clear();
   for (const auto& node : bus.members.others()) {
-    if (node->master != &myself || node->make == Node::Make::kOther) continue;
+    if (!is_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
     const Note* const status = fresh_status(bus, node->id);
-    if (status == nullptr || !status->holding.is_empty()) waits_for_.push_back(node->id);
+    if (status == nullptr || !status->holding.is_empty() || (node->syncs && minds_syncs))
+      waits_for_.push_back(node->id);
   }
-  return waits_for_.empty() && !myself.lacks_data;
+  return waits_for_.empty() && !bus.myself().lacks_data;
 }
 
 // It never tries while a living copy has newer data, because it could not win.
@@ -196,6 +198,7 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const Note& not
     candidacy_->take_allowance(sender, note.epoch);
   } else if (note.holding.roster > own_holding(bus).roster) {
     is_outdated_ = true;
+    bus.copy.is_outdated = bus.myself().is_master();
   } else {  // it has promised this epoch to another candidate, or a later one
     bus.current_epoch = std::max(bus.current_epoch, note.promise);
     retry_soon(bus, kOvertakenMs);

@@ -23,8 +23,13 @@ struct CopyState {
 
   // -- a master
   uint64_t term = 0;            // the epoch of the rosters that this process writes; 0: none
+  bool has_won_term = false;    // by the rule, so its data have every acknowledged write
   int64_t deposed_ms = kNever;  // since then it serves nothing, until it is elected again
+  bool is_outdated = false;     // and a witness knows a later master of its group
   bool is_deposed() const { return deposed_ms != kNever; }
+
+  // -- a replica
+  int64_t asked_out_ms = kNever;  // when it last wanted to leave its group
 
   struct Status {
     Note note;

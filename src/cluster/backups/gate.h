@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/backups/rule.h"
+#include "cluster/ownership/slot_record.h"
 
 namespace cobnut::cluster {
 
@@ -35,9 +36,12 @@ struct PeerFacts {
 };
 
 struct CopyFacts {
-  std::shared_ptr<const Roster> roster;  // the newest in the data; nullptr: there is none
-  std::optional<uint64_t> offset;        // of the data; nothing: it is not known
-  std::string tokens;                    // those that the stream has brought
+  std::shared_ptr<const Roster> roster;     // the newest in the data; nullptr: there is none
+  std::optional<uint64_t> offset;           // of the data; nothing: it is not known
+  std::string tokens;                       // those that the stream has brought
+  std::shared_ptr<const SlotRecord> slots;  // nullptr: the data have none
+  uint64_t loads = 0;                       // how often a file or a snapshot has replaced the data
+  uint64_t slot_writes_answered = 0;        // the last action::WriteSlots that is acknowledged
 
   uint64_t gate = 0;             // the number of the one in force
   bool is_still = false;         // it is closed, and the data will not change

@@ -6,8 +6,13 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr size_t kOwnNotesMax = 64;  // requests are sent again, so one that is lost does no harm
+constexpr int64_t kWishMs = 2500;    // a wish to leave the group lapses unless it is repeated
 
 }  // namespace
+
+bool has_backup_option(const BusContext& bus) {
+  return bus.copy.is_ruled || bus.settings.backup_count > 0;
+}
 
 // A master may have lost the end of its log, and then have removed keys that were due. So its
 // offset says nothing. If it is whole, it has all that any copy has of its own stream.
@@ -58,6 +63,34 @@ void stir(BusContext& bus) {
 }
 
 int64_t turn_ms(const BusContext& bus) { return std::clamp<int64_t>(bus.timeout_ms(), 300, 1000); }
+
+// A master of an older version does not know the wish. A permission that is older than the roster
+// in these data was given before this replica was added.
+bool may_leave_group(BusContext& bus, Safeguard safeguard) {
+  CopyState& copy = bus.copy;
+  const Node* const master = bus.myself().master;
+  if (master == nullptr || !copy.is_ruled || master->predates_records() ||
+      !bus.settings.keeps(safeguard))
+    return true;
+  copy.asked_out_ms = bus.now_ms;
+  const Note* const status = fresh_status(bus, master->id);
+  return status != nullptr && status->is_granted &&
+         (copy.roster == nullptr || copy.roster->version <= status->holding.roster);
+}
+
+bool wants_out(const BusContext& bus) {
+  return !bus.myself().is_master() && bus.since(bus.copy.asked_out_ms) < kWishMs;
+}
+
+bool is_in_own_group(const BusContext& bus, const Node& node) {
+  return node.head().group == bus.myself().head().group;
+}
+
+bool is_left_behind(const BusContext& bus) {
+  return bus.copy.is_outdated && std::ranges::none_of(bus.members.others(), [&](const auto& node) {
+           return is_in_own_group(bus, *node);
+         });
+}
 
 const Note* last_status(const BusContext& bus, const NodeId& id) {
   const auto found = bus.copy.statuses.find(id);

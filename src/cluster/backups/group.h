@@ -7,6 +7,8 @@ namespace cobnut::cluster {
 
 // ---- this node
 
+// Whether its group has backups, or will have them as soon as it has slots.
+bool has_backup_option(const BusContext& bus);
 Holding own_holding(const BusContext& bus);
 // Whether the promise of this node holds in replication, so that own_holding() is final (I29).
 bool stands_still(const BusContext& bus);
@@ -21,8 +23,17 @@ void stir(BusContext& bus);
 // So long a candidate has for its election before other copies begin theirs.
 int64_t turn_ms(const BusContext& bus);
 
+// Whether this replica may follow another group or drop its keys. If it is a copy, that takes a
+// roster without it, and this call asks its master for one. Call it each second until it is true.
+bool may_leave_group(BusContext& bus, Safeguard safeguard = Safeguard::kReleaseBeforeRegroup);
+bool wants_out(const BusContext& bus);
+
 // ---- the others
 
+bool is_in_own_group(const BusContext& bus, const Node& node);
+// This master was replaced, and its successors have given all slots away and left the group. So its
+// data count for nothing.
+bool is_left_behind(const BusContext& bus);
 const Note* last_status(const BusContext& bus, const NodeId& id);   // nullptr: there was none
 const Note* fresh_status(const BusContext& bus, const NodeId& id);  // at most a node timeout old
 // The nodes of the roster that CLUSTER FORGET has named. They will never return.

@@ -21,6 +21,17 @@ bool is_own_replica(const BusContext& bus, const PeerFacts& peer) {
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
 }
 
+// It could take no part in an election, also if its replication link still works.
+bool is_dead(const BusContext& bus, const NodeId& copy) {
+  const Node* const node = bus.members.find(copy.bytes());
+  return node != nullptr && node->is_failed() && !fresh_status(bus, copy);
+}
+
+bool asks_to_go(const BusContext& bus, const NodeId& copy) {
+  const Note* const status = last_status(bus, copy);
+  return status != nullptr && status->wants_out;
+}
+
 std::string describe(const Roster& roster) {
   const CopyList& list = roster.lists.back();
   return "Roster " + std::to_string(roster.version.epoch) + "." +
@@ -37,6 +48,7 @@ void Lead::begin_term(BusContext& bus, uint64_t epoch) {
   Roster first = last.without(forgotten_nodes(bus, last)).of_winner(bus.myself().id, epoch);
   if (first.lists.empty()) return begin_anew(bus);
   write(bus, std::move(first), true);
+  bus.copy.has_won_term = true;
 }
 
 // Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
@@ -56,6 +68,7 @@ void Lead::begin_anew(BusContext& bus) {
   first.lists.push_back(std::move(list));
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
+  bus.copy.has_won_term = false;
 }
 
 void Lead::write(BusContext& bus, Roster roster, bool is_first) {
@@ -67,6 +80,7 @@ void Lead::write(BusContext& bus, Roster roster, bool is_first) {
     copy.term = roster.version.epoch;
     copy.promise.follow(copy.term);
     copy.deposed_ms = kNever;
+    copy.is_outdated = false;
     copy.trust = Trust::kAll;
   }
   if (std::exchange(copy.is_ruled, roster.has_backups()) != roster.has_backups() || is_first)
@@ -84,6 +98,7 @@ void Lead::end(BusContext& bus) {
   *this = {};
   bus.copy.term = 0;
   bus.copy.deposed_ms = kNever;
+  bus.copy.is_outdated = false;
   bus.actions->roster.reset();
 }
 
@@ -189,7 +204,9 @@ CopyList Lead::wanted_list(const BusContext& bus) const {
     for (const NodeId& copy : last.copies) add_once(list.copies, copy);
   }
   for (const PeerFacts& peer : bus.replication.copy.peers)
-    if (peer.is_caught_up && is_own_replica(bus, peer)) add_once(list.copies, peer.id);
+    if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
+      add_once(list.copies, peer.id);
+  std::erase_if(list.copies, [&](const NodeId& copy) { return asks_to_go(bus, copy); });
   std::sort(list.copies.begin(), list.copies.end());
   return list;
 }
@@ -200,9 +217,7 @@ bool Lead::is_late(const BusContext& bus, const NodeId& copy) const {
   const auto peer = std::find_if(peers.begin(), peers.end(),
                                  [&](const PeerFacts& each) { return each.id == copy; });
   const bool is_known = peer != peers.end();
-  const Node* const node = bus.members.find(copy.bytes());
-  const bool is_dead = node != nullptr && node->is_failed() && !fresh_status(bus, copy);
-  return is_dead ||
+  return is_dead(bus, copy) ||
          std::min(is_known ? peer->late_ms : kForever, bus.since(began_ms_)) >= kDropAfterMs;
 }
 
@@ -211,6 +226,11 @@ bool Lead::is_settled(const BusContext& bus) const {
   const std::vector<CopyList>& lists = round_->roster().lists;
   return lists.size() == 1 && round_->is_answered(bus.replication.copy.acks) &&
          (!lists[0].has_witnesses() || lists[0].are_most_witnesses(round_->stored_by()));
+}
+
+bool Lead::lets_go(const BusContext& bus, const NodeId& replica) const {
+  return asks_to_go(bus, replica) && is_settled(bus) &&
+         !contains(round_->roster().lists[0].copies, replica);
 }
 
 }  // namespace cobnut::cluster

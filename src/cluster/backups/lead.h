@@ -23,6 +23,8 @@ class Lead {
   void advance(BusContext& bus);  // in each step of a master
   void take_stored(BusContext& bus, const NodeId& witness, const Note& note);
   bool is_settled(const BusContext& bus) const;
+  // Whether this replica has asked to go, and the roster in force does without it.
+  bool lets_go(const BusContext& bus, const NodeId& replica) const;
 
  private:
   void write(BusContext& bus, Roster roster, bool is_first);

@@ -1,23 +1,13 @@
 #include "cluster/backups/note.h"
 
+#include "cluster/module_data.h"
+
 namespace cobnut::cluster {
 namespace {
 
 constexpr Bytes kModuleId("COBNUT\0\1", 8);
-constexpr size_t kModuleHeadBytes = 13;
 constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
-constexpr uint8_t kWhole = 1, kGranted = 2, kHeard = 4, kHasBackups = 8;
-
-void put_number(std::string& to, uint64_t number, size_t bytes) {
-  while (bytes-- > 0) to += static_cast<char>(number >> (8 * bytes));
-}
-
-uint64_t take_number(Bytes& from, size_t bytes) {
-  uint64_t number = 0;
-  for (const char byte : from.substr(0, bytes)) number = number << 8 | static_cast<uint8_t>(byte);
-  from.remove_prefix(bytes);
-  return number;
-}
+constexpr uint8_t kWhole = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16;
 
 }  // namespace
 
@@ -33,7 +23,8 @@ std::string write_note(const Note& note) {
   put_number(data, static_cast<uint8_t>(note.role), 1);
   put_number(data,
              (holding.is_whole ? kWhole : 0) | (note.is_granted ? kGranted : 0) |
-                 (note.is_heard ? kHeard : 0) | (note.has_backups ? kHasBackups : 0),
+                 (note.is_heard ? kHeard : 0) | (note.has_backups ? kHasBackups : 0) |
+                 (note.wants_out ? kWantsOut : 0),
              1);
   return data;
 }
@@ -54,6 +45,7 @@ std::optional<Note> read_note(Bytes data) {
   note.is_granted = (flags & kGranted) != 0;
   note.is_heard = (flags & kHeard) != 0;
   note.has_backups = (flags & kHasBackups) != 0;
+  note.wants_out = (flags & kWantsOut) != 0;
   if (note.kind > Note::Kind::kStored || note.role > Note::Role::kDeposed ||
       !is_node_id(note.group.bytes()))
     return std::nullopt;

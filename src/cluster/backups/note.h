@@ -4,7 +4,7 @@
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
 //   40   group       u64  epoch        u64  promise
 //   u64  epoch, u64 serial of a roster        u64  offset
-//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups
+//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out
 //
 // Numbers are big endian. A reader passes over further bytes.
 #pragma once
@@ -39,9 +39,10 @@ struct Note {
   uint64_t promise = 0;        // of the sender, as a copy or as a witness
   Holding holding;             // of the sender; to and from witnesses only the roster counts
   Role role = Role::kReplica;  // in a status
-  bool is_granted = false;     // in the three replies
+  bool is_granted = false;     // in the three replies; in a master's status: it lets the replica go
   bool is_heard = false;       // in a master's status: most masters answer it
   bool has_backups = false;    // in kTellRoster
+  bool wants_out = false;      // in a replica's status: it asks to be taken off the roster
   bool operator==(const Note&) const = default;
 };
 

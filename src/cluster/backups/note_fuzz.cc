@@ -26,7 +26,8 @@ void fuzz(Bytes input) {
                      .role = static_cast<Note::Role>(choices.below(4)),
                      .is_granted = choices.flip(),
                      .is_heard = choices.flip(),
-                     .has_backups = choices.flip()};
+                     .has_backups = choices.flip(),
+                     .wants_out = choices.flip()};
   std::string data = write_note(note);
   ASSERT(read_note(data) == note);
   ASSERT(read_note(data + std::string(input)) == note);  // a later version may add fields

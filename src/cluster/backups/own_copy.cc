@@ -31,6 +31,7 @@ Note own_status(const BusContext& bus) {
                  .epoch = copy.term,
                  .promise = copy.promise.epoch(),
                  .holding = own_holding(bus)};
+  status.wants_out = wants_out(bus);
   if (!bus.myself().is_master()) return status;
   status.role = copy.is_deposed() ? Note::Role::kDeposed
                 : copy.is_ruled   ? Note::Role::kLeader
@@ -83,6 +84,7 @@ void OwnCopy::look_at_data(BusContext& bus) {
     copy.group = group;
     copy.statuses.clear();
     copy.term = 0;
+    copy.asked_out_ms = kNever;
     lose_trust(bus);
     if (copy.is_ruled) bus.changed();
   }
@@ -92,7 +94,19 @@ void OwnCopy::look_at_data(BusContext& bus) {
   const std::shared_ptr<const Roster>& in_data = bus.replication.copy.roster;
   copy.roster = in_data != nullptr && in_data->group == copy.group ? in_data : nullptr;
   if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
-  if (!bus.myself().is_master()) follow_master(bus);
+  if (bus.myself().is_master()) return;
+  look_at_snapshot(bus);
+  follow_master(bus);
+}
+
+// A snapshot is newer than every roster that this copy has acknowledged. Its roster shows in the
+// data only when all of it is loaded.
+void OwnCopy::look_at_snapshot(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  const uint64_t loads = bus.replication.copy.loads;
+  if (copy.roster == nullptr || std::exchange(loads_, loads) == loads) return;
+  if (bus.settings.keeps(Safeguard::kLastCopy))
+    copy.trust = std::max(copy.trust, Trust::kBeginning);
 }
 
 void OwnCopy::lose_trust(BusContext& bus) {
@@ -120,7 +134,7 @@ void OwnCopy::follow_master(BusContext& bus) {
   copy.trust = Trust::kAll;
 }
 
-void OwnCopy::tell(BusContext& bus) {
+void OwnCopy::tell(BusContext& bus, const Lead& lead) {
   renew_gate(bus);
   owes_answer_ &= promised_epoch_ == bus.copy.promise.epoch();
   if (owes_answer_ && stands_still(bus)) {
@@ -133,7 +147,7 @@ void OwnCopy::tell(BusContext& bus) {
                .holding = own_holding(bus),
                .is_granted = true});
   }
-  send_status(bus);
+  send_status(bus, lead);
 }
 
 // The trust in nodes.conf falls at once. It rises when the disk has what was acknowledged (I30).
@@ -164,19 +178,22 @@ void OwnCopy::renew_gate(BusContext& bus) {
   stir(bus);
 }
 
-void OwnCopy::send_status(BusContext& bus) {
+void OwnCopy::send_status(BusContext& bus, const Lead& lead) {
   const Node& myself = bus.myself();
   const bool is_asked = myself.master != nullptr && !has_plain_master(bus) &&
                         fresh_status(bus, myself.master->id) != nullptr;
   if (!bus.copy.is_ruled && !is_asked) return;
-  const Note status = own_status(bus);
+  Note status = own_status(bus);
   Note news = status;
   news.holding.offset = 0;
   const bool is_due = bus.since(status_ms_) >= std::min(bus.timeout_ms() / 4, kStatusMsMax);
   if (std::exchange(status_, news) == news && !is_due) return;
   status_ms_ = bus.now_ms;
-  for (const auto& node : bus.members.others())
-    if (node->head().group == bus.copy.group) send_note(bus, node->id, status);
+  for (const auto& node : bus.members.others()) {
+    if (!is_in_own_group(bus, *node)) continue;
+    status.is_granted = lead.lets_go(bus, node->id);
+    send_note(bus, node->id, status);
+  }
 }
 
 }  // namespace cobnut::cluster

@@ -4,27 +4,30 @@
 
 #include <optional>
 
-#include "cluster/state/context.h"
+#include "cluster/backups/lead.h"
 
 namespace cobnut::cluster {
 
 class OwnCopy {
  public:
+  void start(const BusContext& bus) { loads_ = bus.replication.copy.loads; }
   void take_status(BusContext& bus, const NodeId& sender, const Note& note) const;
   // True: it has promised a new epoch to the candidate.
   bool take_request(BusContext& bus, const NodeId& candidate, const Note& note);
 
   // In each step, before and after the rules of masters and candidates.
   void look_at_data(BusContext& bus);
-  void tell(BusContext& bus);
+  void tell(BusContext& bus, const Lead& lead);
 
  private:
   void lose_trust(BusContext& bus);
+  void look_at_snapshot(BusContext& bus);
   void follow_master(BusContext& bus);
   void renew_gate(BusContext& bus);
-  void send_status(BusContext& bus);
+  void send_status(BusContext& bus, const Lead& lead);
 
-  std::string token_;  // see Gate::token
+  std::string token_;   // see Gate::token
+  uint64_t loads_ = 0;  // as in CopyFacts
   NodeId promised_to_;
   uint64_t promised_epoch_ = 0;
   bool owes_answer_ = false;

@@ -3,20 +3,15 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
 namespace {
 
 // Removes the text up to the separator, and that too. Returns that text.
-Bytes cut_at(Bytes& text, char separator) {
-  const Bytes front = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), front.size() + 1));
-  return front;
-}
-
 bool read_ids(Bytes text, NodeIds* ids) {
   while (!text.empty()) {
-    const Bytes id = cut_at(text, ',');
+    const Bytes id = cut_field(&text, ',');
     if (!is_node_id(id) || ids->size() == kNodesMax) return false;
     add_once(*ids, NodeId(id));
   }
@@ -24,9 +19,9 @@ bool read_ids(Bytes text, NodeIds* ids) {
 }
 
 std::optional<CopyList> read_list(Bytes text) {
-  const std::optional<uint64_t> backup_count = parse_uint(cut_at(text, ':'));
+  const std::optional<uint64_t> backup_count = parse_uint(cut_field(&text, ':'));
   CopyList list = {.backup_count = backup_count.value_or(0)};
-  if (!backup_count || !read_ids(cut_at(text, ':'), &list.copies) || list.copies.empty() ||
+  if (!backup_count || !read_ids(cut_field(&text, ':'), &list.copies) || list.copies.empty() ||
       !read_ids(text, &list.witnesses))
     return std::nullopt;
   return list;
@@ -99,15 +94,15 @@ std::string write_roster(const Roster& roster) {
 }
 
 std::optional<Roster> read_roster(Bytes text) {
-  const std::optional<uint64_t> epoch = parse_uint(cut_at(text, ' '));
-  const std::optional<uint64_t> serial = parse_uint(cut_at(text, ' '));
-  const Bytes group = cut_at(text, ' ');
-  const Bytes master = cut_at(text, ' ');
+  const std::optional<uint64_t> epoch = parse_uint(cut_field(&text, ' '));
+  const std::optional<uint64_t> serial = parse_uint(cut_field(&text, ' '));
+  const Bytes group = cut_field(&text, ' ');
+  const Bytes master = cut_field(&text, ' ');
   if (!epoch || serial.value_or(0) == 0 || !is_node_id(group) || !is_node_id(master))
     return std::nullopt;
   Roster roster = {{*epoch, *serial}, NodeId(group), NodeId(master)};
   do {
-    std::optional<CopyList> list = read_list(cut_at(text, ' '));
+    std::optional<CopyList> list = read_list(cut_field(&text, ' '));
     if (!list || roster.lists.size() == Roster::kListsMax) return std::nullopt;
     roster.lists.push_back(std::move(*list));
   } while (!text.empty());

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "base/log.h"
 #include "base/text.h"
 #include "command/request.h"
 #include "command/table.h"
+#include "executor/eviction.h"
 #include "executor/held_shards.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
@@ -12,7 +14,21 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kShownBytes = 128;  // of the source's words, in errors
+constexpr size_t kShownBytes = 128;         // of the source's words, in errors
+constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for so long has failed
+
+// Whether the keys take more than maxmemory, and eviction cannot change that. REQUIRES: a loop.
+bool is_out_of_memory(const Server& server) {
+  const Options& options = server.options.current();
+  if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
+  const bool needs_ttl = options.maxmemory_policy.starts_with("volatile");
+  const auto may_evict = [&](const Shard* shard) {
+    const KeyspaceStats::Database& keys = shard->keyspace.stats().databases[0];
+    return shard->keyspace.may_evict() && (needs_ttl ? keys.expiring : keys.keys).get() > 0;
+  };
+  return options.maxmemory_policy == "noeviction" ||
+         std::ranges::none_of(server.shards.all(), may_evict);
+}
 
 // Whether the key is the same afterwards, whatever it was before.
 bool replaces_key(const CommandSpec& spec, std::span<const Bytes> words) {
@@ -30,20 +46,48 @@ bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
 
 }  // namespace
 
-IncomingKeys::IncomingKeys(const MoveContext& context, const SlotSet& slots)
-    : context_(context), slots_(slots), replay_(context.server) {
-  run_with_all_shards(context_.server, [this] {
-    context_.server.change_listeners.add(*this);
-  }).wait();
+IncomingKeys::IncomingKeys(const ServerHost& host, const SlotSet& slots)
+    : host_(host), server_(host.server()), slots_(slots), replay_(server_) {
+  run_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
 }
 
 IncomingKeys::~IncomingKeys() {
-  run_with_all_shards(context_.server, [this] {
-    context_.server.change_listeners.remove(*this);
-  }).wait();
+  run_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
 }
 
-Status IncomingKeys::apply(std::span<const Bytes> words, Effects* effects) {
+Result<bool> IncomingKeys::has_room(int64_t now_ms) {
+  const bool rests = is_far_over_limit(server_);
+  const size_t used = rests ? server_.budget.used() : SIZE_MAX;
+  if (!rests || used < least_used_) {
+    least_used_ = used;
+    shrank_ms_ = now_ms;
+  }
+  if (!is_out_of_memory(server_) && now_ms - shrank_ms_ < kEvictionStallMs) return !rests;
+  return Error{
+      "Ran out of memory (OOM) during slot import: the keys take more than maxmemory, and " +
+      server_.options.current().maxmemory_policy + " finds none to evict"};
+}
+
+// The requests of the source leave the time of the shards at 0.
+Status IncomingKeys::in_slice(const std::function<Status()>& store) {
+  if (host_.effects() != nullptr) host_.effects()->set_nothing_due();
+  Status stored = store();
+  advance_clocks(server_.shards.all());
+  return stored;
+}
+
+// A library of the same name stays, whatever its code. So do the functions of other libraries.
+void IncomingKeys::add_library(Bytes code) {
+  const Bytes words[] = {"function", "load", code};
+  Result<std::string> ran = replay_.run_request(words, 0, host_.effects());
+  const std::string error = ran.ok() ? *ran : ran.error();
+  if (!error.empty() && error.find("ERR Library") == std::string::npos)
+    log::warning("cluster",
+                 "the source of a slot migration has a library that cannot be loaded: %s",
+                 printable(error, kShownBytes).c_str());
+}
+
+Status IncomingKeys::apply(std::span<const Bytes> words) {
   constexpr Bytes kMark = replication::Converter::kHiddenMark;
   const auto is = [&](Bytes name) { return equal_ignore_case(words[0], name); };
   if (is("multi") || is("exec")) {
@@ -57,14 +101,14 @@ Status IncomingKeys::apply(std::span<const Bytes> words, Effects* effects) {
         parser.next(words[1].substr(kMark.size()), {.bulk_bytes_max = UINT32_MAX}, arena);
     if (read != RequestParser::Outcome::kRequest || parser.words().empty())
       return Error{"The source has sent a malformed command"};
-    return run(parser.words(), effects);
+    return run(parser.words());
   } else if (!is("ping") && !is("spublish")) {
-    return run(words, effects);
+    return run(words);
   }
   return Ok{};
 }
 
-Status IncomingKeys::run(std::span<const Bytes> words, Effects* effects) {
+Status IncomingKeys::run(std::span<const Bytes> words) {
   const auto failure = [&](const std::string& why) {
     return Error{"The command " + printable(words[0], kShownBytes) + " of the source " + why};
   };
@@ -77,11 +121,11 @@ Status IncomingKeys::run(std::span<const Bytes> words, Effects* effects) {
   keys_.clear();
   for (size_t i = 0; i < range.count; i++) {
     const uint32_t slot = slot_of(keys_.emplace_back(words[range.first + i * range.step]).position);
-    if (!slots_[slot] || context_.server.cluster.slots.state(slot) != SlotState::kElsewhere)
+    if (!slots_[slot] || server_.cluster.slots.state(slot) != SlotState::kElsewhere)
       return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
   }
   if (!may_run(*spec, words)) return Ok{};
-  Result<std::string> ran = replay_.run_request(words, 0, effects);
+  Result<std::string> ran = replay_.run_request(words, 0, host_.effects());
   if (!ran.ok()) return failure("cannot run here");
   return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
 }

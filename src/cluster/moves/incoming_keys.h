@@ -13,43 +13,46 @@
 #include <unordered_map>
 
 #include "base/mutex.h"
-#include "cluster/moves/move_context.h"
+#include "cluster/moves/server_host.h"
 #include "command/change_listeners.h"
 #include "executor/replay.h"
 
 namespace cobnut::cluster {
 
-class IncomingKeys final : private ChangeListener {
+class IncomingKeys final : public KeyReceiver, private ChangeListener {
  public:
-  static constexpr size_t kGoneMax = 1'000'000;  // keys, at about 40 bytes each
-
   // Both wait for all shards.
-  IncomingKeys(const MoveContext& context, const SlotSet& slots);
+  IncomingKeys(const ServerHost& host, const SlotSet& slots);
   ~IncomingKeys() override;
   IncomingKeys(const IncomingKeys&) = delete;
   IncomingKeys& operator=(const IncomingKeys&) = delete;
 
-  // REQUIRES: all shards are held. It leaves their time at 0.
-  Status apply(std::span<const Bytes> words, Effects* effects);
-  bool is_in_transaction() const { return is_in_transaction_; }
-
-  std::set<std::string, std::less<>> take_stale() { return std::exchange(stale_, {}); }
-  std::string problem();  // why this node can never have all; empty: it can
+  Result<bool> has_room(int64_t now_ms) override;
+  Status in_slice(const std::function<Status()>& store) override;
+  Status apply(std::span<const Bytes> words) override;
+  void add_library(Bytes code) override;
+  bool is_in_transaction() const override { return is_in_transaction_; }
+  std::set<std::string, std::less<>> take_stale() override { return std::exchange(stale_, {}); }
+  std::string problem() override;
 
  private:
   enum class Gone : uint8_t { kMembers, kExpired, kEvicted };
 
   void hear(const Effects& effects) override;
   bool wants_records() const override { return false; }
-  Status run(std::span<const Bytes> words, Effects* effects);
+  Status run(std::span<const Bytes> words);
   bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
 
-  const MoveContext& context_;
+  const ServerHost& host_;
+  Server& server_;
   const SlotSet slots_;
   Replay replay_;
   bool is_in_transaction_ = false, is_in_other_database_ = false;
   std::vector<Key> keys_;  // of the request that runs
   std::set<std::string, std::less<>> stale_;
+  // While the keys take far more than maxmemory: the least that they have taken, and when.
+  size_t least_used_ = SIZE_MAX;
+  int64_t shrank_ms_ = 0;
 
   Mutex mutex_;
   std::unordered_map<Position, Gone> gone_ GUARDED_BY(mutex_);

@@ -4,41 +4,48 @@
 
 namespace cobnut::cluster {
 
-bool Leftovers::tend(const std::vector<MoveRecord>& records, int64_t now_ms) {
-  std::map<std::string, int64_t> before = std::exchange(seen_ms_, {});
+bool Leftovers::tend(const std::vector<MoveRecord>& records) {
+  std::map<std::string, uint64_t> before = std::exchange(seen_at_, {});
   bool has_more = false;
   for (const MoveRecord& record : records) {
-    if (record.kind == MoveRecord::Kind::kTaken) {
-      const int64_t since_ms = before.try_emplace(record.name, now_ms).first->second;
-      seen_ms_[record.name] = since_ms;
-      if (!is_settled(record, since_ms, now_ms)) continue;
+    if (record.kind != MoveRecord::Kind::kTaken) {
+      has_more |= !drop(record);
+      continue;
     }
-    has_more |= !drop(record);
+    const uint64_t position = before.try_emplace(record.name, host_.position()).first->second;
+    seen_at_[record.name] = position;
+    if (host_.is_answered(position)) finish(record);
   }
   return has_more;
 }
 
-// The source has not said that it will never grant again. After two node timeouts the voters know
-// who owns the slots, so no master of its group can win them back. If this node does not own them,
-// it keeps the keys for as long as the source's group exists.
-bool Leftovers::is_settled(const MoveRecord& taken, int64_t since_ms, int64_t now_ms) const {
-  if (now_ms - since_ms < 2 * context_.settings.node_timeout_ms) return false;
-  const std::shared_ptr<const ClusterView> view = context_.cluster.view();
-  return owned_by(*view, taken.slots, view->myself().id).any() ||
-         peer_master(*view, taken) == nullptr;
+// The record says that the slots were granted, so it needs no further grant. It ends when the
+// SlotRecord has taken its place. An older replica needs it until the source has stopped asking.
+void Leftovers::finish(const MoveRecord& taken) const {
+  const SlotRecord slots = host_.slot_record();
+  const bool is_held = (slots.held & taken.slots).any();
+  const bool is_settled = is_held && (slots_in(slots.arrived) & taken.slots).none();
+  const bool stays = !is_settled && has_older_replica(*host_.view());
+  if (is_held && stays) return;
+  host_.write(host_.role(), [&] {
+    if (!is_held)
+      host_.order(
+          {cluster_order::MoveSlots::Step::kTake, ranges_of(taken.slots), taken.peer_group});
+    if (!stays) host_.erase(taken);
+  });
 }
 
 // False: keys are left.
 bool Leftovers::drop(const MoveRecord& record) const {
   bool is_done = true;  // while writes are paused, there is no hurry
-  context_.write(context_.server.replication.epoch.load(), [&](Effects* effects) {
-    SlotSet slots = context_.in_state(record.slots, SlotState::kElsewhere);
-    for (const MoveRecord& other : context_.records()) {
+  host_.write(host_.role(), [&] {
+    SlotSet slots = host_.in_state(record.slots, SlotState::kElsewhere) & ~host_.slot_record().held;
+    for (const MoveRecord& other : host_.records()) {
       if (other.name != record.name && other.kind != MoveRecord::Kind::kDropped)
         slots &= ~other.slots;
     }
-    is_done = context_.drop_keys(slots, effects);
-    if (is_done) context_.erase(record, effects);
+    is_done = host_.drop_keys(slots);
+    if (is_done) host_.erase(record);
   });
   return is_done;
 }

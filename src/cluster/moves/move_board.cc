@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "cluster/moves/move_record.h"
+#include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -127,13 +127,6 @@ std::vector<MoveFacts> MoveBoard::all() const {
   for (auto at = active_.rbegin(); at != active_.rend(); ++at) moves.push_back(at->facts);
   moves.insert(moves.end(), ended_.begin(), ended_.end());
   return moves;
-}
-
-void MoveBoard::set_closed(const SlotSet& slots, bool closed) {
-  for (uint32_t slot = 0; slot < kSlots; slot++) {
-    if (slots[slot]) closed_[slot].store(closed);
-  }
-  closings_.fetch_add(closed ? 1 : -1);
 }
 
 }  // namespace cobnut::cluster

@@ -1,8 +1,7 @@
-// What other threads see of the moves of this node: their facts, and the slots that are closed. The
-// mover's thread writes it, except that any thread may add a move. Any thread reads.
+// What other threads see of the moves of this node: their facts. The mover's thread writes it,
+// except that any thread may add a move. Any thread reads.
 #pragma once
 
-#include <atomic>
 #include <deque>
 #include <optional>
 #include <vector>
@@ -37,10 +36,6 @@ class MoveBoard {
   std::optional<MoveFacts> last_export() const;
   std::vector<MoveFacts> all() const;
 
-  void set_closed(const SlotSet& slots, bool closed);  // once with true, then once with false
-  bool is_closed(uint32_t slot) const { return closed_[slot].load(); }
-  bool has_closed() const { return closings_.load() > 0; }
-
  private:
   Entry* find(const std::string& name) NEEDS(mutex_);
   Status fits(const Entry& entry) const NEEDS(mutex_);
@@ -48,9 +43,6 @@ class MoveBoard {
   mutable Mutex mutex_;
   std::vector<Entry> active_ GUARDED_BY(mutex_);    // the newest last
   std::deque<MoveFacts> ended_ GUARDED_BY(mutex_);  // the newest first
-
-  std::array<std::atomic<bool>, kSlots> closed_{};
-  std::atomic<int> closings_{0};
 };
 
 }  // namespace cobnut::cluster

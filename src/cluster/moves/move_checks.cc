@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "cluster/bus_message.h"
+#include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -40,6 +41,18 @@ Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& range
   return Ok{};
 }
 
+// A source that resumes has stopped claiming its slots, so the table may show them with any node.
+// It gets no verdict while a group other than its own claims one of them. It then asks that group.
+Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& ranges,
+                     const NodeView& source) {
+  const SlotSet claimed = slots_where(slots_in(ranges) & ~view.unclaimed, [&](uint16_t slot) {
+    const NodeView* const owner = view.owner_of(slot);
+    return owner != nullptr && owner->group_id != source.group_id;
+  });
+  if (claimed.any()) return Error{"Target node does not agree about current slot ownership"};
+  return Ok{};
+}
+
 }  // namespace
 
 Status check_exports(const ClusterView& view, const std::vector<MoveOrder>& orders) {
@@ -57,13 +70,13 @@ Status check_exports(const ClusterView& view, const std::vector<MoveOrder>& orde
   return Ok{};
 }
 
-// A source that resumes for slots which it has lost gets no verdict. It hears the news on the bus.
 Status check_import(const ClusterView& view, const ImportOrder& order) {
   if (Status fit = check_node(view, !order.resumes); !fit.ok()) return fit;
   if (!is_node_id(order.name)) return Error{"The name of a move has 40 hex digits"};
   const NodeView* const source = is_node_id(order.source) ? view.find(order.source) : nullptr;
   if (source == nullptr) return Error{"Target node does not know the source node"};
   if (source == &view.myself()) return Error{"Source node is target node itself"};
+  if (order.resumes && source->keeps_records) return check_resumed(view, order.ranges, *source);
   SlotSet named;
   return check_ranges(view, order.ranges, *source, &named);
 }

@@ -5,11 +5,9 @@
 #pragma once
 
 #include <optional>
-#include <span>
 #include <string>
-#include <vector>
 
-#include "executor/slot_mover.h"
+#include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
 
@@ -33,19 +31,5 @@ struct MoveRecord {
 std::string value_of(const MoveRecord& record);
 // nullopt: it is another kind of group record, or malformed.
 std::optional<MoveRecord> read_move_record(Bytes full_name, Bytes value);
-
-SlotSet slots_in(std::span<const SlotRange> ranges);
-std::vector<SlotRange> ranges_of(const SlotSet& slots);  // ascending
-std::string ranges_text(const SlotSet& slots);           // "0-99 200-200"
-
-// The slots of the set for which `is_chosen` says true.
-template <typename Predicate>
-SlotSet slots_where(const SlotSet& slots, const Predicate& is_chosen) {
-  SlotSet chosen;
-  for (uint32_t slot = 0; slot < kSlots; slot++) {
-    if (slots[slot] && is_chosen(slot)) chosen.set(slot);
-  }
-  return chosen;
-}
 
 }  // namespace cobnut::cluster

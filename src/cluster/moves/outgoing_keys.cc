@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
+#include "persist/dump/dump_file.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -24,17 +25,14 @@ void append_key(std::string& to, const Keyspace& home, Bytes name, const Entry& 
 
 }  // namespace
 
-OutgoingKeys::OutgoingKeys(const MoveContext& context, const SlotSet& slots)
-    : context_(context), slots_(slots), walks_(context.server.shards.size()) {
-  run_with_all_shards(context_.server, [this] {
-    context_.server.change_listeners.add(*this);
-  }).wait();
+OutgoingKeys::OutgoingKeys(Server& server, const SlotSet& slots, SocketLink& link)
+    : server_(server), slots_(slots), link_(link), converter_(link), walks_(server.shards.size()) {
+  converter_.set_know_field_deadlines(true);
+  run_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
 }
 
 OutgoingKeys::~OutgoingKeys() {
-  run_with_all_shards(context_.server, [this] {
-    context_.server.change_listeners.remove(*this);
-  }).wait();
+  run_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
 }
 
 // False: the rest of the shard has none of the slots.
@@ -49,10 +47,10 @@ bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace) {
 }
 
 void OutgoingKeys::walk() {
-  Keyspace& keyspace = context_.server.shards[shard_]->keyspace;
+  Keyspace& keyspace = server_.shards[shard_]->keyspace;
   Walk& walk = walks_[shard_];
   bool is_over = !skip_to_own_slots(keyspace);
-  with_shard(context_.server, shard_, [&] {
+  with_shard(server_, shard_, [&] {
     std::string records;
     const auto visit = [&](Bytes name, const Entry& entry) {
       const Position position = key_position(name);
@@ -69,13 +67,13 @@ void OutgoingKeys::walk() {
     add(records);
   });
   if (is_over && ++shard_ < walks_.size())
-    cursor_ = scan_cursor_at(context_.server.shards[shard_]->keyspace.first_slot());
+    cursor_ = scan_cursor_at(server_.shards[shard_]->keyspace.first_slot());
 }
 
 void OutgoingKeys::add_key(Bytes name) {
   const Key key(name);
   if (!slots_[slot_of(key.position)]) return;
-  Keyspace& keyspace = context_.server.shards.of(key.position).keyspace;
+  Keyspace& keyspace = server_.shards.of(key.position).keyspace;
   const Found found = keyspace.peek(0, key);
   std::string records;
   found ? append_key(records, keyspace, name, *found.entry) : append_words(records, {"del", name});
@@ -95,7 +93,7 @@ void OutgoingKeys::hear(const Effects& effects) {
     if (!record.has_key()) continue;
     const Position position = key_position(record.key_name());
     if (!slots_[slot_of(position)]) continue;
-    const Walk& walk = walks_[context_.server.shards.index_of(position)];
+    const Walk& walk = walks_[server_.shards.index_of(position)];
     if (!walk.is_over && !walk.progress.has_passed(position)) continue;
     record.flags &= static_cast<uint8_t>(~Record::kJoined);
     append_record(records, record);
@@ -109,9 +107,16 @@ void OutgoingKeys::add(const std::string& records) {
   if (problem_.empty()) records_.append(records);
 }
 
-std::string OutgoingKeys::take() {
-  const MutexLock lock(mutex_);
-  return std::exchange(records_, {});
+void OutgoingKeys::send() {
+  MutexLock lock(mutex_);
+  const std::string records = std::exchange(records_, {});
+  lock.unlock();
+  converter_.convert(records);
+}
+
+void OutgoingKeys::send_libraries() {
+  for (const std::string& code : libraries_now(server_))
+    if (sent_libraries_.insert(code).second) link_.say("LIBRARY", code);
 }
 
 std::string OutgoingKeys::problem() {

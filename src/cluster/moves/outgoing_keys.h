@@ -9,31 +9,33 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/moves/move_context.h"
+#include "cluster/moves/move_host.h"
+#include "cluster/moves/socket_link.h"
 #include "command/change_listeners.h"
 #include "command/record.h"
+#include "executor/server.h"
 #include "keyspace/scan_progress.h"
+#include "replication/converter.h"
 
 namespace cobnut::cluster {
 
-class OutgoingKeys final : private ChangeListener {
+class OutgoingKeys final : public KeySender, private ChangeListener {
  public:
   static constexpr size_t kWaitingMax = 256 << 20;  // bytes of changes that the target is behind
 
   // Both wait for all shards.
-  OutgoingKeys(const MoveContext& context, const SlotSet& slots);
+  OutgoingKeys(Server& server, const SlotSet& slots, SocketLink& link);
   ~OutgoingKeys() override;
   OutgoingKeys(const OutgoingKeys&) = delete;
   OutgoingKeys& operator=(const OutgoingKeys&) = delete;
 
-  bool is_walked() const { return shard_ == walks_.size(); }
-  void walk();            // one slice. REQUIRES: !is_walked()
-  std::string take();     // the records (command/record.h) since the last call
-  std::string problem();  // why the target can never have all; empty: it can
-
-  // -- REQUIRES: all shards are held
-  void add_key(Bytes name);  // as it is now, or its removal
-  void end_changes() { hears_ = false; }
+  bool is_walked() const override { return shard_ == walks_.size(); }
+  void walk() override;
+  void send() override;
+  void send_libraries() override;
+  std::string problem() override;
+  void add_key(Bytes name) override;
+  void end_changes() override { hears_ = false; }
 
  private:
   // Only the holder of its shard touches it.
@@ -47,8 +49,11 @@ class OutgoingKeys final : private ChangeListener {
   bool skip_to_own_slots(const Keyspace& keyspace);
   void add(const std::string& records);
 
-  const MoveContext& context_;
+  Server& server_;
   const SlotSet slots_;
+  SocketLink& link_;
+  replication::Converter converter_;
+  std::set<std::string> sent_libraries_;
   std::vector<Walk> walks_;  // by shard
   size_t shard_ = 0;         // that is being walked
   uint64_t cursor_ = 0;      // in it

@@ -3,19 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
 #include "base/text.h"
-#include "cluster/moves/incoming_keys.h"
 #include "cluster/moves/move_rules.h"
-#include "executor/migrator.h"
 
 namespace cobnut::cluster {
 namespace {
 
 using End = MoveFacts::End;
+using SlotStep = cluster_order::MoveSlots::Step;
 
 constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests
-constexpr int64_t kConnectMs = 5000;
 constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
 constexpr size_t kReplyShown = 200;  // bytes
 
@@ -23,15 +20,15 @@ constexpr size_t kReplyShown = 200;  // bytes
 
 SlotExport::SlotExport(MoveContext& context, MoveRecord record, bool is_given)
     : context_(context),
+      host_(context.host),
       record_(std::move(record)),
-      role_(context.server.replication.epoch.load()),
+      role_(host_.role()),
       is_cobnut_(is_given) {
   is_given ? enter(Phase::kGiven, "failover-granted") : enter(Phase::kConnecting, "connecting");
 }
 
 void SlotExport::enter(Phase phase, Bytes state) {
   phase_ = phase;
-  entered_ms_ = monotonic_clock_ms();
   context_.board.set_state(name(), state);
 }
 
@@ -43,7 +40,7 @@ int64_t SlotExport::end(End how, const std::string& message) {
 
 int64_t SlotExport::step(int64_t now_ms) {
   if (link_ != nullptr) read(now_ms);
-  const std::shared_ptr<const ClusterView> view = context_.cluster.view();
+  const std::shared_ptr<const ClusterView> view = host_.view();
   const int64_t next = phase_ == Phase::kLeft    ? release(now_ms)
                        : phase_ == Phase::kGiven ? hand_over(*view, now_ms)
                                                  : send(*view, now_ms);
@@ -55,11 +52,9 @@ int64_t SlotExport::step(int64_t now_ms) {
 // ---- the link
 
 void SlotExport::connect(const NodeView& target, int64_t now_ms) {
-  const std::shared_ptr<const TlsContext> tls = context_.server.tls.get().cluster;
-  link_ = std::make_unique<MoveLink>(context_.loop, context_.port,
-                                     ConnectTo{target.ip, target.port_for(tls != nullptr),
-                                               context_.settings.from, kConnectMs, tls});
+  link_ = host_.connect(target);
   linked_to_ = target.id;
+  linked_group_ = group_of(target);
   connected_ms_ = now_ms;
   granted_ms_ = 0;
   refusal_.clear();
@@ -74,7 +69,7 @@ void SlotExport::introduce() {
                                     "SYNCSLOTS",
                                     phase_ == Phase::kGiven ? "RESUME" : "ESTABLISH",
                                     "SOURCE",
-                                    context_.cluster.view()->myself().id,
+                                    host_.view()->myself().id,
                                     "NAME",
                                     name(),
                                     "SLOTSRANGE"};
@@ -105,18 +100,25 @@ void SlotExport::read(int64_t now_ms) {
     take_step(words);
 }
 
+// Another node may have taken the target's address. It must neither take nor refuse the slots.
+void SlotExport::take_capability(Bytes word) {
+  is_cobnut_ |= word == "cobnut";
+  if (word.starts_with(kGroupCapability) && word.substr(kGroupCapability.size()) != linked_group_)
+    refusal_ = "A node of another group answers at the address of the target";
+}
+
 void SlotExport::take_step(std::span<const Bytes> words) {
+  if (!refusal_.empty()) return;
   const std::string step = step_of(words);
   if (step == "ACK") {
     context_.board.acknowledge(name());
   } else if (step == "CAPA") {
-    is_cobnut_ |= words.size() > 3 && words[3] == "cobnut";
+    if (words.size() > 3) take_capability(words[3]);
   } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kStreaming) {
     wants_pause_ = true;
   } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kClosed) {
     wants_keys_ = true;
-  } else if (step == "RESEND" && words.size() == 4 &&
-             wanted_keys_.size() < IncomingKeys::kGoneMax) {
+  } else if (step == "RESEND" && words.size() == 4 && wanted_keys_.size() < KeyReceiver::kGoneMax) {
     wanted_keys_.emplace_back(words[3]);
   } else if (step == "REQUEST-FAILOVER" && phase_ == Phase::kClosed) {
     wants_slots_ = true;
@@ -156,30 +158,30 @@ int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
   if (replies_due_ > 0) return kLater;
   if (phase_ == Phase::kConnecting) {
     link_->say("CAPA", "cobnut");
-    keys_ = std::make_unique<OutgoingKeys>(context_, record_.slots);
-    converter_ = std::make_unique<replication::Converter>(*link_);
-    converter_->set_know_field_deadlines(true);
+    keys_ = host_.send_keys(record_.slots, *link_);
     enter(Phase::kSnapshot, "snapshotting");
   }
-  return phase_ == Phase::kClosed ? await_request(now_ms) : send_keys();
+  return phase_ == Phase::kClosed ? await_request(now_ms) : send_keys(*target, now_ms);
 }
 
 bool SlotExport::serves_all() const {
-  return context_.leads(role_) &&
-         context_.in_state(record_.slots, SlotState::kServed) == record_.slots;
+  return host_.leads(role_) && host_.in_state(record_.slots, SlotState::kServed) == record_.slots;
 }
 
-int64_t SlotExport::send_keys() {
+// The libraries go before the slots close, and those that are newer just after it.
+int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
   if (link_->unsent() > kUnsentMax) return kSoon;
   const bool is_caught_up = link_->unsent() == 0;
   if (phase_ == Phase::kSnapshot) keys_->walk();
   const bool closes = wants_pause_ && is_caught_up && close_slots();
-  converter_->convert(keys_->take());
+  const bool ends_walk = phase_ == Phase::kSnapshot && keys_->is_walked();
+  keys_->send();
+  if ((closes || ends_walk) && target.keeps_records) keys_->send_libraries();
   if (closes) {
     link_->say("PAUSED");
     enter(Phase::kClosed, "failover-paused");
-    closed_ms_ = entered_ms_;
-  } else if (phase_ == Phase::kSnapshot && keys_->is_walked()) {
+    closed_ms_ = now_ms;
+  } else if (ends_walk) {
     link_->say("SNAPSHOT-EOF");
     enter(Phase::kStreaming, "replicating");
   }
@@ -188,24 +190,21 @@ int64_t SlotExport::send_keys() {
 
 // Slots that have only just come here stay until their own move is settled.
 bool SlotExport::close_slots() {
-  for (const MoveRecord& other : context_.records()) {
+  for (const MoveRecord& other : host_.records()) {
     if ((other.slots & record_.slots).any()) return false;
   }
-  context_.write(role_, [this](Effects*) {
+  if ((slots_in(host_.slot_record().arrived) & record_.slots).any()) return false;
+  host_.write(role_, [this] {
     if (!serves_all()) return;
     keys_->end_changes();
-    context_.board.set_closed(record_.slots, true);
-    context_.server.cluster.migrator->count_closed(true);
+    host_.set_closed(record_.slots, true);
     is_closed_ = true;
   });
   return is_closed_;
 }
 
 void SlotExport::open_slots() {
-  if (!std::exchange(is_closed_, false)) return;
-  context_.board.set_closed(record_.slots, false);
-  context_.server.cluster.migrator->count_closed(false);
-  context_.server.resume_clients();
+  if (std::exchange(is_closed_, false)) host_.set_closed(record_.slots, false);
 }
 
 int64_t SlotExport::await_request(int64_t now_ms) {
@@ -216,20 +215,19 @@ int64_t SlotExport::await_request(int64_t now_ms) {
   if (step == SourceStep::kReopen) return end(End::kFailed, "Unpaused before failover completed");
   if (step == SourceStep::kRecord) {
     bool gives = false;
-    context_.write(role_, [&](Effects* effects) {
-      gives = serves_all() && keys_->problem().empty() &&
-              (!is_cobnut_ || context_.store(record_, effects));
+    host_.write(role_, [&] {
+      gives = serves_all() && keys_->problem().empty() && (!is_cobnut_ || host_.store(record_));
     });
     if (!gives) return kSoon;
-    position_ = context_.position();
+    position_ = host_.position();
     enter(Phase::kGiven, "failover-granted");
     return kAtOnce;
   }
   if (!wants_keys_) return kSoon;
-  wants_keys_ = !context_.write(role_, [this](Effects*) {
+  wants_keys_ = !host_.write(role_, [this] {
     for (const std::string& key : std::exchange(wanted_keys_, {})) keys_->add_key(key);
   });
-  converter_->convert(keys_->take());
+  keys_->send();
   if (!wants_keys_) link_->say("PAUSED");
   return kSoon;
 }
@@ -238,45 +236,68 @@ int64_t SlotExport::await_request(int64_t now_ms) {
 
 bool SlotExport::store(MoveRecord::Kind kind) {
   record_.kind = kind;
-  if (!context_.write(role_, [this](Effects* effects) { context_.store(record_, effects); }))
-    return false;
-  position_ = context_.position();
+  if (!host_.write(role_, [this] { host_.store(record_); })) return false;
+  position_ = host_.position();
   return true;
 }
 
+// The group stops claiming the slots before it grants them. This master cannot know how far the
+// records of its predecessor have come, so it writes them again.
+bool SlotExport::disown() {
+  if (!is_disowned_ && (position_ || store(MoveRecord::Kind::kGiven))) {
+    is_disowned_ = host_.write(role_, [this] {
+      host_.order({SlotStep::kGive, ranges_of(record_.slots), {}});
+    });
+    position_ = host_.position();
+  }
+  return is_disowned_;
+}
+
+// A claim on the bus may be stale, so only the SlotRecord says that a Cobnut node has the slots.
+bool SlotExport::is_taken(const ClusterView& view) const {
+  if (!is_cobnut_) return owned_by(view, record_.slots, view.myself().id).none();
+  return is_disowned_ && (host_.slot_record().given & record_.slots).none();
+}
+
 int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
-  if (owned_by(view, record_.slots, view.myself().id).none()) return leave(view);
-  if (!context_.leads(role_)) return end(End::kFailed, "The role of this node has changed");
+  if (is_taken(view)) return leave(view, now_ms);
+  if (!host_.leads(role_)) {
+    if (is_cobnut_) withhold_slots();  // this master may be elected again
+    return end(End::kFailed, "The role of this node has changed");
+  }
   if (!is_cobnut_) return grant_to_valkey(now_ms);
-  // This master cannot know how far the record of its predecessor has come.
-  if (!position_ && !store(MoveRecord::Kind::kGiven)) return kLater;
-  if (is_closed_ && now_ms - closed_ms_ > context_.settings.closed_ms) withhold_slots();
+  if (!disown()) return kLater;
+  // Clients need not wait for the target's statement: a redirect harms nobody.
+  const bool is_claimed = owned_by(view, record_.slots, view.myself().id).none();
+  if (is_closed_ && (is_claimed || now_ms - closed_ms_ > context_.settings.closed_ms))
+    withhold_slots();
   // CLUSTER FORGET and CANCELSLOTMIGRATIONS together say that the target is gone for good.
   const NodeView* const target = peer_master(view, record_);
   is_abandoned_ |= context_.board.take_cancel(name()) && target == nullptr;
   const SourceStep step = source_step({.has_record = true,
-                                       .is_answered = context_.is_answered(*position_),
+                                       .is_answered = host_.is_answered(*position_),
                                        .is_refused = refuses_ || is_abandoned_});
   if (step == SourceStep::kTakeBack) return take_back();
   if (step == SourceStep::kGrant && target != nullptr) grant(*target, now_ms);
-  return is_closed_ ? kSoon : kLater;
+  return now_ms - closed_ms_ < kRepeatMs || is_closed_ ? kSoon : kLater;
 }
 
 // From here on, commands for the slots get an error and wait no more.
 void SlotExport::withhold_slots() {
-  context_.hold([this](Effects* effects) {
-    const SlotSet served = context_.in_state(record_.slots, SlotState::kServed);
-    context_.set_state(served, SlotState::kElsewhere, effects);
+  host_.hold([this] {
+    const SlotSet served = host_.in_state(record_.slots, SlotState::kServed);
+    host_.set_state(served, SlotState::kElsewhere);
   });
   open_slots();
   keys_.reset();
 }
 
-// The grant is repeated, because a higher epoch of this node may undo the target's claim.
+// The grant is repeated, because the target may have a new master, or an older version.
 void SlotExport::grant(const NodeView& target, int64_t now_ms) {
   if (link_ == nullptr || linked_to_ != target.id || !link_problem(now_ms).empty()) {
-    converter_.reset();
-    if (now_ms - connected_ms_ >= kRepeatMs) connect(target, now_ms);
+    if (now_ms - connected_ms_ < kRepeatMs) return;
+    keys_.reset();
+    connect(target, now_ms);
   } else if (replies_due_ == 0 && link_->unsent() == 0 && now_ms - granted_ms_ >= kRepeatMs) {
     link_->say("FAILOVER-GRANTED");
     granted_ms_ = now_ms;
@@ -293,33 +314,36 @@ int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
   return end(End::kFailed, "Unpaused before failover completed");
 }
 
+// The record ends last. A successor that still finds it asks the target again.
 int64_t SlotExport::take_back() {
-  const bool took = context_.write(role_, [this](Effects* effects) {
-    context_.erase(record_, effects);
-    const std::shared_ptr<const ClusterView> view = context_.cluster.view();
-    const SlotSet own = owned_by(*view, record_.slots, view->myself().id);
-    context_.set_state(context_.in_state(own, SlotState::kElsewhere), SlotState::kServed, effects);
+  const bool took = host_.write(role_, [this] {
+    const SlotSet given = host_.slot_record().given & record_.slots;
+    host_.order({SlotStep::kTake, ranges_of(given), {}});
+    host_.erase(record_);
+    host_.set_state(host_.in_state(given, SlotState::kElsewhere), SlotState::kServed);
   });
   if (!took) return kSoon;
   return refuses_ ? end(End::kFailed, "The target has refused the slots") : end(End::kCancelled);
 }
 
-int64_t SlotExport::leave(const ClusterView& view) {
+int64_t SlotExport::leave(const ClusterView& view, int64_t now_ms) {
   open_slots();
   keys_.reset();
-  if (!store(MoveRecord::Kind::kDropped) && context_.leads(role_)) return kSoon;
+  const bool is_stored = store(MoveRecord::Kind::kDropped);
+  if (!is_stored && host_.leads(role_)) return kSoon;
   const NodeView* const target = peer_master(view, record_);
   if (target == nullptr || owned_by(view, record_.slots, target->id) != record_.slots)
     return end(End::kFailed, "Slots are no longer owned by myself");
   end(End::kSuccess);
   enter(Phase::kLeft, {});
-  return kAtOnce;
+  left_ms_ = now_ms;
+  return is_stored ? kAtOnce : kOver;
 }
 
 int64_t SlotExport::release(int64_t now_ms) {
-  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0) return kOver;
-  if (context_.leads(role_) && !context_.is_answered(*position_))
-    return now_ms - entered_ms_ > context_.settings.closed_ms ? kOver : kSoon;
+  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0 || !host_.leads(role_)) return kOver;
+  if (!host_.is_answered(*position_))
+    return now_ms - left_ms_ > context_.settings.closed_ms ? kOver : kSoon;
   link_->say("RELEASED");
   return kOver;
 }

@@ -6,10 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/moves/move_context.h"
-#include "cluster/moves/move_link.h"
-#include "cluster/moves/outgoing_keys.h"
-#include "replication/converter.h"
+#include "cluster/moves/move.h"
 
 namespace cobnut::cluster {
 
@@ -30,7 +27,7 @@ class SlotExport final : public Move {
     kStreaming,  // only changes are sent
     kClosed,     // the last of them too
     kGiven,      // the target may take the slots
-    kLeft,       // it has, and will be told when the group cannot grant again
+    kLeft,       // it has confirmed that, and will be told when the group cannot grant again
   };
 
   void enter(Phase phase, Bytes state);
@@ -40,39 +37,43 @@ class SlotExport final : public Move {
   void connect(const NodeView& target, int64_t now_ms);
   void introduce();
   void read(int64_t now_ms);
+  void take_capability(Bytes word);
   void take_step(std::span<const Bytes> words);
   std::string link_problem(int64_t now_ms) const;
 
   // -- before the slots are given
   int64_t send(const ClusterView& view, int64_t now_ms);
   bool serves_all() const;
-  int64_t send_keys();
+  int64_t send_keys(const NodeView& target, int64_t now_ms);
   bool close_slots();
   void open_slots();
   int64_t await_request(int64_t now_ms);
 
   // -- afterwards
   bool store(MoveRecord::Kind kind);
+  bool disown();
+  bool is_taken(const ClusterView& view) const;
   int64_t hand_over(const ClusterView& view, int64_t now_ms);
   void withhold_slots();
   void grant(const NodeView& target, int64_t now_ms);
   int64_t grant_to_valkey(int64_t now_ms);
   int64_t take_back();
-  int64_t leave(const ClusterView& view);
+  int64_t leave(const ClusterView& view, int64_t now_ms);
   int64_t release(int64_t now_ms);
 
   MoveContext& context_;
+  MoveHost& host_;
   MoveRecord record_;
   const uint64_t role_;
   Phase phase_ = Phase::kConnecting;
-  int64_t entered_ms_ = 0;  // the phase
-  int64_t checked_ms_ = 0, closed_ms_ = 0;
+  int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
+  bool is_disowned_ = false;          // this master has told the bus that the slots are given
   bool is_closed_ = false;            // commands wait for the slots
   std::optional<uint64_t> position_;  // after the newest record that this master has written
 
   std::unique_ptr<MoveLink> link_;
-  std::string linked_to_;  // the id of a node
+  std::string linked_to_, linked_group_;  // the ids of a node and of its group
   int replies_due_ = 0;
   std::string refusal_;  // the link is of no use: the target's error
   int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never
@@ -83,8 +84,7 @@ class SlotExport final : public Move {
   std::vector<std::string> wanted_keys_;
   bool wants_keys_ = false;  // the list is complete
 
-  std::unique_ptr<OutgoingKeys> keys_;
-  std::unique_ptr<replication::Converter> converter_;
+  std::unique_ptr<KeySender> keys_;
 };
 
 }  // namespace cobnut::cluster

@@ -1,16 +1,15 @@
 #include "cluster/moves/slot_import.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "executor/eviction.h"
-#include "executor/held_shards.h"
 
 namespace cobnut::cluster {
 namespace {
+
+using ImportStep = cluster_order::MoveSlots::Step;
 
 constexpr int64_t kStoreUs = 300;  // for which all shards are held
 // A slice stores this much however long it takes. On a busy machine, its time alone may suffice for
@@ -18,63 +17,61 @@ constexpr int64_t kStoreUs = 300;  // for which all shards are held
 constexpr size_t kStoreBytesMin = 8 << 10;
 constexpr size_t kStepShown = 64;  // bytes
 
-// Whether the keys take more than maxmemory, and eviction cannot change that. REQUIRES: a loop.
-bool is_out_of_memory(const Server& server) {
-  const Options& options = server.options.current();
-  if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
-  const auto may_evict = [](const Shard* shard) { return shard->keyspace.may_evict(); };
-  return options.maxmemory_policy == "noeviction" ||
-         std::ranges::none_of(server.shards.all(), may_evict);
-}
-
 }  // namespace
 
 SlotImport::SlotImport(MoveContext& context, MoveRecord record, bool resumes,
-                       const ConnectedSocket& socket)
+                       std::unique_ptr<MoveLink> link)
     : context_(context),
+      host_(context.host),
       record_(std::move(record)),
-      role_(context.server.replication.epoch.load()),
+      role_(host_.role()),
       phase_(resumes ? Phase::kResumed : Phase::kClearing),
-      link_(context.loop, socket),
+      link_(std::move(link)),
       is_cobnut_(resumes) {
   context_.board.set_state(name(), resumes ? "failover-requested" : "waiting-for-ack");
-  if (resumes) link_.append("+OK\r\n");
+  if (!resumes) return;
+  link_->reply("+OK");
+  introduce();
+}
+
+void SlotImport::introduce() {
+  link_->say("CAPA", std::string(kGroupCapability) + group_of(host_.view()->myself()));
+  link_->say("CAPA", "cobnut");
 }
 
 int64_t SlotImport::step(int64_t now_ms) {
   const int64_t next = advance(now_ms);
-  if (is_acknowledged_ && link_.unsent() == 0 && now_ms - acknowledged_ms_ >= kAckEveryMs) {
-    link_.say("ACK");
+  if (is_acknowledged_ && link_->unsent() == 0 && now_ms - acknowledged_ms_ >= kAckEveryMs) {
+    link_->say("ACK");
     acknowledged_ms_ = now_ms;
   }
-  link_.flush();
-  return link_.unsent() > 0 && link_.problem().empty() ? std::min(next, kSoon) : next;
+  link_->flush();
+  return link_->unsent() > 0 && link_->problem().empty() ? std::min(next, kSoon) : next;
 }
 
 int64_t SlotImport::advance(int64_t now_ms) {
-  if (claimed_.valid()) return claim();
-  if (!context_.leads(role_)) return fail("The role of this node has changed");
+  if (!host_.leads(role_)) return fail("The role of this node has changed");
   if (phase_ >= Phase::kComplete) return decide(now_ms);
   if (const std::string why = problem(now_ms); !why.empty()) return fail(why);
-  return phase_ == Phase::kClearing ? clear() : receive();
+  return phase_ == Phase::kClearing ? clear() : receive(now_ms);
 }
 
 int64_t SlotImport::fail(const std::string& message) {
-  if (phase_ == Phase::kClearing) link_.append("-ERR " + message + "\r\n");
-  if (is_cobnut_) link_.say("FAILED", message);
+  if (phase_ == Phase::kClearing) link_->reply("-ERR " + message);
+  if (is_cobnut_) link_->say("FAILED", message);
   context_.board.end(name(), MoveFacts::End::kFailed, message);
   return kOver;
 }
 
 // Why no grant will come over this link; empty: one may.
 std::string SlotImport::problem(int64_t now_ms) {
-  if (!link_.problem().empty()) return "Connection lost to source: " + link_.problem();
-  if (link_.is_drained() && now_ms - link_.heard_ms() > context_.settings.silence_ms)
+  if (!link_->problem().empty()) return "Connection lost to source: " + link_->problem();
+  if (link_->is_drained() && now_ms - link_->heard_ms() > context_.settings.silence_ms)
     return "The source has been silent for longer than repl-timeout";
   if (verdict_ != Verdict::kNone || phase_ == Phase::kResumed) return {};
   if (now_ms - checked_ms_ >= kLater) {
     checked_ms_ = now_ms;
-    if (owned_by(*context_.cluster.view(), record_.slots, record_.peer) != record_.slots)
+    if (owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots)
       return "Slots are no longer owned by source node";
   }
   return keys_ != nullptr ? keys_->problem() : std::string();
@@ -82,64 +79,58 @@ std::string SlotImport::problem(int64_t now_ms) {
 
 // ---- the keys
 
-// The source serves the slots. So it has not given them away, and an older move of them is over.
+// The source may be a replaced master that does not know it yet. So no record of an earlier move
+// gives way to this one: Leftovers ends those first.
 int64_t SlotImport::clear() {
   bool is_clear = false, is_open = false;
-  context_.write(role_, [&](Effects* effects) {
-    is_open = context_.in_state(record_.slots, SlotState::kElsewhere) != record_.slots;
-    is_clear = !is_open;
-    for (MoveRecord& other : context_.records()) {
-      if ((other.slots & record_.slots).none()) continue;
-      is_clear = false;
-      if (other.kind != MoveRecord::Kind::kTaken) continue;
-      other.kind = MoveRecord::Kind::kDropped;
-      context_.store(other, effects);
-    }
-    is_clear =
-        is_clear && context_.drop_keys(record_.slots, effects) && context_.store(record_, effects);
+  host_.write(role_, [&] {
+    is_open = host_.in_state(record_.slots, SlotState::kElsewhere) != record_.slots;
+    const auto overlaps = [this](const MoveRecord& other) {
+      return (other.slots & record_.slots).any();
+    };
+    is_clear = !is_open && std::ranges::none_of(host_.records(), overlaps) &&
+               host_.drop_keys(record_.slots) && host_.store(record_);
   });
   if (is_open) return fail("Slots are being manually imported");
   if (!is_clear) return kSoon;
-  keys_ = std::make_unique<IncomingKeys>(context_, record_.slots);
-  link_.append("+OK\r\n");
+  keys_ = host_.receive_keys(record_.slots);
+  link_->reply("+OK");
   phase_ = Phase::kSnapshot;
   context_.board.set_state(name(), "receiving-snapshot");
   return kAtOnce;
 }
 
-int64_t SlotImport::receive() {
+int64_t SlotImport::receive(int64_t now_ms) {
   Status stored = Ok{};
   bool rests = false;
-  const auto slice = [&](Effects* effects) {
-    if (is_out_of_memory(context_.server)) {
-      stored = Error{"Ran out of memory (OOM) during slot import"};
-    } else if (rests = is_far_over_limit(context_.server); !rests) {
-      stored = store_slice(effects);
-    }
+  const auto slice = [&] {
+    Result<bool> has_room = keys_->has_room(now_ms);
+    rests = has_room.ok() && !*has_room;
+    if (!has_room.ok()) stored = Error{has_room.error()};
+    if (has_room.ok() && !rests) stored = keys_->in_slice([this] { return store_slice(); });
   };
-  if (!link_.is_drained() && (!context_.write(role_, slice) || rests)) return kSoon;
+  if (!link_->is_drained() && (!host_.write(role_, slice) || rests)) return kSoon;
   if (!stored.ok()) return fail(stored.error());
+  if (phase_ == Phase::kComplete) requested_ms_ = now_ms;
   // The less is on its way when the source closes the slots, the shorter its clients wait.
-  if (link_.is_drained() && std::exchange(owes_pause_request_, false)) link_.say("REQUEST-PAUSE");
-  return link_.is_drained() ? kLater : kAtOnce;
+  if (link_->is_drained() && std::exchange(owes_pause_request_, false)) link_->say("REQUEST-PAUSE");
+  return link_->is_drained() ? kLater : kAtOnce;
 }
 
-Status SlotImport::store_slice(Effects* effects) {
-  if (effects != nullptr) effects->set_nothing_due();
+Status SlotImport::store_slice() {
   const int64_t until_us = monotonic_clock_us() + kStoreUs;
-  const size_t unread = link_.unread();
+  const size_t unread = link_->unread();
   const auto goes_on = [&] {
-    return keys_->is_in_transaction() || unread - link_.unread() < kStoreBytesMin ||
+    return keys_->is_in_transaction() || unread - link_->unread() < kStoreBytesMin ||
            monotonic_clock_us() < until_us;
   };
   Status stored = Ok{};
   do {
-    const std::span<const Bytes> words = link_.read_request();
+    const std::span<const Bytes> words = link_->read_request();
     if (words.empty()) break;
     const std::string step = step_of(words);
-    stored = step.empty() ? keys_->apply(words, effects) : take_step(step, words);
+    stored = step.empty() ? keys_->apply(words) : take_step(step, words);
   } while (stored.ok() && phase_ != Phase::kComplete && goes_on());
-  advance_clocks(context_.server.shards.all());
   return stored;
 }
 
@@ -148,8 +139,9 @@ Status SlotImport::take_step(const std::string& step, std::span<const Bytes> wor
     is_acknowledged_ = true;
     context_.board.acknowledge(name());
   } else if (step == "CAPA") {
-    if (words.size() > 3 && words[3] == "cobnut" && !std::exchange(is_cobnut_, true))
-      link_.say("CAPA", "cobnut");
+    if (words.size() > 3 && words[3] == "cobnut" && !std::exchange(is_cobnut_, true)) introduce();
+  } else if (step == "LIBRARY" && words.size() == 4 && phase_ < Phase::kComplete) {
+    keys_->add_library(words[3]);
   } else if (step == "SNAPSHOT-EOF" && phase_ == Phase::kSnapshot) {
     phase_ = Phase::kStreaming;
     owes_pause_request_ = true;
@@ -170,25 +162,27 @@ Status SlotImport::take_step(const std::string& step, std::span<const Bytes> wor
 Status SlotImport::take_pause() {
   const auto stale = keys_->take_stale();
   if (stale.empty()) {
-    link_.say("REQUEST-FAILOVER");
+    link_->say("REQUEST-FAILOVER");
     phase_ = Phase::kComplete;
-    requested_ms_ = monotonic_clock_ms();
     context_.board.set_state(name(), "failover-requested");
     return Ok{};
   }
   if (!is_cobnut_) return Error{"A key expired here before its last change arrived: try again"};
-  for (const std::string& key : stale) link_.say("RESEND", key);
-  link_.say("REQUEST-PAUSE");
+  for (const std::string& key : stale) link_->say("RESEND", key);
+  link_->say("REQUEST-PAUSE");
   return Ok{};
 }
 
 // ---- the slots
 
 int64_t SlotImport::decide(int64_t now_ms) {
-  for (auto words = link_.read_request(); !words.empty(); words = link_.read_request()) {
+  for (auto words = link_->read_request(); !words.empty(); words = link_->read_request()) {
     if (Status taken = take_step(step_of(words), words); !taken.ok()) return fail(taken.error());
   }
-  if (is_released_ && verdict_ == Verdict::kTaken) return finish();
+  if (has_claimed_ &&
+      (is_released_ || (slots_in(host_.slot_record().arrived) & record_.slots).none()))
+    return finish();
+  if (is_released_) return fail("The source has released slots that were not claimed here");
   // Valkey opens its slots again after a time, whatever it has granted.
   if (!is_cobnut_ && now_ms - requested_ms_ > context_.settings.closed_ms)
     return fail("The slots could not be taken while the source was paused");
@@ -197,7 +191,7 @@ int64_t SlotImport::decide(int64_t now_ms) {
   const Verdict verdict = looks_back ? recorded_verdict() : verdict_;
   if (verdict != verdict_) return record(verdict);
   switch (target_step({.record = verdict_,
-                       .is_answered = verdict_ != Verdict::kNone && context_.is_answered(position_),
+                       .is_answered = verdict_ != Verdict::kNone && host_.is_answered(position_),
                        .is_complete = phase_ == Phase::kComplete,
                        .is_granted = is_granted_})) {
     case TargetStep::kRecordTaken:
@@ -207,7 +201,7 @@ int64_t SlotImport::decide(int64_t now_ms) {
     case TargetStep::kClaim:
       return claim();
     case TargetStep::kRefuse:
-      link_.say("REFUSED");
+      link_->say("REFUSED");
       is_cobnut_ = false;  // nothing follows that
       return fail("The keys were incomplete when the source granted the slots");
     case TargetStep::kWait:
@@ -224,55 +218,53 @@ Verdict SlotImport::recorded_verdict() const {
     return other.name == name() && other.kind == MoveRecord::Kind::kTaken &&
            other.slots == record_.slots;
   };
-  return std::ranges::any_of(context_.records(), is_taken) ? Verdict::kTaken : Verdict::kNone;
+  return std::ranges::any_of(host_.records(), is_taken) ? Verdict::kTaken : Verdict::kNone;
 }
 
 // Valkey never grants again, so nobody needs to remember that its slots were taken.
 int64_t SlotImport::record(Verdict verdict) {
   bool is_stored = false;
-  context_.write(role_, [&](Effects* effects) {
+  host_.write(role_, [&] {
     if (keys_ != nullptr && !keys_->problem().empty()) verdict = Verdict::kRefused;
     if (is_cobnut_) {
       record_.kind =
           verdict == Verdict::kTaken ? MoveRecord::Kind::kTaken : MoveRecord::Kind::kDropped;
     }
-    is_stored = context_.store(record_, effects);
+    is_stored = host_.store(record_);
   });
   if (!is_stored) return kSoon;
   if (verdict == Verdict::kRefused && !is_cobnut_) return fail(keys_->problem());
   verdict_ = verdict;
-  position_ = context_.position();
+  position_ = host_.position();
   context_.board.set_state(name(), "failover-granted");
   return kAtOnce;
 }
 
+// The SlotRecord takes the place of this move's record. So a repeated grant changes nothing.
 int64_t SlotImport::claim() {
-  if (!claimed_.valid()) {
-    const auto promise = std::make_shared<std::promise<Cluster::Answer>>();
-    claimed_ = promise->get_future();
-    context_.cluster.submit(cluster_order::TakeSlots{ranges_of(record_.slots), record_.peer},
-                            [promise](const Cluster::Answer& given) { promise->set_value(given); });
-  }
-  if (claimed_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return kSoon;
-  const Cluster::Answer answer = claimed_.get();
+  bool is_late = false;
+  const auto take = [&] {
+    is_late = !is_cobnut_ && owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots;
+    if (is_late) return;
+    host_.order(
+        {ImportStep::kTake, ranges_of(record_.slots), is_cobnut_ ? record_.peer_group : ""});
+    if (!is_cobnut_ || !has_older_replica(*host_.view())) host_.erase(record_);
+  };
+  if (!has_claimed_ && !host_.write(role_, take)) return kSoon;
+  if (is_late) return fail("Slots are no longer owned by source node");
+  has_claimed_ = true;
   is_granted_ = false;
   keys_.reset();
-  if (answer.is_error) return fail(answer.text);
   context_.board.end(name(), MoveFacts::End::kSuccess, {});
-  if (is_cobnut_) return kAtOnce;
-  finish();  // otherwise Leftovers removes the record
-  return kOver;
+  return is_cobnut_ ? kAtOnce : kOver;
 }
 
 int64_t SlotImport::finish() {
-  context_.board.end(name(), MoveFacts::End::kSuccess, {});
-  const auto erase = [this](Effects* effects) {
-    record_.kind = MoveRecord::Kind::kDropped;
-    const bool has_all = context_.in_state(record_.slots, SlotState::kElsewhere).none();
-    if (has_all) return context_.erase(record_, effects);
-    context_.store(record_, effects);
+  const auto settle = [this] {
+    host_.order({ImportStep::kSettle, ranges_of(record_.slots), {}});
+    host_.erase(record_);
   };
-  return context_.write(role_, erase) ? kOver : kSoon;
+  return host_.write(role_, settle) ? kOver : kSoon;
 }
 
 }  // namespace cobnut::cluster

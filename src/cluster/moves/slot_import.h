@@ -2,21 +2,18 @@
 // When it fails, its record stays, and Leftovers drops the keys. Owner: the mover's thread.
 #pragma once
 
-#include <future>
 #include <memory>
 #include <string>
 
-#include "cluster/moves/incoming_keys.h"
-#include "cluster/moves/move_context.h"
-#include "cluster/moves/move_link.h"
+#include "cluster/moves/move.h"
 #include "cluster/moves/move_rules.h"
 
 namespace cobnut::cluster {
 
 class SlotImport final : public Move {
  public:
-  // Takes the descriptor. `resumes`: as in ImportOrder.
-  SlotImport(MoveContext& context, MoveRecord record, bool resumes, const ConnectedSocket& socket);
+  // `resumes`: as in ImportOrder.
+  SlotImport(MoveContext& context, MoveRecord record, bool resumes, std::unique_ptr<MoveLink> link);
 
   const std::string& name() const override { return record_.name; }
   bool is_import() const override { return true; }
@@ -31,14 +28,15 @@ class SlotImport final : public Move {
     kResumed,    // no keys come over this link
   };
 
+  void introduce();
   int64_t advance(int64_t now_ms);
   int64_t fail(const std::string& message);
   std::string problem(int64_t now_ms);
 
   // -- the keys
   int64_t clear();
-  int64_t receive();
-  Status store_slice(Effects* effects);
+  int64_t receive(int64_t now_ms);
+  Status store_slice();
   Status take_step(const std::string& step, std::span<const Bytes> words);
   Status take_pause();
 
@@ -50,11 +48,12 @@ class SlotImport final : public Move {
   int64_t finish();
 
   MoveContext& context_;
+  MoveHost& host_;
   MoveRecord record_;
   const uint64_t role_;
   Phase phase_;
-  MoveLink link_;
-  std::unique_ptr<IncomingKeys> keys_;
+  std::unique_ptr<MoveLink> link_;
+  std::unique_ptr<KeyReceiver> keys_;
   int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
 
   // -- what the source has said
@@ -66,7 +65,7 @@ class SlotImport final : public Move {
 
   Verdict verdict_ = Verdict::kNone;  // that this master has written
   uint64_t position_ = 0;             // after its record
-  std::future<Cluster::Answer> claimed_;
+  bool has_claimed_ = false;
 };
 
 }  // namespace cobnut::cluster

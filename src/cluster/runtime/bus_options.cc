@@ -37,6 +37,7 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .node_timeout_ms = std::min(options.cluster_node_timeout, kTimeMax),
           .ping_interval_ms = std::min(options.cluster_ping_interval, kTimeMax),
           .manual_failover_timeout_ms = options.cluster_manual_failover_timeout,
+          .shutdown_timeout_ms = std::min(options.shutdown_timeout, kTimeMax) * 1000,
           .forget_s = std::min(options.cluster_blacklist_ttl, kTimeMax),
           .replica_validity_factor = options.cluster_replica_validity_factor,
           .replica_ping_period_s = options.repl_ping_replica_period,

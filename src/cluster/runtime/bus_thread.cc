@@ -54,7 +54,13 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       state_(settings_of(options, bus_port_), saved),
       local_(server),
       copy_(server, replicator, saved != nullptr && !saved->copy.group_id.empty()),
-      mover_(server, *this, options),
+      mover_(
+          server, *this,
+          [this](ClusterOrder order, Effects* effects) {
+            begin_order(
+                std::move(order), [](const Answer&) {}, effects);
+          },
+          options),
       file_(std::move(file)),
       loop_(*this),
       sockets_(loop_, *this, state_, server.channels, server.tls) {
@@ -89,19 +95,21 @@ Status BusThread::start() {
   return mover_.start_thread();
 }
 
-void BusThread::hand_over() {
+bool BusThread::hand_over() {
   int64_t until_ms = monotonic_clock_ms() + kHandoverSlackMs;
   {
     const ReadsOptions reads(server_.options);
     const Options& options = server_.options.current();
-    if (options.cluster_seeds.empty() && options.backup_count == 0) return;
-    until_ms += options.cluster_manual_failover_timeout;
+    if (options.cluster_seeds.empty() && options.backup_count == 0) return false;
+    const BusSettings settings = settings_of(options, bus_port_);
+    until_ms += settings.shutdown_timeout_ms + settings.manual_failover_timeout_ms;
   }
   may_stop_.store(false);
   state_.step(input::Stop{});
   nudge();
   while (!may_stop_.load() && server_.lifecycle.is_patient() && monotonic_clock_ms() < until_ms)
     std::this_thread::sleep_for(kPoll);
+  return may_stop_.load() && is_last_copy_.load();
 }
 
 void BusThread::stop(bool is_stored) {
@@ -192,7 +200,13 @@ void BusThread::tell_shards(Effects* effects) {
   LocalChange change = state_.begin_change();
   mover_.amend(change.slots);
   if (change.role) copy_.change_role(*change.role);
-  local_.apply(change, effects);
+  local_.begin_change(change, effects);
+  if (change.slot_record) {
+    const bool needs_stream = copy_.is_ruled() || change.role || change.roster;
+    copy_.write_slots(*change.slot_record, needs_stream ? std::nullopt : std::optional(effects));
+    post_job([this, write = change.slot_record->number](Effects*) { copy_.await_slots(write); });
+  }
+  local_.end_change(change, effects);
   if (change.roster) copy_.write_roster(*change.roster);
   copy_.set_id(state_.view()->myself().id);
   state_.end_change();
@@ -295,7 +309,10 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
   if (const Status begun = actions.gift ? mover_.start({*actions.gift}) : Ok{}; !begun.ok())
     log::warning("cluster", "the slots cannot move: %s", begun.error().c_str());
-  if (actions.may_stop) may_stop_.store(true);
+  if (actions.may_stop) {
+    is_last_copy_.store(actions.is_last_copy);
+    may_stop_.store(true);
+  }
   if (saved.ok()) {
     sockets_.send(actions.sends);
   } else {

@@ -34,9 +34,10 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
                                                  const Options& options);
   // When the data are loaded. It returns when the shards know their slots.
   Status start();
-  // Before a stop: lets a replica take over, if the options ask for that. It returns when that has
-  // succeeded or failed, or when the server's patience ends.
-  void hand_over();
+  // Before a stop: waits for a second copy of the keys and lets a replica take over, if the options
+  // ask for that. It returns when that has succeeded or failed, or when the server's patience ends.
+  // True: no other node is known to have the keys.
+  bool hand_over();
   // The thread ends, and neither slots nor the role change any more. The shards may be held.
   // `is_stored`: the disk has all data, so the next start may trust them.
   void stop(bool is_stored);
@@ -98,7 +99,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // -- any thread
   std::atomic<bool> refuses_replicas_{false};
   std::atomic<bool> is_nudged_{false};
-  std::atomic<bool> may_stop_{false};
+  std::atomic<bool> may_stop_{false}, is_last_copy_{false};
   std::atomic<size_t> jobs_{0};  // that were posted and have not ended
 
   // -- the bus thread

@@ -47,6 +47,11 @@ bool LocalCopy::read_records() {
     std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName));
     roster_ = roster ? std::make_shared<const Roster>(std::move(*roster)) : nullptr;
     tokens_ = records.get(kTokensRecord);
+    if (std::string text = records.get(SlotRecord::kRecordName); text != slots_text_) {
+      std::optional<SlotRecord> slots = read_slot_record(text);
+      slots_ = slots ? std::make_shared<const SlotRecord>(std::move(*slots)) : nullptr;
+      slots_text_ = std::move(text);
+    }
   }
   return roster_ != nullptr;
 }
@@ -76,6 +81,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   if (role.is_master) return;
   term_.reset();
   peers_.clear();
+  slots_place_ = 0;
   BackupState& backups = server_.backups;
   if (!backups.holds.load()) return;
   const Place answered = give_up_replies();
@@ -84,6 +90,25 @@ void LocalCopy::change_role(const action::SetRole& role) {
   lock.unlock();
   for (Shard* shard : server_.shards) shard->log_needs = std::min(shard->log_needs, answered);
   tell_loops();
+}
+
+// A reply may rest on the record, as ASK does. So all replies wait for it.
+void LocalCopy::write_slots(const action::WriteSlots& action, std::optional<Effects*> effects) {
+  const SlotRecord& record = *action.record;
+  const std::string text = record.is_empty() ? "" : write_slot_record(record);
+  if (effects) {
+    server_.group_records.set(*effects, SlotRecord::kRecordName, text);
+    return;
+  }
+  const Place place = replicator_.write_group_record(SlotRecord::kRecordName, text);
+  for (Shard* shard : server_.shards) shard->log_needs = place;
+  if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+}
+
+void LocalCopy::await_slots(uint64_t write) {
+  const MutexLock lock(mutex_);
+  slot_writes_ = write;
+  slots_place_ = replicator_.position();
 }
 
 // A new master may have writes that were never answered. So reads wait for its first roster, too.
@@ -147,12 +172,17 @@ void LocalCopy::close_gate() {
 CopyFacts LocalCopy::facts(int64_t now_ms) {
   const DataLogState& data_log = server_.data_log;
   const MutexLock lock(mutex_);
+  const uint64_t loads = server_.group_records.clears();  // first: the records are no older
   read_records();
-  CopyFacts facts = {.roster = term_ ? term_->roster : roster_,
-                     .offset = offset_,
-                     .tokens = tokens_,
-                     .gate = gate_.number,
-                     .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
+  CopyFacts facts = {
+      .roster = term_ ? term_->roster : roster_,
+      .offset = offset_,
+      .tokens = tokens_,
+      .slots = slots_,
+      .loads = loads,
+      .slot_writes_answered = server_.backups.is_answered(slots_place_) ? slot_writes_ : 0,
+      .gate = gate_.number,
+      .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
   if (data_log.on.load() && data_log.log->is_whole()) {
     facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;

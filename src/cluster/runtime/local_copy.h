@@ -18,6 +18,7 @@
 #include "replication/copy_keeper.h"
 
 namespace cobnut {
+class Effects;
 struct Options;
 struct Server;
 namespace replication {
@@ -34,6 +35,10 @@ class LocalCopy final : public replication::CopyKeeper {
 
   // -- REQUIRES: all shards are held
   void change_role(const action::SetRole& role);  // before replication does
+  // With `effects` it is a change like others. Without, it goes into the stream at once, and turns
+  // that on for good.
+  void write_slots(const action::WriteSlots& action, std::optional<Effects*> effects);
+  void await_slots(uint64_t write);  // when the stream has it, and all that came with it
   void write_roster(const action::WriteRoster& action);
   void write_tokens();
 
@@ -119,11 +124,15 @@ class LocalCopy final : public replication::CopyKeeper {
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;
   std::shared_ptr<const Roster> roster_ GUARDED_BY(mutex_);
   std::string tokens_ GUARDED_BY(mutex_);
+  std::string slots_text_ GUARDED_BY(mutex_);
+  std::shared_ptr<const SlotRecord> slots_ GUARDED_BY(mutex_);
 
   // -- a master
   std::optional<Term> term_ GUARDED_BY(mutex_);
   std::map<NodeId, Peer> peers_ GUARDED_BY(mutex_);  // those with a link, or in the roster
   bool writes_tokens_ GUARDED_BY(mutex_) = false;
+  uint64_t slot_writes_ GUARDED_BY(mutex_) = 0;  // the number of the last action::WriteSlots
+  Place slots_place_ GUARDED_BY(mutex_) = 0;     // it is acknowledged with this place
 
   // -- a replica
   std::deque<Mark> marks_ GUARDED_BY(mutex_);  // that it has not acknowledged

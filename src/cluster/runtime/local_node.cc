@@ -57,12 +57,16 @@ void LocalNode::note_keys(ClusterOrder& order) const {
   std::visit(note, order);
 }
 
+void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
+  const std::optional<action::SetRole>& role = change.role;
+  if (role && role->is_master) server_.replication.replication->lead();
+  if (role && role->drops_keys) drop_all_keys(effects);
+}
+
 // The slots change while this server is a master: after it leads, and before it follows.
-void LocalNode::apply(const LocalChange& change, Effects* effects) {
+void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   Replication& replication = *server_.replication.replication;
   const std::optional<action::SetRole>& role = change.role;
-  if (role && role->is_master) replication.lead();
-  if (role && role->drops_keys) drop_all_keys(effects);
   std::vector<SlotChange> slots;
   slots.reserve(change.slots.size());
   for (const action::SetSlot& set : change.slots)
@@ -101,15 +105,11 @@ input::Tick LocalNode::facts(int64_t now_ms) {
   const bool has_keys = database_has_keys(server_, 0);
   const auto offset = static_cast<uint64_t>(now.offset);
   if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
-  if (!link_was_up_ms_) {
-    return {.link_down_ms = kForever,
-            .has_keys = has_keys,
-            .replaces_keys = replaces_keys,
-            .wants_master_pinged = now.awaits_bus};
-  }
-  return {.offset = offset,
-          .link_down_ms = now_ms - *link_was_up_ms_,
+  return {.offset = link_was_up_ms_ ? offset : 0,
+          .link_down_ms = link_was_up_ms_ ? now_ms - *link_was_up_ms_ : kForever,
           .has_keys = has_keys,
+          .replaces_keys = replaces_keys,
+          .syncs = replaces_keys || now.link == LinkState::kSync,
           .wants_master_pinged = now.awaits_bus};
 }
 

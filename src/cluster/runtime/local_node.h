@@ -23,8 +23,10 @@ class LocalNode {
   // -- REQUIRES: all shards are held
   Result<input::Start> look_at_keys() const;
   void note_keys(ClusterOrder& order) const;  // sets its `has_keys`
+  // The first makes this server a master. The second changes its slots, or makes it a replica.
   // `effects` records the changes of keys; nullptr: nobody reads them.
-  void apply(const LocalChange& change, Effects* effects);
+  void begin_change(const LocalChange& change, Effects* effects);
+  void end_change(const LocalChange& change, Effects* effects);
   void pause_writes(bool pauses);
 
   // -- the bus thread

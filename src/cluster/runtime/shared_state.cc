@@ -136,13 +136,13 @@ bool SharedState::awaits_shards() const {
 LocalChange SharedState::begin_change() {
   const MutexLock lock(mutex_);
   LocalChange change{std::exchange(actions_.role, {}), std::exchange(actions_.slots, {}),
-                     std::exchange(actions_.roster, {})};
+                     std::exchange(actions_.slot_record, {}), std::exchange(actions_.roster, {})};
   asked_for_shards_ = false;
   changes_shards_ = !change.slots.empty();
   changes_role_ = change.role.has_value();
   begins_term_ = change.roster && change.roster->is_first;
   if (change.role) is_master_ = change.role->is_master;
-  if (changes_shards_ || changes_role_) renew_view();
+  if (changes_shards_ || changes_role_ || change.slot_record) renew_view();
   return change;
 }
 
@@ -181,7 +181,7 @@ BusWork SharedState::take_work() {
   const MutexLock lock(mutex_);
   has_work_ = false;
   BusWork work;
-  if (actions_.role || !actions_.slots.empty() || actions_.roster)
+  if (actions_.role || !actions_.slots.empty() || actions_.slot_record || actions_.roster)
     work.needs_shards = !std::exchange(asked_for_shards_, true);
   if (awaits_shards()) {
     work.actions.logs.swap(actions_.logs);
@@ -193,6 +193,7 @@ BusWork SharedState::take_work() {
   }
   work.actions = std::exchange(actions_, {});
   work.actions.slots.swap(actions_.slots);
+  work.actions.slot_record.swap(actions_.slot_record);
   work.actions.roster.swap(actions_.roster);
   work.published_bytes = std::exchange(published_bytes_, 0);
   if (work.actions.saves) {

@@ -23,6 +23,7 @@ namespace cobnut::cluster {
 struct LocalChange {
   std::optional<action::SetRole> role;
   std::vector<action::SetSlot> slots;
+  std::optional<action::WriteSlots> slot_record;
   std::optional<action::WriteRoster> roster;
 };
 

@@ -11,11 +11,17 @@ constexpr int64_t kPeerCaughtUpMs = 500, kProcessStoppedMs = 1000;  // as in Loc
 // ---- changes
 
 Change& SimulatedCopy::append() {
-  log_.push_back(newest());
+  log_.push_back(Change(newest()));
   log_.back().number = ++network_.changes_;
   log_.back().written_ms = now_ms();
   has_history_ = true;
   if (durability_ == Durability::kAlways) sync_soon();
+  if (!std::exchange(run_.looks_soon, true)) {
+    network_.at(now_ms() + network_.random_below(2), machine_, [this] {
+      run_.looks_soon = false;
+      look();
+    });
+  }
   return log_.back();
 }
 
@@ -26,16 +32,63 @@ void SimulatedCopy::write() {
   if (!self().takes_writes || !process.first_slot || !process.is_writable(now_ms()) ||
       run_.waiting.size() == kPipelineMax)
     return;
-  append().has_keys = true;
-  run_.waiting.emplace_back(log_.size(), *process.first_slot);
+  append().has_plain_writes = true;
+  reply_after_all([this, slot = *process.first_slot, place = log_.size()] {
+    network_.take_answer(machine_, slot, place);
+  });
+}
+
+void SimulatedCopy::set_key(size_t key, Value value) {
+  append().keys[key] = value;
+  run_.slot_needs[slot_of_key(key)] = log_.size();
+}
+
+void SimulatedCopy::drop_keys(const SlotSet& slots) {
+  for (size_t key = 0; key < kSimulatedKeys; key++)
+    if (slots[slot_of_key(key)] && newest().keys[key] != 0) set_key(key, 0);
+}
+
+void SimulatedCopy::change_records(const std::function<void(SimulatedRecords&)>& change) {
+  auto records = std::make_shared<SimulatedRecords>(*newest().records);
+  change(*records);
+  append().records = std::move(records);
+  run_.all_need = log_.size();
+}
+
+// As executor/slot_control.h does. The keys of a slot that was migrating stay.
+void SimulatedCopy::change_slots(std::span<const action::SetSlot> changes) {
+  Machine::Process& process = self().process;
+  SlotSet dropped;
+  for (const action::SetSlot& change : changes) {
+    const SlotState before = std::exchange(process.slots[change.slot], change.role);
+    if (is_owned(before) && !is_owned(change.role)) forfeit_if_lapsed();
+    const bool keeps = is_owned(change.role) || change.role == SlotState::kImporting ||
+                       before == SlotState::kMigrating;
+    if (change.drops_keys && !keeps) dropped.set(change.slot);
+  }
+  if (process.role.is_master) drop_keys(dropped);
+}
+
+void SimulatedCopy::write_slots(const action::WriteSlots& action) {
+  change_records([&](SimulatedRecords& records) {
+    records.slots = action.record->is_empty() ? nullptr : action.record;
+  });
+  sync_soon();
+}
+
+void SimulatedCopy::await_slots(uint64_t write) {
+  run_.slot_writes = write;
+  run_.slots_place = log_.size();
 }
 
 void SimulatedCopy::write_roster(const action::WriteRoster& action) {
+  if (action.gives_up_writes && run_.holds) run_.waiting.clear();
   Change& change = append();
   change.roster = action.roster;
   change.roster_place = log_.size();
   sync_soon();
   if (action.is_first || !run_.term) run_.term = Term{log_.size()};
+  if (action.is_first) run_.all_need = log_.size();
   run_.holds = true;
 }
 
@@ -45,24 +98,26 @@ void SimulatedCopy::write_tokens() {
   bool has_new = false;
   for (const auto& [id, peer] : run_.peers) {
     tokens += peer.token;
-    has_new |= newest().tokens.find(peer.token) == std::string::npos;
+    has_new |= newest().records->tokens.find(peer.token) == std::string::npos;
   }
-  if (has_new) append().tokens = tokens;
+  if (has_new) change_records([&](SimulatedRecords& records) { records.tokens = tokens; });
 }
 
 // ---- replicas
 
 // `has`: how many changes the replica has; 0 if it knows no history.
 void SimulatedCopy::accept(const StreamPtr& stream, Place has, uint64_t last_number) {
-  constexpr int64_t kSnapshotMsMax = 200;
   run_.streams.push_back(stream);
   if (!self().process.role.is_master || self().process.serve.refuses_replicas) return close(stream);
   has_history_ = true;
   if (has > 0 && has <= log_.size() && log_[has - 1].number == last_number) {
     stream->sent = has;
   } else {
-    carry(stream, [](SimulatedCopy& replica) { replica.begin_full_sync(); });
-    stream->to_replica_ms += network_.random_below(kSnapshotMsMax);
+    carry(stream, [](SimulatedCopy& replica) { replica.run_.receives = true; });
+    stream->to_replica_ms += network_.random_below(network_.snapshot_ms_max);
+    stream->sent = sendable();
+    carry(stream, [snapshot = Changes(log_.begin(), log_.begin() + stream->sent)](
+                      SimulatedCopy& replica) { replica.load(snapshot); });
   }
   const Place end = std::max(stream->sent, sendable());
   carry(stream, [changes = Changes(log_.begin() + stream->sent, log_.begin() + end)](
@@ -132,16 +187,28 @@ void SimulatedCopy::count_acknowledgements() {
     run_.holds = false;
 }
 
+Place SimulatedCopy::answerable() const {
+  return std::min(run_.holds ? run_.answered : log_.size(), sendable());
+}
+
+void SimulatedCopy::reply(uint16_t slot, std::function<void()> leave) {
+  await(std::max(run_.all_need, run_.slot_needs[slot]), std::move(leave));
+}
+
+void SimulatedCopy::await(Place place, std::function<void()> leave) {
+  if (is_answered(place) && now_ms() < self().process.serve.until_ms) return leave();
+  run_.waiting.emplace_back(place, std::move(leave));
+}
+
+// Replies that wait for the lease will never leave.
+void SimulatedCopy::forfeit_if_lapsed() {
+  if (now_ms() >= self().process.serve.until_ms) run_.waiting.clear();
+}
+
 void SimulatedCopy::answer() {
-  const Place backed = run_.holds ? run_.answered : log_.size();
-  const Place answerable = std::min(backed, sendable());
-  while (!run_.waiting.empty() && run_.waiting.front().first <= answerable &&
-         now_ms() < self().process.serve.until_ms) {
-    const auto [place, slot] = run_.waiting.front();
-    network_.take_answer(machine_, slot, place);
-    run_.waiting.pop_front();
-  }
-  if (backed == log_.size() && std::exchange(run_.owes_final_offset, false))
+  for (auto& [place, leave] : std::exchange(run_.waiting, {})) await(place, std::move(leave));
+  const bool is_final = !run_.holds || run_.answered == log_.size();
+  if (is_final && std::exchange(run_.owes_final_offset, false))
     network_.step(machine_, input::WritesPaused{log_.size()});
 }
 

@@ -1,5 +1,6 @@
 // A simulated copy as a replica.
 #include "cluster/simulator/test_network.h"
+#include "replication/master_identity.h"
 
 namespace cobnut::cluster {
 
@@ -7,43 +8,56 @@ void SimulatedCopy::follow() {
   constexpr int64_t kHandshakeMs = 1000;
   if (run_.gate.is_ruled && run_.gate.epoch == 0) return break_streams();
   if (run_.is_streaming) return report();
-  if (run_.stream != nullptr || now_ms() < run_.retry_ms) return;
+  if (run_.stream != nullptr || run_.loads || now_ms() < run_.retry_ms) return;
   const action::SetRole& role = self().process.role;
   Machine* const master = network_.machine_at(role.master_ip, role.master_port);
-  if (master == nullptr) return;
+  if (master == nullptr || master == &self()) return;
+  if (self().settings.keeps(Safeguard::kMasterIdentity) &&
+      !replication::may_sync_from(role.master_id, master->id))
+    return;
   const size_t index = master->copy->machine_;
   const StreamPtr stream = run_.stream =
       std::make_shared<Stream>(Stream{index, machine_, master->life, self().life});
   // A master that dies before it has accepted the stream cannot close it.
   network_.at(now_ms() + kHandshakeMs, machine_, [this, stream] {
-    if (run_.stream == stream && !run_.is_streaming && !run_.loads) close(stream);
+    if (run_.stream == stream && !run_.is_streaming && !run_.receives && !run_.loads) close(stream);
   });
-  stream->to_master_ms = network_.arrival_ms(machine_, index);
+  stream->to_master_ms = network_.arrival_ms(machine_, index, Port::kClients);
   network_.at(stream->to_master_ms, index,
               [master, stream, has = has_history_ ? log_.size() : 0, last = newest().number] {
                 master->copy->accept(stream, has, last);
               });
 }
 
-void SimulatedCopy::begin_full_sync() {
+// The load goes on if the stream ends meanwhile.
+void SimulatedCopy::load(const Changes& snapshot) {
   if (std::exchange(log_counts_, false)) stored_.assign(log_.begin(), log_.begin() + on_disk_);
   log_.clear();
   on_disk_ = run_.secured_at = 0;
   full_syncs_++;
   has_history_ = false;
+  run_.receives = false;
   run_.loads = true;
+  run_.unapplied = snapshot;
   run_.link_up_ms.reset();
+  network_.at(now_ms() + network_.random_below(network_.snapshot_ms_max), machine_, [this] {
+    run_.loads = false;
+    apply(std::exchange(run_.unapplied, {}));
+  });
 }
 
-// The first changes of a stream may be none, or the snapshot.
+// The first changes of a stream may be none.
 void SimulatedCopy::apply(const Changes& changes) {
-  if (!std::exchange(run_.is_streaming, true)) run_.reported = {};
-  run_.loads = false;
+  if (run_.loads) {
+    run_.unapplied.insert(run_.unapplied.end(), changes.begin(), changes.end());
+    return;
+  }
+  if (run_.stream != nullptr && !std::exchange(run_.is_streaming, true)) run_.reported = {};
   has_history_ = true;
   log_.insert(log_.end(), changes.begin(), changes.end());
   if (durability_ == Durability::kAlways || !log_counts_ || on_disk_ < newest().roster_place)
     sync_soon();
-  report();
+  if (run_.is_streaming) report();
 }
 
 void SimulatedCopy::report() {

@@ -8,8 +8,17 @@ Machine& SimulatedCopy::self() const { return network_[machine_]; }
 int64_t SimulatedCopy::now_ms() const { return network_.now_ms(); }
 
 const Change& SimulatedCopy::newest() const {
-  static const Change nothing;
+  static const Change nothing = {.records = std::make_shared<const SimulatedRecords>()};
   return log_.empty() ? nothing : log_.back();
+}
+
+std::vector<uint16_t> SimulatedCopy::slots_with_keys() const {
+  std::vector<uint16_t> slots;
+  for (size_t key = 0; key < kSimulatedKeys; key++) {
+    if (newest().keys[key] != 0 && (slots.empty() || slots.back() != slot_of_key(key)))
+      slots.push_back(slot_of_key(key));
+  }
+  return slots;
 }
 
 // ---- the process
@@ -39,8 +48,9 @@ void SimulatedCopy::end(Death death) {
 }
 
 void SimulatedCopy::beat() {
-  constexpr int64_t kBeatMs = 40, kSyncMs = 1000;
-  network_.at(now_ms() + 1 + network_.random_below(kBeatMs), machine_, [this] { beat(); });
+  constexpr int64_t kSyncMs = 1000;
+  const int64_t beat_ms = self().takes_writes ? 40 : 300;
+  network_.at(now_ms() + 1 + network_.random_below(beat_ms), machine_, [this] { beat(); });
   if (now_ms() - run_.synced_ms >= kSyncMs) sync_soon();
   if (self().process.role.is_master) write();
   look();
@@ -89,12 +99,15 @@ void SimulatedCopy::change_role(const action::SetRole& role) {
   break_streams();
   run_.link_up_ms.reset();
   run_.retry_ms = 0;
+  role_++;
+  if (role.drops_keys) drop_keys(~SlotSet());
   if (role.is_master) return;
   run_.term.reset();
   run_.peers.clear();
   run_.waiting.clear();
   run_.holds = run_.owes_final_offset = false;
-  run_.answered = 0;
+  run_.answered = run_.all_need = run_.slots_place = 0;
+  run_.slot_needs.clear();
 }
 
 void SimulatedCopy::set_gate(const Gate& gate) {
@@ -105,11 +118,13 @@ void SimulatedCopy::set_gate(const Gate& gate) {
   }
   run_.secured = std::min(run_.secured, gate.wanted);
   run_.gate = gate;
-  if (!self().process.role.is_master) follow();
+  look();
 }
 
 input::Tick SimulatedCopy::facts() {
-  input::Tick tick = {.has_keys = newest().has_keys, .replaces_keys = run_.loads};
+  input::Tick tick = {.has_keys = newest().has_keys(),
+                      .replaces_keys = run_.loads,
+                      .syncs = run_.receives || run_.loads};
   CopyFacts& facts = tick.copy;
   if (has_history_) facts.offset = log_.size();
   if (self().process.role.is_master) {
@@ -122,7 +137,10 @@ input::Tick SimulatedCopy::facts() {
     tick.link_down_ms = run_.link_up_ms ? now_ms() - *run_.link_up_ms : kForever;
   }
   facts.roster = newest().roster;
-  facts.tokens = newest().tokens;
+  facts.tokens = newest().records->tokens;
+  facts.slots = newest().records->slots;
+  facts.loads = full_syncs_;
+  facts.slot_writes_answered = is_answered(run_.slots_place) ? run_.slot_writes : 0;
   facts.gate = run_.gate.number;
   facts.is_still = run_.gate.epoch == 0 && !run_.loads;
   if (log_counts_) {
@@ -145,7 +163,7 @@ void SimulatedCopy::carry(const StreamPtr& stream, std::function<void(SimulatedC
   const size_t peer = is_master ? stream->replica : stream->master;
   if (network_[peer].life != (is_master ? stream->replica_life : stream->master_life)) return;
   int64_t& arrival_ms = is_master ? stream->to_replica_ms : stream->to_master_ms;
-  arrival_ms = std::max(arrival_ms, network_.arrival_ms(machine_, peer));
+  arrival_ms = std::max(arrival_ms, network_.arrival_ms(machine_, peer, Port::kClients));
   network_.at(arrival_ms, peer,
               [&other = *network_[peer].copy, stream, arrive = std::move(arrive)] {
                 if (other.is_at_end_of(stream)) arrive(other);
@@ -162,7 +180,7 @@ void SimulatedCopy::close(StreamPtr stream) {
     return;
   }
   run_.stream = nullptr;
-  run_.is_streaming = run_.loads = false;
+  run_.is_streaming = run_.receives = false;
   run_.retry_ms = now_ms() + kRetryMs;
 }
 

@@ -43,6 +43,16 @@ Network::Network(size_t machines, uint64_t seed, const BusSettings& settings,
   }
 }
 
+Network::~Network() {
+  for (Machine& machine : machines_) machine.process.mover.reset();  // its links say goodbye
+}
+
+const std::shared_ptr<const ClusterView>& Network::cached_view(size_t machine) {
+  std::shared_ptr<const ClusterView>& cached = machines_[machine].process.view;
+  if (cached == nullptr) cached = std::make_shared<const ClusterView>(view(machine));
+  return cached;
+}
+
 bool Network::serves(size_t machine, uint16_t slot) const {
   const Machine::Process& process = machines_[machine].process;
   return is_owned(process.slots[slot]) && process.is_writable(now_ms_);
@@ -72,6 +82,10 @@ void Network::run_for(int64_t ms) {
     now_ms_ = entry.key();
     Machine& machine = machines_[event.machine];
     if (event.life != machine.life) continue;
+    if (now_ms_ >= machine.process.paused_until_ms && machine.process.held.empty()) {
+      event.run();
+      continue;
+    }
     machine.process.held.push_back(std::move(event.run));
     if (now_ms_ < machine.process.paused_until_ms) continue;
     for (const auto& run : std::exchange(machine.process.held, {})) run();
@@ -89,6 +103,33 @@ std::string Network::order(size_t machine, const ClusterOrder& order) {
   return step(machine, input::Order{1, order}).answers.at(0).text;
 }
 
+void Network::start_cluster(size_t machines, size_t masters, bool spreads_replicas) {
+  ClusterView table = {.current_epoch = masters};
+  for (size_t i = 0; i < machines; i++) {
+    const Machine& machine = machines_[i];
+    NodeView node = {
+        .ip = machine.ip, .port = machine.settings.port, .bus_port = machine.settings.bus_port};
+    while (node.id.size() < kNodeIdBytes) node.id += static_cast<char>('0' + random_below(10));
+    node.flags = i < masters ? node_flag::kMaster : node_flag::kReplica;
+    const size_t group = i < masters || spreads_replicas ? i % masters : 0;
+    node.config_epoch = group + 1;
+    if (i < masters) {
+      node.slots = {{static_cast<uint16_t>(i * kSlots / masters),
+                     static_cast<uint16_t>((i + 1) * kSlots / masters - 1)}};
+    } else {
+      node.master_id = table.nodes[group].id;
+    }
+    table.nodes.push_back(std::move(node));
+  }
+  for (size_t i = 0; i < machines; i++) {
+    table.nodes[i].flags ^= node_flag::kMyself;
+    machines_[i].disk = write_nodes_conf(table);
+    table.nodes[i].flags ^= node_flag::kMyself;
+    start(i);
+    run_for(1);
+  }
+}
+
 void Network::start(size_t machine) {
   Machine& self = machines_[machine];
   Result<ClusterView> saved = read_nodes_conf(self.disk);
@@ -98,13 +139,18 @@ void Network::start(size_t machine) {
   const NodeView myself = view(machine).myself();
   if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
   input::Start start;
-  bool has_keys = self.offset > 0;
+  bool has_plain_writes = self.offset > 0;
   if (self.copy != nullptr) {
     self.copy->start(saved && !saved->copy.group_id.empty());
     start.copy = self.copy->facts().copy;
-    has_keys = self.copy->newest().has_keys;
+    start.slots_with_keys = self.copy->slots_with_keys();
+    has_plain_writes = self.copy->newest().has_plain_writes;
   }
-  if (has_keys && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  if (has_plain_writes && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  if (move_settings) {
+    self.process.mover = std::make_unique<SimulatedMover>(*this, machine);
+    self.process.mover->moves().amend(start);
+  }
   self.process.serve =
       step(machine, start).serve.value();  // it holds before the first client comes
 }
@@ -115,6 +161,7 @@ void Network::kill(size_t machine, Death death) {
     step(machine, input::End{});
     self.disk = write_nodes_conf(view(machine));
   }
+  self.process.mover.reset();
   if (self.copy != nullptr) self.copy->end(death);
   while (!self.process.links.empty()) close(machine, self.process.links.begin()->first);
   self.process = {};
@@ -126,7 +173,10 @@ void Network::pause(size_t machine, int64_t ms) {
   at(now_ms_ + ms, machine, [] {});
 }
 
-void Network::cut(size_t from, size_t to, int64_t ms) { cuts_[{from, to}] = now_ms_ + ms; }
+void Network::cut(size_t from, size_t to, int64_t ms, Port port) {
+  if (port != Port::kClients) cuts_[{from, to, Port::kBus}] = now_ms_ + ms;
+  if (port != Port::kBus) cuts_[{from, to, Port::kClients}] = now_ms_ + ms;
+}
 
 void Network::break_links(size_t machine) {
   if (machines_[machine].copy != nullptr) machines_[machine].copy->break_streams();
@@ -143,27 +193,34 @@ Actions Network::step(size_t machine, const Input& input) {
   Machine::Process& process = self.process;
   Actions actions;
   process.state->step(input, {now_ms_, kUnixStartMs + now_ms_ + self.clock_error_ms}, &actions);
+  if (actions.changes_view || std::holds_alternative<input::Tick>(input)) process.view.reset();
   for (const action::Log& line : actions.logs) say(machine, line.text);
   for (const action::Connect& wanted : actions.connects) connect(machine, wanted);
   for (const LinkId link : actions.closes) close(machine, link);
   for (const Seed& seed : actions.look_ups)
     at(now_ms_ + 1, machine, [=, this] { step(machine, input::LookedUp{seed, names[seed.host]}); });
-  if (actions.gift) process.gift = actions.gift;
+  if (actions.gift && process.mover == nullptr) process.gift = actions.gift;
   process.may_stop |= actions.may_stop;
   if (actions.backups) process.backups = *actions.backups;
-  if (actions.role && actions.role->is_master && std::holds_alternative<input::Received>(input))
-    REQUIRE_MESSAGE(winners.emplace(view(machine).myself().config_epoch, machine).second,
-                    "an epoch has two winners");
+  const auto* const received = std::get_if<input::Received>(&input);
+  if (actions.role && actions.role->is_master && received != nullptr)
+    CHECK_MESSAGE(winners.emplace(received->message->current_epoch, machine).second,
+                  "an epoch has two winners");
   tell_shards(machine, actions);
 
   // Saves that wait for the disk share its next sync.
   int64_t& done_ms = process.disk_busy_until_ms;
   if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
   std::string conf = actions.saves && fills_disks ? write_nodes_conf(view(machine)) : "";
-  if (actions.saves || actions.gate || actions.serve || actions.pause_writes_until_ms ||
-      !actions.sends.empty())
+  const bool is_only_sends = !actions.saves && !actions.gate && !actions.serve &&
+                             !actions.pause_writes_until_ms && !actions.gift;
+  if (is_only_sends && done_ms < now_ms_) {
+    for (const action::Send& send : actions.sends) transmit(machine, send);
+  } else if (!is_only_sends || !actions.sends.empty()) {
+    done_ms = std::max(done_ms, now_ms_);
     at(done_ms, machine,
        [this, machine, actions, conf = std::move(conf)] { finish(machine, actions, conf); });
+  }
 
   const int64_t tick_ms = process.state->next_tick_ms();
   if (std::exchange(process.tick_ms, tick_ms) != tick_ms)
@@ -171,22 +228,31 @@ Actions Network::step(size_t machine, const Input& input) {
   return actions;
 }
 
-void Network::tell_shards(size_t machine, const Actions& actions) {
+// In the order of BusThread::tell_shards().
+void Network::tell_shards(size_t machine, Actions& actions) {
   Machine::Process& process = machines_[machine].process;
+  SimulatedCopy* const copy = machines_[machine].copy.get();
+  if (actions.role || actions.slot_record) process.view.reset();
+  if (process.mover != nullptr) process.mover->moves().amend(actions.slots);
   if (actions.role) {
     process.role = *actions.role;
     process.synced_ms = 0;
+    if (copy != nullptr) copy->change_role(*actions.role);
   }
-  for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
-  SimulatedCopy* const copy = machines_[machine].copy.get();
-  if (copy == nullptr) return;
+  if (copy == nullptr) {
+    if (actions.slot_record) process.slot_writes = actions.slot_record->number;
+    for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
+    return;
+  }
+  if (actions.slot_record) copy->write_slots(*actions.slot_record);
   if (!actions.slots.empty()) {
+    copy->change_slots(actions.slots);
     const auto first = std::ranges::find_if(process.slots, is_owned);
     process.first_slot.reset();
     if (first != process.slots.end()) process.first_slot = first - process.slots.begin();
   }
-  if (actions.role) copy->change_role(*actions.role);
   if (actions.roster) copy->write_roster(*actions.roster);
+  if (actions.slot_record) copy->await_slots(actions.slot_record->number);
 }
 
 void Network::take_answer(size_t machine, uint16_t slot, Place place) {
@@ -209,7 +275,10 @@ void Network::finish(size_t machine, const Actions& actions, const std::string& 
   if (actions.saves && !has_failed) self.disk = conf;
   if (actions.saves) step(machine, input::Saved{!has_failed});
   if (actions.gate && !has_failed && self.copy != nullptr) self.copy->set_gate(*actions.gate);
+  if (actions.serve && actions.serve->is_down && self.copy != nullptr)
+    self.copy->forfeit_if_lapsed();
   if (actions.serve) self.process.serve = *actions.serve;
+  if (actions.gift && self.process.mover != nullptr) self.process.mover->start(*actions.gift);
   if (actions.pause_writes_until_ms) {
     self.process.writes_paused_until_ms = *actions.pause_writes_until_ms;
     const bool pauses = *actions.pause_writes_until_ms != 0;
@@ -231,7 +300,9 @@ void Network::tick(size_t machine) {
   if (now_ms_ < process.tick_ms) return;
   process.tick_ms = kForever;
   if (self.copy != nullptr) {
-    step(machine, self.copy->facts());
+    input::Tick facts = self.copy->facts();
+    if (process.mover != nullptr) facts.moves_active = process.mover->moves().board().active();
+    step(machine, facts);
     return;
   }
   input::Tick facts;
@@ -241,7 +312,7 @@ void Network::tick(size_t machine) {
     const Machine* master = machine_at(process.role.master_ip, process.role.master_port);
     if (master != nullptr && !master->process.serve.refuses_replicas &&
         now_ms_ >= master->process.paused_until_ms &&
-        now_ms_ >= cut_until_ms(master - machines_.data(), machine)) {
+        now_ms_ >= cut_until_ms(index_of(*master), machine, Port::kClients)) {
       self.offset = master->offset;
       process.synced_ms = now_ms_;
     }
@@ -249,17 +320,18 @@ void Network::tick(size_t machine) {
   }
   facts.offset = facts.link_down_ms == kForever ? 0 : self.offset;
   facts.has_keys = self.offset > 0;
+  facts.copy.slot_writes_answered = process.slot_writes;
   facts.moves_active = process.moves_active + (process.gift ? 1 : 0);
   step(machine, facts);
 }
 
-int64_t Network::cut_until_ms(size_t from, size_t to) const {
-  const auto found = cuts_.find({from, to});
+int64_t Network::cut_until_ms(size_t from, size_t to, Port port) const {
+  const auto found = cuts_.find({from, to, port});
   return found == cuts_.end() ? 0 : found->second;
 }
 
-int64_t Network::arrival_ms(size_t from, size_t to) {
-  return std::max(now_ms_, cut_until_ms(from, to)) + 1 + random_below(delay_ms_max);
+int64_t Network::arrival_ms(size_t from, size_t to, Port port) {
+  return std::max(now_ms_, cut_until_ms(from, to, port)) + 1 + random_below(delay_ms_max);
 }
 
 Machine* Network::machine_at(const std::string& ip, uint16_t port) {
@@ -273,9 +345,10 @@ void Network::connect(size_t machine, const action::Connect& wanted) {
   Machine* callee = machine_at(wanted.ip, wanted.bus_port);
   if (callee == nullptr)
     return at(now_ms_ + 1, machine, [=, this] { step(machine, input::Closed{link}); });
-  const size_t peer = callee - machines_.data();
+  const size_t peer = index_of(*callee);
   const LinkId peer_link = callee->process.state->new_link_id();
-  const int64_t open_ms = std::max(arrival_ms(machine, peer), arrival_ms(peer, machine));
+  const int64_t open_ms =
+      std::max(arrival_ms(machine, peer, Port::kBus), arrival_ms(peer, machine, Port::kBus));
   machines_[machine].process.links[link] = {peer, peer_link, callee->life, open_ms};
   callee->process.links[peer_link] = {machine, link, machines_[machine].life, open_ms};
   const input::Accepted accepted = {peer_link, machines_[machine].ip, callee->ip};
@@ -289,7 +362,7 @@ void Network::carry(size_t machine, LinkId link, const Arrival& arrive) {
   if (found == machines_[machine].process.links.end()) return;
   Machine::LinkEnd& end = found->second;
   if (end.peer_life != machines_[end.peer].life) return;
-  end.last_arrival_ms = std::max(end.last_arrival_ms, arrival_ms(machine, end.peer));
+  end.last_arrival_ms = std::max(end.last_arrival_ms, arrival_ms(machine, end.peer, Port::kBus));
   at(end.last_arrival_ms, end.peer, [=] { arrive(end.peer, end.peer_link); });
 }
 

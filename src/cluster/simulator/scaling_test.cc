@@ -119,8 +119,10 @@ class SeededCluster : public Network {
     std::optional<MoveOrder>& gift = (*this)[move.source].process.gift;
     const bool works = gift && (*this)[move.target].process.moves_active > 0 && !moves_fail;
     if (works && !std::exchange(move.has_arrived, true)) {
-      const cluster_order::TakeSlots take = {gift->ranges, (*this)[move.source].id};
-      REQUIRE(order(move.target, take) == "OK");
+      using cluster_order::MoveSlots;
+      REQUIRE(order(move.source, MoveSlots{MoveSlots::Step::kGive, gift->ranges}) == "OK");
+      REQUIRE(order(move.target, MoveSlots{MoveSlots::Step::kTake, gift->ranges,
+                                           view(move.source).myself().group_id}) == "OK");
       for (const SlotRange& range : gift->ranges) moved_slots += range.last - range.first + 1;
     }
     if (works && is_owned((*this)[move.source].process.slots[gift->ranges[0].first])) return;

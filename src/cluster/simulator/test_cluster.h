@@ -1,5 +1,4 @@
-// A simulated cluster that is up. The first machines are the masters, with equal shares of the
-// slots. Machine i belongs to group i % masters, or all replicas belong to the first master.
+// A simulated cluster that is up, as Network::start_cluster() makes it. Each master has a client.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -20,20 +19,12 @@ class SimulatedCluster : public Network {
   SimulatedCluster(size_t machines, size_t masters, uint64_t seed = 1,
                    const BusSettings& settings = {.node_timeout_ms = kTimeoutMs},
                    const std::vector<Durability>& durabilities = {}, bool spreads_replicas = true)
-      : Network(machines, seed, settings, durabilities),
-        masters_(masters),
-        spreads_replicas_(spreads_replicas) {
-    ClusterView table = {.current_epoch = masters};
-    for (size_t i = 0; i < machines; i++) table.nodes.push_back(first_line(i, table));
+      : Network(machines, seed, settings, durabilities), masters_(masters) {
     for (size_t i = 0; i < machines; i++) {
-      table.nodes[i].flags ^= node_flag::kMyself;
-      (*this)[i].disk = write_nodes_conf(table);
-      table.nodes[i].flags ^= node_flag::kMyself;
       (*this)[i].offset = 1;
       (*this)[i].takes_writes = true;
-      start(i);
-      run_for(1);
     }
+    start_cluster(machines, masters, spreads_replicas);
     REQUIRE(run_until([&] { return serves_all(); }, 5 * settings.node_timeout_ms, 100));
   }
 
@@ -57,24 +48,7 @@ class SimulatedCluster : public Network {
   }
 
  private:
-  NodeView first_line(size_t i, const ClusterView& table) {
-    const Machine& machine = (*this)[i];
-    NodeView node = {
-        .ip = machine.ip, .port = machine.settings.port, .bus_port = machine.settings.bus_port};
-    while (node.id.size() < kNodeIdBytes) node.id += static_cast<char>('0' + random_below(10));
-    node.flags = i < masters_ ? node_flag::kMaster : node_flag::kReplica;
-    const size_t group = i < masters_ || spreads_replicas_ ? i % masters_ : 0;
-    node.config_epoch = group + 1;
-    if (i < masters_) {
-      node.slots = {{first_slot(i), static_cast<uint16_t>(first_slot(i + 1) - 1)}};
-    } else {
-      node.master_id = table.nodes[group].id;
-    }
-    return node;
-  }
-
   size_t masters_;
-  bool spreads_replicas_;
 };
 
 }  // namespace cobnut::cluster

@@ -1,11 +1,10 @@
 // What runtime/local_copy.h, replication and the data log do on one simulated machine: it obeys the
-// gate, streams changes or acknowledges them, and answers the writes of one client.
+// gate, streams changes or acknowledges them, and holds back the replies to clients.
 //
-// Streams are delayed and cut like the links of the bus. A full sync empties the replica first.
-// Its disk keeps the old data until the new log counts.
+// Streams are delayed and cut like the links of the bus. A snapshot takes time to arrive, and then
+// to load. The replica's disk keeps the old data until the new log counts.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -23,15 +22,32 @@ class SimulatedCopy {
   SimulatedCopy(Network& network, size_t machine, Durability durability)
       : network_(network), machine_(machine), durability_(durability) {}
 
+  Durability durability() const { return durability_; }
   const Changes& log() const { return log_; }
   const Change& newest() const;
   // Whether it would not come back from a crash as a whole copy.
   bool is_hurt_by_crash() const { return run_.gate.saved != Trust::kAll || !log_counts_; }
 
+  std::vector<uint16_t> slots_with_keys() const;
+
+  // -- a master, for clients and moves
+  uint64_t role() const { return role_; }
+  void set_key(size_t key, Value value);
+  void drop_keys(const SlotSet& slots);
+  void change_records(const std::function<void(SimulatedRecords&)>& change);
+  bool is_answered(Place place) const { return place <= answerable(); }
+  // Calls `leave` when a reply that shows this slot may leave, which may be never.
+  void reply(uint16_t slot, std::function<void()> leave);
+  void reply_after_all(std::function<void()> leave) { await(log_.size(), std::move(leave)); }
+
   // -- for the network
   void start(bool is_ruled);
   void end(Death death);
   void change_role(const action::SetRole& role);
+  void change_slots(std::span<const action::SetSlot> changes);
+  void forfeit_if_lapsed();
+  void write_slots(const action::WriteSlots& action);
+  void await_slots(uint64_t write);
   void write_roster(const action::WriteRoster& action);
   void set_gate(const Gate& gate);
   void await_final_offset() { run_.owes_final_offset = true; }
@@ -76,12 +92,18 @@ class SimulatedCopy {
     std::map<NodeId, Peer> peers;
     bool holds = false;  // replies wait for backups
     Place answered = 0;
-    std::deque<std::pair<Place, uint16_t>> waiting;  // writes, each with its slot
+    std::vector<std::pair<Place, std::function<void()>>> waiting;  // replies
+    std::map<uint16_t, Place> slot_needs;  // what a reply that shows the slot waits for
+    Place all_need = 0;
+    uint64_t slot_writes = 0;
+    Place slots_place = 0;
+    bool looks_soon = false;
     bool owes_final_offset = false;
 
     // -- a replica
     StreamPtr stream;
-    bool is_streaming = false, loads = false;
+    bool is_streaming = false, receives = false, loads = false;
+    Changes unapplied;  // the snapshot that is loaded, and what has come since
     int64_t retry_ms = 0, reported_ms = 0;
     std::optional<int64_t> link_up_ms;  // when it last was, to this master
     Report reported;
@@ -108,12 +130,14 @@ class SimulatedCopy {
   void send_changes();
   void take_report(size_t replica, const Report& report);
   void count_acknowledgements();
+  Place answerable() const;
+  void await(Place place, std::function<void()> leave);
   void answer();
   void tell_of_peers(CopyFacts& facts);
 
   // -- a replica: copy_replica_test.cc
   void follow();
-  void begin_full_sync();
+  void load(const Changes& snapshot);
   void apply(const Changes& changes);
   void report();
 
@@ -126,7 +150,7 @@ class SimulatedCopy {
   bool log_counts_ = durability_ != Durability::kNoLog;
   Place on_disk_ = 0;
   Changes stored_;  // what the disk has while the log does not count
-  uint64_t full_syncs_ = 0;
+  uint64_t full_syncs_ = 0, role_ = 0;
   Run run_;
 };
 

@@ -2,22 +2,43 @@
 // place in the stream is a number of changes.
 #pragma once
 
+#include <array>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "cluster/backups/rule.h"
+#include "cluster/moves/move_record.h"
+#include "cluster/ownership/slot_record.h"
 
 namespace cobnut::cluster {
+
+// Clients use two keys in each of 16 slots, so that MIGRATE can leave a slot half moved.
+constexpr size_t kSimulatedKeys = 32;
+constexpr uint16_t slot_of_key(size_t key) { return key / 2 * (kSlots / (kSimulatedKeys / 2)); }
+
+// A key holds the list of all writes to it. This is the number of that list; 0: the key is absent.
+using Value = uint32_t;
+
+// The group records other than the roster.
+struct SimulatedRecords {
+  std::string tokens;
+  std::shared_ptr<const SlotRecord> slots;
+  std::map<std::string, MoveRecord> moves;
+};
 
 // A write or a group record, with what the data hold after it.
 struct Change {
   uint64_t number = 0;  // no other has it, so it also stands for all changes before it
   int64_t written_ms = 0;
-  bool has_keys = false;
+  bool has_plain_writes = false;  // of the client that a Ledger judges
+  std::array<Value, kSimulatedKeys> keys{};
   std::shared_ptr<const Roster> roster;
   Place roster_place = 0;
-  std::string tokens;
+  std::shared_ptr<const SimulatedRecords> records;  // never nullptr
+
+  bool has_keys() const { return has_plain_writes || keys != decltype(keys){}; }
 };
 using Changes = std::vector<Change>;
 

@@ -3,7 +3,8 @@
 //
 // Links behave like TCP: they keep their order, and a cut holds their bytes back until it ends. The
 // data of a node are only an offset, which rises while a master serves, and which replicas copy.
-// Tests of backups ask for more: then each machine has a SimulatedCopy.
+// Tests of backups ask for more: then each machine has a SimulatedCopy. Those of the whole cluster
+// also give it a SimulatedMover.
 //
 // These rules are checked all the time: a node votes once in an epoch, also across restarts; no
 // epoch has two winners; and every message and nodes.conf that a node writes can be read.
@@ -19,8 +20,12 @@
 
 #include "cluster/bus_state.h"
 #include "cluster/simulator/test_copy.h"
+#include "cluster/simulator/test_mover.h"
 
 namespace cobnut::cluster {
+
+// Replication and slot migration use the port for clients.
+enum class Port : uint8_t { kBus = 1, kClients = 2, kBoth = 3 };
 
 struct Machine {
   struct LinkEnd {
@@ -42,9 +47,12 @@ struct Machine {
     int64_t synced_ms = 0;  // 0: never, with this master
     int64_t paused_until_ms = 0;
     std::vector<std::function<void()>> held;  // the events that came during the pause
-    std::optional<MoveOrder> gift;            // the test carries it out
+    std::optional<MoveOrder> gift;            // without a mover, the test carries it out
     size_t moves_active = 0;
+    uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;
+    std::unique_ptr<SimulatedMover> mover;
+    std::shared_ptr<const ClusterView> view;  // nullptr: it is out of date
 
     bool is_writable(int64_t now_ms) const {
       return !serve.is_down && now_ms < serve.until_ms && now_ms >= writes_paused_until_ms;
@@ -73,12 +81,14 @@ class Network {
   Network(size_t machines, uint64_t seed, const BusSettings& settings,
           const std::vector<Durability>& durabilities = {});
   Network(const Network&) = delete;
+  ~Network();
 
   Machine& operator[](size_t machine) { return machines_[machine]; }
   size_t size() const { return machines_.size(); }
   int64_t now_ms() const { return now_ms_; }
   int64_t random_below(uint64_t limit) { return static_cast<int64_t>(random_() % limit); }
   ClusterView view(size_t machine) const { return machines_[machine].process.state->view(); }
+  const std::shared_ptr<const ClusterView>& cached_view(size_t machine);
   bool serves(size_t machine, uint16_t slot) const;
   // All living nodes agree on each node's address, role, health, epoch, group and slots.
   bool has_equal_tables() const;
@@ -91,14 +101,26 @@ class Network {
 
   void say(size_t machine, const std::string& text) const;  // with SIMULATION_LOG
 
+  // Starts the first machines with the table of one cluster. Its masters come first, with equal
+  // shares of the slots. Machine i belongs to group i % masters, or else to the first group.
+  void start_cluster(size_t machines, size_t masters, bool spreads_replicas);
   void start(size_t machine);
   void kill(size_t machine, Death death = Death::kCrash);
   void pause(size_t machine, int64_t ms);
-  void cut(size_t from, size_t to, int64_t ms);  // one way
+  void cut(size_t from, size_t to, int64_t ms, Port port = Port::kBoth);  // one way
   void break_links(size_t machine);
 
+  // Runs `run` in the process that this machine has now, unless that ends before.
+  void at(int64_t due_ms, size_t machine, std::function<void()> run);
+  int64_t arrival_ms(size_t from, size_t to, Port port);
+  Machine* machine_at(const std::string& ip, uint16_t port);  // nullptr: nobody listens there
+  size_t index_of(const Machine& machine) const { return &machine - machines_.data(); }
+
+  std::optional<MoveSettings> move_settings;  // machines that start with them get a mover
+  std::function<void(size_t machine, Bytes step)> on_move_step;  // it has sent that step
   bool fills_disks = true;  // false saves time, if no machine will restart
   int64_t delay_ms_max = 2, save_ms = 2;
+  int64_t snapshot_ms_max = 100;       // for its transfer, and as long for its load
   std::map<uint64_t, size_t> winners;  // by epoch
   std::map<uint16_t, Ledger> ledgers;  // by the first slot of a group
   uint64_t messages = 0;
@@ -113,12 +135,9 @@ class Network {
     std::function<void()> run;
   };
 
-  void at(int64_t due_ms, size_t machine, std::function<void()> run);
-  int64_t cut_until_ms(size_t from, size_t to) const;
-  int64_t arrival_ms(size_t from, size_t to);
-  Machine* machine_at(const std::string& ip, uint16_t port);
+  int64_t cut_until_ms(size_t from, size_t to, Port port) const;
   void tick(size_t machine);
-  void tell_shards(size_t machine, const Actions& actions);
+  void tell_shards(size_t machine, Actions& actions);
   void take_answer(size_t machine, uint16_t slot, Place place);
   void finish(size_t machine, const Actions& actions, const std::string& conf);
   void connect(size_t machine, const action::Connect& wanted);
@@ -130,8 +149,8 @@ class Network {
   std::mt19937_64 random_;
   int64_t now_ms_ = 1000;
   uint64_t changes_ = 0;
-  std::multimap<int64_t, Event> events_;               // those of one time keep their order
-  std::map<std::pair<size_t, size_t>, int64_t> cuts_;  // when they end
+  std::multimap<int64_t, Event> events_;                      // those of one time keep their order
+  std::map<std::tuple<size_t, size_t, Port>, int64_t> cuts_;  // when they end
 };
 
 }  // namespace cobnut::cluster

@@ -52,11 +52,22 @@ Gift gift_of_richest(const Node& myself, const std::vector<const Node*>& masters
   return {poorest, std::max<int64_t>(std::min(above, below), 1)};
 }
 
-Gift next_gift(const BusContext& bus) {
+// Slots would move twice if they were shared out just before such a group may take some.
+bool has_syncing_group(const BusContext& bus) {
+  return needs_backed_takers(bus) &&
+         std::ranges::any_of(balancing_groups(bus), [&](const GroupCount& group) {
+           return group.copies > bus.settings.backup_count && !is_backed(bus, group);
+         });
+}
+
+// `leaver` gives all of its slots away. nullptr: no master does.
+Gift next_gift(const BusContext& bus, const Node* leaver) {
   const Node& myself = bus.myself();
-  const Node* leaver = first_leaver(bus);
-  if (leaver != nullptr ? leaver != &myself : bus.slots.assigned() < kSlots) return {};
-  const std::vector<const Node*> takers = takers_of_slots(bus);
+  if (leaver != nullptr ? leaver != &myself
+                        : bus.slots.assigned() < kSlots || has_syncing_group(bus))
+    return {};
+  std::vector<const Node*> takers = takers_of_slots(bus);
+  std::erase(takers, leaver);
   if (takers.empty()) return {};
   return leaver != nullptr ? gift_of_leaver(myself, takers) : gift_of_richest(myself, takers);
 }
@@ -74,31 +85,56 @@ void begin_gift(BusContext& bus, const Gift& gift) {
   std::vector<SlotRange> ranges;
   int64_t count = 0;
   for (const uint16_t slot : bus.slots.slots_of(bus.myself())) {
+    if (bus.slots.is_released(slot)) continue;
     const bool extends = !ranges.empty() && ranges.back().last + 1 == slot;
     if (count == gift.slots || (!extends && ranges.size() == kMovedRangesMax)) break;
     if (!extends) ranges.push_back({slot, slot});
     ranges.back().last = slot;
     count++;
   }
+  if (ranges.empty()) return;
   bus.note("Giving " + to_text(count) + " slots to " + gift.taker->label());
   bus.actions->gift = MoveOrder{std::move(ranges), gift.taker->id.text()};
 }
 
 }  // namespace
 
+// Keys without a backup lose nothing at another master without one. That is only for a master that
+// has to get rid of them.
 std::vector<const Node*> takers_of_slots(const BusContext& bus) {
-  std::vector<const Node*> balancers, others;
-  for (const GroupCount& group : staying_groups(bus)) {
-    const Node* master = group.master;
-    if (master->shows(scaling_flag::kBalances)) balancers.push_back(master);
-    if (master->make == Node::Make::kCobnut && master->is_voter()) others.push_back(master);
+  std::vector<GroupCount> groups = staying_groups(bus);
+  const auto balances = [](const GroupCount& group) {
+    return group.master->shows(scaling_flag::kBalances);
+  };
+  const bool has_balancers = std::ranges::any_of(groups, balances);
+  std::erase_if(groups, [&](const GroupCount& group) {
+    const Node& master = *group.master;
+    return has_balancers ? !balances(group)
+                         : master.make != Node::Make::kCobnut || !master.is_voter();
+  });
+  const Node& myself = bus.myself();
+  std::vector<const Node*> backed, voters;
+  for (const GroupCount& group : groups) {
+    if (!needs_backed_takers(bus) || is_backed(bus, group)) backed.push_back(group.master);
+    if (group.master->is_voter()) voters.push_back(group.master);
   }
-  return balancers.empty() ? others : balancers;
+  const bool must_give = myself.shows(scaling_flag::kLeaves) || group_to_dissolve(bus) == &myself;
+  return backed.empty() && must_give && !myself.shows(scaling_flag::kBacked) ? voters : backed;
 }
 
 bool Balance::is_moving(const BusContext& bus) const {
+  const SlotRecord& record = bus.ownership.record;
+  if (bus.copy.is_outdated) return false;
   return bus.replication.moves_active > 0 || bus.since(began_ms_) < kMoveShowsMs ||
-         !bus.slots.moves().empty();
+         !bus.slots.moves().empty() || record.given.any() || !record.arrived.empty();
+}
+
+// A group that lacks a backup gets some time to find one.
+const Node* Balance::emptying_master(const BusContext& bus) {
+  if (const Node* const leaver = first_leaver(bus)) return leaver;
+  const Node* const master = group_to_dissolve(bus);
+  if (master == nullptr || !bus.members.failing().empty()) whole_ms_ = bus.now_ms;
+  return bus.since(whole_ms_) >= kRegroupMs ? master : nullptr;
 }
 
 void Balance::review_move(BusContext& bus) {
@@ -115,8 +151,11 @@ void Balance::tick(BusContext& bus) {
   if (is_moving(bus)) return;
   if (began_ms_ != kNever) return review_move(bus);
   const Node& myself = bus.myself();
-  if (!myself.is_voter() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) return;
-  const Gift gift = next_gift(bus);
+  if (!myself.is_voter() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) {
+    whole_ms_ = bus.now_ms;
+    return;
+  }
+  const Gift gift = next_gift(bus, emptying_master(bus));
   const bool waits = gift.taker != nullptr && !bus.members.failing().empty();
   if (!std::exchange(waits_for_failing_node_, waits) && waits)
     bus.warn("No slots move while node " + bus.members.failing().front()->label() +

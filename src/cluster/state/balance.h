@@ -1,5 +1,5 @@
-// Decides when this master gives slots away, and to whom: because it has the most, or because it
-// leaves. The bus thread.
+// Decides when this master gives slots away, and to whom: because it has the most, because it
+// leaves, or because its group cannot get its backups. The bus thread.
 //
 // Each master works out the same next move from its table, and only the giver acts. A node shows in
 // its header that it takes part in a move, and then no other move begins.
@@ -11,7 +11,7 @@
 
 namespace cobnut::cluster {
 
-// The masters that get the slots of a leaving one.
+// The masters that may get slots of this one.
 std::vector<const Node*> takers_of_slots(const BusContext& bus);
 
 class Balance {
@@ -21,11 +21,13 @@ class Balance {
   bool is_moving(const BusContext& bus) const;
 
  private:
+  const Node* emptying_master(const BusContext& bus);
   void review_move(BusContext& bus);
 
   int64_t began_ms_ = kNever;  // of the move that this rule has begun; kNever: it is over
   uint16_t slots_before_ = 0;
   int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after moves that have failed
+  int64_t whole_ms_ = kNever;                   // when no group last had to be dissolved
   bool waits_for_failing_node_ = false;
 };
 

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "cluster/backups/copy_state.h"
+#include "cluster/ownership/ownership_state.h"
 #include "cluster/state/members.h"
 #include "cluster/state/slot_table.h"
 
@@ -34,6 +35,7 @@ struct BusContext {
   LinkId last_link = 0;
   uint64_t current_epoch = 0, last_vote_epoch = 0;
   CopyState copy;
+  OwnershipState ownership;
   std::map<NodeId, WitnessedGroup> witnessed;  // by the ids of groups; at most kNodesMax
   BusMessageCounts sent{}, received{};
 
@@ -46,6 +48,7 @@ struct BusContext {
   // The replica that has replaced this master without taking all of its slots, and when.
   NodeId successor;
   int64_t replaced_ms = kNever;
+  int64_t moved_ms = kNever;  // when a slot migration of this group may last have run
   bool is_down = true;
   bool can_save = true;
   bool has_learned_ip = false;  // since the start

@@ -4,7 +4,7 @@
 
 namespace cobnut::cluster {
 
-bool Duties::update(BusContext& bus) {
+bool Duties::update_role(BusContext& bus) {
   const Node* master = bus.myself().master;
   const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
   NodeAddress address = master != nullptr ? master->address : NodeAddress();
@@ -18,12 +18,17 @@ bool Duties::update(BusContext& bus) {
     role = {master == nullptr, address.ip, address.port, drops_keys};
     role->master_id = id;
   }
-  if (is_new || slots_version_ != bus.slots.version()) update_slots(bus);
+  has_new_role_ |= is_new;
   return is_new;
 }
 
 void Duties::update_slots(BusContext& bus) {
+  const OwnershipState& ownership = bus.ownership;
+  if (!std::exchange(has_new_role_, false) && slots_version_ == bus.slots.version() &&
+      record_version_ == ownership.version)
+    return;
   slots_version_ = bus.slots.version();
+  record_version_ = ownership.version;
   const Node& myself = bus.myself();
   std::vector<SlotState> roles(kSlots, SlotState::kElsewhere);
   const SlotState own_role = myself.is_master() ? SlotState::kServed : SlotState::kOfMaster;
@@ -33,6 +38,9 @@ void Duties::update_slots(BusContext& bus) {
     if (move.is_importing != is_ours)
       roles[slot] = is_ours ? SlotState::kMigrating : SlotState::kImporting;
   }
+  for_each_slot(ownership.record.gone | slots_in(ownership.unknown_targets), [&](uint16_t slot) {
+    if (is_owned(roles[slot])) roles[slot] = SlotState::kElsewhere;
+  });
 
   std::vector<uint16_t> dirty;
   for (const uint16_t slot : std::exchange(bus.lost_slots, {})) {

@@ -12,15 +12,15 @@ namespace cobnut::cluster {
 class Duties {
  public:
   // After each change. True: this node has another master than before, or none any more.
-  bool update(BusContext& bus);
+  bool update_role(BusContext& bus);
+  void update_slots(BusContext& bus);  // after that
 
  private:
-  void update_slots(BusContext& bus);
-
   std::string master_id_;  // empty: this node is a master
   NodeAddress master_address_;
   std::vector<SlotState> roles_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
-  uint64_t slots_version_ = 0;
+  uint64_t slots_version_ = 0, record_version_ = 0;
+  bool has_new_role_ = false;
 };
 
 }  // namespace cobnut::cluster

@@ -30,6 +30,16 @@ std::vector<GroupCount> balancing_groups(const BusContext& bus) {
   return groups;
 }
 
+bool needs_backed_takers(const BusContext& bus) {
+  return bus.settings.backup_count > 0 && bus.settings.keeps(Safeguard::kBackedTakers);
+}
+
+// A master of an older version does not show the flag.
+bool is_backed(const BusContext& bus, const GroupCount& group) {
+  return group.copies > bus.settings.backup_count &&
+         (group.master->shows(scaling_flag::kBacked) || group.master->predates_records());
+}
+
 bool knows_all_roles(const BusContext& bus) {
   return std::ranges::all_of(bus.members.others(), [&](const auto& node) {
     if (bus.since(node->added_ms) < kArrivalMs) return false;

@@ -8,6 +8,10 @@
 
 namespace cobnut::cluster {
 
+constexpr int64_t kVotersToKeep = 3;  // fewer cannot replace a dead master
+// After a failover or a restart, a group gets this long to become whole by itself.
+constexpr int64_t kRegroupMs = 5000;
+
 struct GroupCount {
   Node* master;
   int64_t copies;  // the master, and its replicas that neither fail nor leave
@@ -17,6 +21,10 @@ struct GroupCount {
 std::vector<GroupCount> staying_groups(const BusContext& bus);
 // Those of them whose master balances.
 std::vector<GroupCount> balancing_groups(const BusContext& bus);
+
+// Whether only groups with all their backups get slots.
+bool needs_backed_takers(const BusContext& bus);
+bool is_backed(const BusContext& bus, const GroupCount& group);
 
 // No node has come lately, and each has told its role or is failing. Then nodes that decide at the
 // same time have the same facts.

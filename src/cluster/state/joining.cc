@@ -1,13 +1,13 @@
 #include "cluster/state/joining.h"
 
+#include "cluster/backups/group.h"
 #include "cluster/state/groups.h"
 #include "cluster/state/roles.h"
 
 namespace cobnut::cluster {
 namespace {
 
-// After a failover or a restart, a group gets this long to become whole by itself.
-constexpr int64_t kLackMs = 5000;
+using Groups = std::vector<GroupCount>;
 
 struct Placement {
   Node* node = nullptr;  // nullptr: there is none
@@ -18,47 +18,89 @@ int64_t wanted_copies(const BusContext& bus) {
   return 1 + bus.settings.backup_count + bus.settings.async_backup_count;
 }
 
-bool is_spare(const GroupCount& group) {
-  return !group.master->is_voter() && group.copies == 1 &&
-         !group.master->shows(scaling_flag::kMoves);
+// The group has no slots, and none are on their way.
+bool is_idle(const GroupCount& group) {
+  return !group.master->is_voter() && !group.master->shows(scaling_flag::kMoves);
 }
 
-// The smallest group with too few copies. Those with slots come first. nullptr: there is none.
-Node* lacking_master(const BusContext& bus, const std::vector<GroupCount>& groups) {
+bool is_spare(const GroupCount& group) { return is_idle(group) && group.copies == 1; }
+
+// The nodes that a new group could get. It is negative if the groups with slots lack nodes.
+int64_t free_nodes(const BusContext& bus, const Groups& groups) {
+  int64_t count = 0;
+  for (const GroupCount& group : groups) {
+    const int64_t surplus = group.copies - wanted_copies(bus);
+    if (is_idle(group) && surplus < 0) {
+      count += group.copies;
+    } else if (surplus < 0 || bus.settings.allows_replica_migration) {
+      count += surplus;
+    }
+  }
+  return count;
+}
+
+// With backups, a group begins only if it can become whole. Otherwise its nodes wait as replicas,
+// unless they could never leave those groups again.
+bool may_begin_group(const BusContext& bus, const Groups& groups) {
+  return !needs_backed_takers(bus) || !bus.settings.allows_replica_migration ||
+         free_nodes(bus, groups) >= wanted_copies(bus);
+}
+
+// The smallest group with slots. nullptr: there is none.
+Node* smallest_voter(const Groups& groups) {
+  const GroupCount* best = nullptr;
+  for (const GroupCount& group : groups)
+    if (group.master->is_voter() && (best == nullptr || group.copies < best->copies)) best = &group;
+  return best != nullptr ? best->master : nullptr;
+}
+
+// The smallest group with too few copies. Those with slots come first, and an empty master on its
+// own comes last. nullptr: there is none.
+Node* lacking_master(const BusContext& bus, const Groups& groups) {
   const auto rank = [](const GroupCount& group) {
-    return std::pair(!group.master->is_voter(), group.copies);
+    return std::tuple(!group.master->is_voter(), is_spare(group), group.copies);
   };
+  const bool may_begin = may_begin_group(bus, groups);
   const GroupCount* best = nullptr;
   for (const GroupCount& group : groups) {
-    if (is_spare(group) || group.copies >= wanted_copies(bus)) continue;
+    if (group.copies >= wanted_copies(bus) || (is_idle(group) && !may_begin)) continue;
     if (best == nullptr || rank(group) < rank(*best)) best = &group;
   }
   return best != nullptr ? best->master : nullptr;
 }
 
 // If all groups are whole, the first empty master begins a new one.
-Placement place_spare(const BusContext& bus, const std::vector<GroupCount>& groups) {
+Placement place_spare(const BusContext& bus, const Groups& groups) {
   if (wanted_copies(bus) == 1) return {};
   Node* master = lacking_master(bus, groups);
-  for (const GroupCount& group : groups) {
-    if (!is_spare(group)) continue;
-    if (master != nullptr) return {group.master, master};
-    master = group.master;
-  }
+  if (master == nullptr) master = smallest_voter(groups);
+  for (const GroupCount& group : groups)
+    if (master != nullptr && is_spare(group) && group.master != master)
+      return {group.master, master};
   return {};
 }
 
-// The smallest id in the largest group, if that has too many.
-bool is_first_surplus(const BusContext& bus, const std::vector<GroupCount>& groups) {
+// The master that this replica should follow in place of its own. nullptr: it stays. The smallest
+// id goes first, from a group that cannot become whole, or else from the largest if that has too
+// many.
+Node* better_master(const BusContext& bus, const Groups& groups) {
   const Node& myself = bus.myself();
-  const auto largest = std::ranges::max_element(groups, {}, &GroupCount::copies);
-  if (largest == groups.end() || largest->master != myself.master ||
-      largest->copies <= wanted_copies(bus) || !bus.settings.allows_replica_migration)
-    return false;
-  return std::ranges::none_of(bus.members.others(), [&](const auto& node) {
+  const auto own = std::ranges::find(groups, myself.master, &GroupCount::master);
+  const auto goes_before = [&](const auto& node) {
     return node->master == myself.master && node->shows(scaling_flag::kBalances) &&
            !node->is_failing() && node->id < myself.id;
-  });
+  };
+  if (own == groups.end() || !bus.settings.allows_replica_migration ||
+      std::ranges::any_of(bus.members.others(), goes_before))
+    return nullptr;
+  if (is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups))
+    return smallest_voter(groups);
+  const bool has_surplus = own == std::ranges::max_element(groups, {}, &GroupCount::copies) &&
+                           own->copies > wanted_copies(bus);
+  if (!has_surplus) return nullptr;
+  Groups takers = groups;
+  if (!needs_backed_takers(bus)) std::erase_if(takers, is_spare);  // it gets slots as it is
+  return lacking_master(bus, takers);
 }
 
 // While a master is failing, nobody knows which of its replicas will remain one.
@@ -73,22 +115,40 @@ bool has_node_to_place(const BusContext& bus) {
   return place_spare(bus, balancing_groups(bus)).node != nullptr;
 }
 
+const Node* group_to_dissolve(const BusContext& bus) {
+  if (!needs_backed_takers(bus)) return nullptr;
+  const Groups groups = balancing_groups(bus);
+  const Node* chosen = nullptr;
+  int64_t voters = 0;
+  for (const GroupCount& group : groups) {
+    if (!group.master->is_voter()) continue;
+    voters++;
+    if (group.copies > bus.settings.backup_count) continue;
+    if (chosen == nullptr || group.master->slot_count < chosen->slot_count) chosen = group.master;
+  }
+  const auto lends = [&](const GroupCount& group) {
+    return group.copies > wanted_copies(bus) && bus.settings.allows_replica_migration;
+  };
+  return voters > kVotersToKeep && std::ranges::none_of(groups, lends) ? chosen : nullptr;
+}
+
 void Joining::tick(BusContext& bus) {
   if (!bus.myself().shows(scaling_flag::kBalances) || bus.myself().is_voter() ||
       !may_pick_roles(bus))
     return lacking_.reset();
-  const std::vector<GroupCount> groups = balancing_groups(bus);
+  const Groups groups = balancing_groups(bus);
   const Placement next = place_spare(bus, groups);
-  const bool lends = next.node == nullptr && is_first_surplus(bus, groups);
-  Node* const lacking = lends ? lacking_master(bus, groups) : nullptr;
-  if (next.node == &bus.myself()) return fill(bus, *next.master);
-  if (lacking == nullptr) return lacking_.reset();
-  if (std::exchange(lacking_, lacking->id) != lacking->id) lacks_since_ms_ = bus.now_ms;
-  if (bus.since(lacks_since_ms_) >= kLackMs) fill(bus, *lacking);
+  // An earlier master of this group is about to follow this one.
+  if (next.node == &bus.myself() && may_end_group(bus) && !is_in_own_group(bus, *next.master))
+    return fill(bus, *next.master);
+  Node* const better = next.node == nullptr ? better_master(bus, groups) : nullptr;
+  if (better == nullptr) return lacking_.reset();
+  if (std::exchange(lacking_, better->id) != better->id) lacks_since_ms_ = bus.now_ms;
+  if (bus.since(lacks_since_ms_) >= kRegroupMs && may_leave_group(bus)) fill(bus, *better);
 }
 
 void Joining::fill(BusContext& bus, Node& master) {
-  bus.note("The group of " + master.label() + " lacks a copy");
+  bus.note("This node joins the group of " + master.label());
   lacking_.reset();
   follow(bus, master);
 }

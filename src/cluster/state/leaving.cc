@@ -1,5 +1,6 @@
 #include "cluster/state/leaving.h"
 
+#include "cluster/backups/group.h"
 #include "cluster/state/balance.h"
 #include "cluster/state/groups.h"
 #include "cluster/state/handover.h"
@@ -10,31 +11,33 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kVotersToKeep = 3;  // fewer cannot replace a dead master
 // The news of its last slots must reach all nodes before the first of them forgets the node.
 constexpr int64_t kFarewellMs = 1000;
 constexpr int64_t kLeftBanSecondsMin = 10;  // without a ban, gossip would bring the node back
 
 // Empty: the others may forget this node. A failing node would miss that, and would bring the id
 // back by gossip.
-Bytes obstacle_to_leaving(const BusContext& bus) {
+Bytes obstacle_to_leaving(BusContext& bus) {
   const Node& myself = bus.myself();
   const auto follows = [&](const auto& node) { return node->master == &myself; };
   if (!bus.members.failing().empty()) return "another node is failing";
   if (myself.is_voter() || myself.shows(scaling_flag::kMoves)) return "it has slots";
-  if (myself.is_master() && bus.replication.has_keys) return "it has keys";
+  if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
+  if (myself.is_master() && !may_end_group(bus)) return "slots may be on their way to it";
   if (std::ranges::any_of(bus.members.others(), follows)) return "it has replicas";
+  if (!may_leave_group(bus, Safeguard::kReleaseBeforeLeave))
+    return "its master has not taken it off the roster";
   return {};
 }
 
 void leave_empty_master(BusContext& bus) {
   const Node* master = bus.myself().master;
   if (master == nullptr || !master->is_master() || master->is_voter() ||
-      !master->shows(scaling_flag::kLeaves))
+      !master->shows(scaling_flag::kLeaves) || master->shows(scaling_flag::kMoves))
     return;
   std::vector<GroupCount> groups = staying_groups(bus);
   std::erase_if(groups, [](const GroupCount& group) { return !group.master->is_voter(); });
-  if (!groups.empty())
+  if (!groups.empty() && may_leave_group(bus))
     follow(bus, *std::ranges::min_element(groups, {}, &GroupCount::copies)->master);
 }
 
@@ -43,13 +46,23 @@ void leave_empty_master(BusContext& bus) {
 Status begin_leaving(BusContext& bus) {
   Node& myself = bus.myself();
   if (myself.shows(scaling_flag::kLeaves)) return Ok{};
-  const uint8_t before = std::exchange(myself.scaling_flags, scaling_flag::kLeaves);
+  const uint8_t before = myself.scaling_flags;
+  myself.scaling_flags = (before & scaling_flag::kBacked) | scaling_flag::kLeaves;
   if (myself.is_voter() && takers_of_slots(bus).empty() && best_heir(bus) == nullptr) {
     myself.scaling_flags = before;
     return Error{"No other master or replica can take the slots of this node"};
   }
   bus.note("This node leaves its cluster");
   bus.announces = true;
+  return Ok{};
+}
+
+Status call_off_leaving(BusContext& bus) {
+  if (!bus.myself().shows(scaling_flag::kLeaves)) return Error{"This node is not leaving"};
+  if (bus.myself().shows(scaling_flag::kHasLeft))
+    return Error{"It is too late: the other nodes are forgetting this one"};
+  bus.note("This node stays in its cluster");
+  bus.show(scaling_flag::kLeaves, false);
   return Ok{};
 }
 
@@ -73,6 +86,7 @@ bool Leaving::advance(BusContext& bus) {
     left_ms_ = bus.now_ms;
     return false;
   }
+  may_leave_group(bus, Safeguard::kReleaseBeforeLeave);  // so that its master does not take it back
   bool is_forgotten = true;
   for (const auto& node : bus.members.others()) {
     if (node->is_failing() || node->answered_ping_ms > left_ms_) continue;

@@ -10,6 +10,7 @@ namespace cobnut::cluster {
 // -- the node that leaves
 // An error: no node could take its slots.
 Status begin_leaving(BusContext& bus);
+Status call_off_leaving(BusContext& bus);
 // Whether a replica should take over, in place of other masters.
 bool leaves_by_handover(const BusContext& bus);
 

@@ -82,6 +82,7 @@ void adopt_link(BusContext& bus, LinkId link, Node& node) {
   close_link(bus, node.inbound);
   bus.links.at(link).node = &node;
   node.inbound = link;
+  node.called_ms = bus.now_ms;
   node.knows_us = true;
   if (node.outbound == 0) bus.tick_at(bus.now_ms + 1);
 }

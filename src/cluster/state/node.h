@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "cluster/bus_step.h"
@@ -37,9 +38,11 @@ struct Node {
   bool knows_us = false;          // it has opened a link to this node at some time
   bool takes_extensions = false;  // also those that Redis 7.0 warns of
   bool lacks_data = false;
+  bool syncs = false;  // it receives or loads a snapshot
   enum class Make : uint8_t { kUnknown, kCobnut, kOther } make = Make::kUnknown;  // until heard
   uint8_t scaling_flags = 0;
-  Node* master = nullptr;  // nullptr: it is a master, or its master is not known
+  std::optional<uint8_t> backup_count;  // its option, if it tells that
+  Node* master = nullptr;               // nullptr: it is a master, or its master is not known
 
   LinkId outbound = 0, inbound = 0;   // 0: none
   int64_t awaited_ms = kNever;        // since then it owes a PONG, on whichever link
@@ -48,6 +51,7 @@ struct Node {
   int64_t pong_ms = kNever;           // its last PONG, to this node or to one that gossips
   int64_t heard_ms = kNever;          // its last byte
   int64_t dialed_ms = kNever;         // the last attempt to open `outbound`
+  int64_t called_ms = kNever;         // its first message on `inbound`
   std::map<const Node*, int64_t> reports;  // which masters cannot reach it, and when they said so
   NodeAddress address;
 
@@ -61,6 +65,9 @@ struct Node {
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }
   bool shows(uint8_t any_of) const { return (scaling_flags & any_of) != 0; }
+  // Whether it keeps a SlotRecord, and whether it is known as a Cobnut node that does not.
+  bool keeps_records() const { return backup_count.has_value(); }
+  bool predates_records() const { return make == Make::kCobnut && !keeps_records(); }
   bool is_master() const { return has(node_flag::kMaster); }
   bool is_voter() const { return slot_count > 0; }  // only masters have slots
   bool is_failed() const { return has(node_flag::kFailed); }

@@ -2,11 +2,10 @@
 
 #include <arpa/inet.h>
 
-#include <bitset>
-
 #include "base/numbers.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cluster/ownership/slot_changes.h"
 #include "cluster/state/leaving.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/roles.h"
@@ -22,6 +21,11 @@ constexpr size_t kEchoedBytesMax = 128;
 Outcome done() { return std::string("OK"); }
 std::string echoed(Bytes text) { return printable(text, kEchoedBytesMax); }
 Error unknown_node(Bytes id) { return {"Unknown node " + echoed(id)}; }
+// Its successor would know nothing of the order.
+Error awaits_election() { return {"This master may lack keys, and waits for an election"}; }
+Error still_moving(uint16_t slot) {
+  return {"The atomic migration of hash slot " + to_text(slot) + " has not ended yet"};
+}
 
 // The usual spelling of an IP. Empty: the text is none.
 std::string canonical_ip(const std::string& text) {
@@ -37,27 +41,38 @@ std::string canonical_ip(const std::string& text) {
 
 bool is_port(int64_t number) { return number > 0 && number <= UINT16_MAX; }
 
+// An operator's word replaces what the record says of these slots.
+void assign_slots(BusContext& bus, const SlotSet& slots, Node* owner) {
+  SlotSet lost;
+  for_each_slot(slots, [&](uint16_t slot) {
+    lost[slot] = bus.slots.owner(slot) == &bus.myself();
+    const bool is_disowned = owner == &bus.myself() && bus.slots.is_released(slot);
+    if (bus.slots.owner(slot) != owner || is_disowned) bus.slots.assign(slot, owner);
+  });
+  if (!bus.myself().is_master()) return;
+  owner == &bus.myself() ? record_gain(bus, slots) : record_loss(bus, lost);
+}
+
 // `owner` is this node or nullptr. Like BUMPEPOCH, this is not announced before the next heartbeat:
 // `redis-cli --cluster fix` takes a slot so, and only then protects the old owner's keys.
 Outcome assign_ranges(BusContext& bus, const std::vector<SlotRange>& ranges, Node* owner) {
-  std::bitset<kSlots> named;
+  SlotSet named;
   for (const SlotRange& range : ranges) {
     for (uint32_t slot = range.first; slot <= range.last; slot++) {
       if ((bus.slots.owner(slot) == nullptr) == (owner == nullptr))
         return Error{"Slot " + to_text(slot) +
                      (owner != nullptr ? " is already busy" : " is already unassigned")};
+      if (owner != nullptr && bus.ownership.record.given[slot]) return still_moving(slot);
       if (named[slot]) return Error{"Slot " + to_text(slot) + " specified multiple times"};
       named[slot] = true;
     }
   }
   if (owner != nullptr && !owner->is_master())
     return Error{"Please use ADDSLOTS only with masters."};
-  for (const SlotRange& range : ranges) {
-    for (uint32_t slot = range.first; slot <= range.last; slot++) {
-      if (bus.slots.is_importing(slot)) bus.slots.end_move(slot);
-      bus.slots.assign(slot, owner);
-    }
-  }
+  for_each_slot(named, [&](uint16_t slot) {
+    if (bus.slots.is_importing(slot)) bus.slots.end_move(slot);
+  });
+  assign_slots(bus, named, owner);
   return done();
 }
 
@@ -69,6 +84,8 @@ Outcome open_slot(BusContext& bus, const order::SetSlot& set, bool is_importing)
   Node* other = bus.members.find(set.id);
   if (other == nullptr) return Error{"I don't know about node " + echoed(set.id)};
   if (!other->is_master()) return Error{"Target node is not a master"};
+  if (slots_in(bus.ownership.record.arrived)[set.slot] || bus.ownership.record.given[set.slot])
+    return still_moving(set.slot);
   bus.slots.begin_move(set.slot, {other, is_importing});
   return done();
 }
@@ -78,41 +95,19 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
   Node* node = bus.members.find(set.id);
   if (node == nullptr) return unknown_node(set.id);
   if (!node->is_master()) return Error{"Target node is not a master"};
+  if (node == &myself && bus.ownership.record.given[set.slot]) return still_moving(set.slot);
   const bool leaves = node != &myself && bus.slots.owner(set.slot) == &myself;
   if (leaves && set.has_keys)
     return Error{"Can't assign hashslot " + to_text(set.slot) +
                  " to a different node while I still hold keys for this hash slot."};
   const bool arrives = node == &myself && bus.slots.is_importing(set.slot);
   if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys)) bus.slots.end_move(set.slot);
-  if (bus.slots.owner(set.slot) != node) bus.slots.assign(set.slot, node);
+  assign_slots(bus, SlotSet().set(set.slot), node);
   if (leaves && myself.slot_count == 0) follow_last_slot(bus, *node);
   if (arrives) {
+    take_slots(bus, SlotSet().set(set.slot), std::nullopt);
     bump_epoch(bus);
-    bus.announces = true;
   }
-  return done();
-}
-
-// The epoch is always a new one, because the source may have that of this node too.
-Outcome take_moved_slots(BusContext& bus, const order::TakeSlots& take) {
-  Node& myself = bus.myself();
-  if (!myself.is_master()) return Error{"This node is no master"};
-  std::vector<uint16_t> slots;
-  for (const SlotRange& range : take.ranges) {
-    for (uint16_t slot = range.first; slot <= range.last; slot++) {
-      const Node* owner = bus.slots.owner(slot);
-      if (owner == &myself) continue;
-      if (owner != nullptr && owner->id.bytes() != take.source)
-        return Error{"Slots are no longer owned by source node"};
-      slots.push_back(slot);
-    }
-  }
-  for (const uint16_t slot : slots) {
-    bus.slots.end_move(slot);
-    bus.slots.assign(slot, &myself);
-  }
-  if (!slots.empty()) myself.config_epoch = ++bus.current_epoch;
-  bus.announces = true;
   return done();
 }
 
@@ -175,8 +170,8 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Leave&) const {
-    const Status begun = begin_leaving(bus);
+  Outcome operator()(const order::Leave& leave) const {
+    const Status begun = leave.is_called_off ? call_off_leaving(bus) : begin_leaving(bus);
     return begun.ok() ? done() : Error{begun.error()};
   }
 
@@ -187,6 +182,7 @@ struct Clerk {
     make_master(bus, myself);
     manual.end(bus);
     bus.slots.hand_over(myself, nullptr);
+    forget_slots(bus);
     while (!bus.members.others().empty()) remove_node(bus, *bus.members.others().back());
     bus.members.end_bans(kForever);
     if (reset.is_hard) {
@@ -201,6 +197,7 @@ struct Clerk {
   }
 
   Outcome operator()(const order::AddSlots& add) const {
+    if (bus.copy.is_deposed() && myself.is_voter()) return awaits_election();
     return assign_ranges(bus, add.ranges, &myself);
   }
 
@@ -211,21 +208,38 @@ struct Clerk {
   Outcome operator()(const order::FlushSlots& flush) const {
     if (flush.has_keys) return Error{"DB must be empty to perform CLUSTER FLUSHSLOTS."};
     bus.slots.hand_over(myself, nullptr);
+    forget_slots(bus);
     return done();
   }
 
   Outcome operator()(const order::SetSlot& set) const {
     using How = order::SetSlot::How;
     if (!myself.is_master()) return Error{"Please use SETSLOT only with masters."};
-    if (set.how == How::kMigrating && bus.copy.is_deposed())
-      return Error{"This master may lack keys, and waits for an election"};
+    const bool is_news_of_others = set.how == How::kNode && set.id != myself.id.bytes() &&
+                                   bus.slots.owner(set.slot) != &myself;
+    if (bus.copy.is_deposed() && !is_news_of_others) return awaits_election();
+    for (SlotsByPeer* unknown : {&bus.ownership.unknown_targets, &bus.ownership.unknown_sources}) {
+      if (!slots_in(*unknown)[set.slot]) continue;
+      remove_slots(*unknown, SlotSet().set(set.slot));
+      bus.ownership.changed();
+    }
     if (set.how == How::kNode) return give_slot(bus, set);
     if (set.how != How::kStable) return open_slot(bus, set, set.how == How::kImporting);
     bus.slots.end_move(set.slot);
     return done();
   }
 
-  Outcome operator()(const order::TakeSlots& take) const { return take_moved_slots(bus, take); }
+  Outcome operator()(const order::MoveSlots& move) const {
+    using Step = order::MoveSlots::Step;
+    if (!myself.is_master()) return Error{"This node is no master"};
+    const SlotSet slots = slots_in(move.ranges);
+    const std::optional<NodeId> source =
+        move.source_group.empty() ? std::nullopt : std::optional(NodeId(move.source_group));
+    if (move.step == Step::kGive) give_slots(bus, slots);
+    if (move.step == Step::kTake) take_slots(bus, slots, source);
+    if (move.step == Step::kSettle) settle_slots(bus, slots);
+    return done();
+  }
 
   Outcome operator()(const order::BumpEpoch&) const {
     const char* word = bump_epoch(bus) ? "BUMPED " : "STILL ";
@@ -255,7 +269,7 @@ action::Answer carry_out(BusContext& bus, Election& election, ManualFailover& ma
   if (!outcome) return {order.ticket, true, "ERR " + outcome.error()};
   // A reshard sends SETSLOT to every master, and most have heard the news from the target by then.
   const bool is_old_news = std::holds_alternative<cluster_order::SetSlot>(order.order) &&
-                           slots_version == bus.slots.version();
+                           slots_version == bus.slots.version() && !bus.ownership.needs_write;
   if (!is_old_news || !bus.can_save) bus.changed();
   return {order.ticket, false, *outcome};
 }

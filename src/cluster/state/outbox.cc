@@ -105,7 +105,9 @@ BusMessage own_message(BusContext& bus, MessageType type, Bytes data) {
                                             (is_heartbeat(type) ? message_flag::kExtensions : 0)),
       .is_down = bus.is_down,
       .lacks_data = myself.is_master() ? myself.lacks_data : !bus.replication.has_keys,
+      .syncs = bus.replication.syncs,
       .scaling_flags = myself.scaling_flags,
+      .backup_count = myself.backup_count,
       .data = data};
 }
 

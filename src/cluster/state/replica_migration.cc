@@ -2,6 +2,7 @@
 
 #include <unordered_map>
 
+#include "cluster/backups/group.h"
 #include "cluster/state/roles.h"
 
 namespace cobnut::cluster {
@@ -46,7 +47,7 @@ void ReplicaMigration::review(BusContext& bus) {
   }
   for (const auto& [id, since_ms] : orphans_) {
     if (bus.since(since_ms) < kOrphanMs) continue;
-    if (!is_chosen(bus, counts)) return;
+    if (!is_chosen(bus, counts) || !may_leave_group(bus)) return;
     Node& orphan = *bus.members.find(id.bytes());
     bus.note("Master " + orphan.label() + " has no working replica");
     return follow(bus, orphan);

@@ -1,6 +1,7 @@
 #include "cluster/state/roles.h"
 
 #include "base/assert.h"
+#include "cluster/backups/group.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -51,8 +52,17 @@ void take_over(BusContext& bus, uint64_t epoch) {
            std::to_string(epoch));
   make_master(bus, myself);
   myself.config_epoch = epoch;
+  bus.last_vote_epoch =
+      std::max(bus.last_vote_epoch, epoch);  // its old master may have voted in it
   bus.slots.hand_over(old_master, &myself);
   bus.announces = true;
+}
+
+// A replica's data stay good. So it can replace a winner that dies before their link is up.
+void follow_successor(BusContext& bus, Node& successor) {
+  const int64_t synced_ms = bus.myself().is_master() ? kNever : bus.synced_ms;
+  follow(bus, successor);
+  bus.synced_before_failover_ms = synced_ms;
 }
 
 void follow_last_slot(BusContext& bus, Node& taker) {
@@ -62,16 +72,13 @@ void follow_last_slot(BusContext& bus, Node& taker) {
   // back.
   Node* const successor = bus.members.find(bus.successor.bytes());
   if (myself.is_master() && successor != nullptr && successor->is_voter() &&
+      bus.ownership.record.given.none() &&
       bus.since(bus.replaced_ms) < kRejoinTimeouts * bus.timeout_ms())
     return follow(bus, *successor);
-  if (taker.group == myself.head().group) {
-    // A replica's data stay good. So it can replace a winner that dies before their link is up.
-    const int64_t synced_ms = myself.is_master() ? kNever : bus.synced_ms;
-    follow(bus, taker);
-    bus.synced_before_failover_ms = synced_ms;
-    return;
-  }
-  if (may_leave && !myself.is_master()) return follow(bus, taker);
+  if (taker.group == myself.head().group) return follow_successor(bus, taker);
+  // A copy goes when its master does. The claim may be stale, and then the group needs its data.
+  const bool is_copy = bus.copy.is_ruled && bus.settings.keeps(Safeguard::kHeldSlots);
+  if (may_leave && !myself.is_master() && !is_copy) return follow(bus, taker);
   if (!myself.is_master()) return;
   bus.note("The last slot went to " + taker.label() + ". I am now an empty primary");
   if (may_leave) bus.next_master = taker.id;
@@ -81,11 +88,23 @@ void follow_last_slot(BusContext& bus, Node& taker) {
 void follow_when_empty(BusContext& bus) {
   if (!bus.next_master) return;
   Node* master = bus.members.find(bus.next_master->bytes());
-  if (master == nullptr || bus.myself().is_voter() || !bus.slots.moves().empty()) {
+  const bool is_void = is_left_behind(bus);
+  if (master == nullptr || bus.myself().is_voter() || (!bus.slots.moves().empty() && !is_void)) {
     bus.next_master.reset();
-  } else if (!bus.replication.has_keys) {
+  } else if (is_void || (!bus.replication.has_keys && may_end_group(bus))) {
     follow(bus, *master);
   }
+}
+
+// A source stops claiming the slots that it has given. It needs this group to take or refuse them.
+bool may_end_group(const BusContext& bus) {
+  const SlotRecord& record = bus.ownership.record;
+  if (is_left_behind(bus) || (!bus.copy.is_ruled && record.is_empty())) return true;
+  const auto may_have_given = [&](const auto& node) {
+    return node->is_voter() && node->answered_ping_ms < bus.moved_ms;
+  };
+  return record.given.none() && bus.slots.released().none() && !bus.copy.is_deposed() &&
+         std::ranges::none_of(bus.members.others(), may_have_given);
 }
 
 void leave_chain(BusContext& bus) {

@@ -1,5 +1,7 @@
 #include "cluster/state/scaling.h"
 
+#include "cluster/backups/group.h"
+
 namespace cobnut::cluster {
 namespace {
 
@@ -16,7 +18,7 @@ std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
   if (const auto* found = std::get_if<input::LookedUp>(&input)) search_.take(bus, *found);
   if (const auto* connected = std::get_if<input::Connected>(&input)) search_.take(bus, *connected);
   if (const auto* closed = std::get_if<input::Closed>(&input)) search_.take(*closed);
-  if (std::holds_alternative<input::Stop>(input)) begin_stop(bus);
+  if (std::holds_alternative<input::Stop>(input)) stopping_.begin(bus, handover_);
   const auto* order = std::get_if<input::Order>(&input);
   if (order != nullptr && std::holds_alternative<cluster_order::Meet>(order->order))
     met_ms_ = bus.now_ms;
@@ -33,23 +35,29 @@ std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Recei
 std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
   const bool leaves = bus.myself().shows(scaling_flag::kLeaves);
   bus.show(scaling_flag::kBalances, balances(bus));
+  show_moves(bus);
   search_.tick(bus);
   let_others_leave(bus);
-  if (stops_until_ms_) {
-    advance_stop(bus);
+  if (stopping_.is_waiting()) {
+    stopping_.advance(bus, handover_);
   } else if (leaves && leaves_by_handover(bus)) {
     if (!balance_.is_moving(bus) && bus.members.failing().empty()) handover_.pursue(bus);
   } else {
     joining_.tick(bus);
     balance_.tick(bus);
   }
-  // Other nodes need not hear of each slot that an operator moves between nodes without seeds.
-  const bool takes_part = leaves || !bus.settings.seeds.empty();
-  bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
+  show_moves(bus);
+  if (!leaves) leaving_ = {};
   if (!leaves || !leaving_.advance(bus)) return std::nullopt;
   bus.myself().scaling_flags = 0;
   search_.stay_alone();
   return cluster_order::Reset{.is_hard = true};
+}
+
+// Other nodes need not hear of each slot that an operator moves between nodes without seeds.
+void Scaling::show_moves(BusContext& bus) const {
+  const bool takes_part = bus.myself().shows(scaling_flag::kLeaves) || !bus.settings.seeds.empty();
+  bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
 }
 
 // An empty master offers itself as a replica or for slots. It cannot while it has stray keys.
@@ -57,24 +65,8 @@ bool Scaling::balances(const BusContext& bus) const {
   const Node& myself = bus.myself();
   if (bus.settings.seeds.empty() || myself.shows(scaling_flag::kLeaves)) return false;
   if (myself.is_voter() || !myself.is_master() || balance_.is_moving(bus)) return true;
-  return !bus.replication.has_keys && bus.since(met_ms_) >= kOperatorsTurnMs;
-}
-
-void Scaling::begin_stop(BusContext& bus) {
-  const BusSettings& settings = bus.settings;
-  if ((settings.seeds.empty() && settings.backup_count == 0) || !handover_.pursue(bus)) {
-    bus.actions->may_stop = true;
-    return;
-  }
-  stops_until_ms_ = bus.now_ms + settings.manual_failover_timeout_ms;
-}
-
-void Scaling::advance_stop(BusContext& bus) {
-  if (bus.now_ms < *stops_until_ms_ && handover_.pursue(bus)) return;
-  if (bus.myself().is_voter())
-    bus.warn("No replica has taken over, so this node stops as a master");
-  stops_until_ms_.reset();
-  bus.actions->may_stop = true;
+  return (!bus.replication.has_keys || is_left_behind(bus)) &&
+         bus.since(met_ms_) >= kOperatorsTurnMs;
 }
 
 }  // namespace cobnut::cluster

@@ -4,10 +4,10 @@
 #pragma once
 
 #include "cluster/state/balance.h"
-#include "cluster/state/handover.h"
 #include "cluster/state/joining.h"
 #include "cluster/state/leaving.h"
 #include "cluster/state/seed_search.h"
+#include "cluster/state/stopping.h"
 
 namespace cobnut::cluster {
 
@@ -20,8 +20,7 @@ class Scaling {
  private:
   std::optional<ClusterOrder> receive(BusContext& bus, const input::Received& received);
   std::optional<ClusterOrder> tick(BusContext& bus);
-  void begin_stop(BusContext& bus);
-  void advance_stop(BusContext& bus);
+  void show_moves(BusContext& bus) const;
   bool balances(const BusContext& bus) const;
 
   SeedSearch search_;
@@ -29,8 +28,8 @@ class Scaling {
   Balance balance_;
   Leaving leaving_;
   Handover handover_;
-  int64_t met_ms_ = kNever;                // the last CLUSTER MEET
-  std::optional<int64_t> stops_until_ms_;  // so long a stop waits for the handover
+  Stopping stopping_;
+  int64_t met_ms_ = kNever;  // the last CLUSTER MEET
 };
 
 }  // namespace cobnut::cluster

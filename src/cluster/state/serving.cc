@@ -93,7 +93,8 @@ void Serving::yield_to_replicas(BusContext& bus) {
   bool is_unsure = false, has_heir = false;
   for (const auto& node : bus.members.others()) {
     if (!could_take_over(bus, *node)) continue;
-    is_unsure |= node->heard_ms == kNever;
+    is_unsure |=
+        node->heard_ms == kNever || (node->syncs && bus.settings.keeps(Safeguard::kLastCopy));
     has_heir |= node->offset > 0 && !node->lacks_data;
   }
   if (has_heir && yielded_ms_ == kNever) {

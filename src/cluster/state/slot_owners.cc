@@ -1,5 +1,7 @@
 #include "cluster/state/slot_owners.h"
 
+#include "cluster/backups/group.h"
+#include "cluster/ownership/slot_changes.h"
 #include "cluster/state/outbox.h"
 #include "cluster/state/roles.h"
 
@@ -22,13 +24,20 @@ bool has_replicas(const BusContext& bus) {
                              [](const auto& node) { return node->master != nullptr; });
 }
 
+// With backups, slots belong to a group, and its latest master has them all.
+bool owns_as_group(const BusContext& bus, const Node& master) {
+  const bool may_keep_records = master.keeps_records() || master.make == Node::Make::kUnknown;
+  return master.backup_count.value_or(0) > 0 ||
+         (may_keep_records && bus.copy.is_ruled && is_in_own_group(bus, master));
+}
+
 void after_loss(BusContext& bus, const Node& loser, Node& taker) {
   Node& myself = bus.myself();
   const bool is_failover = loser.group == taker.group;
   if (loser.slot_count == 0) {
     if (is_failover) bus.slots.redirect_moves(loser, &taker);
     if (&loser == &myself.head()) follow_last_slot(bus, taker);
-  } else if (is_failover && &loser == &myself) {
+  } else if (is_failover && &loser == &myself && !owns_as_group(bus, taker)) {
     // The replica did not know of all slots. Both are masters now, and a group has only one.
     myself.group = NodeId(bus.random_id());
     bus.successor = taker.id;
@@ -36,27 +45,66 @@ void after_loss(BusContext& bus, const Node& loser, Node& taker) {
   }
 }
 
+// A slot that is given away stays so until its taker has confirmed it. The keys stay until then.
+void lose_slots(BusContext& bus, const Node& taker, const SlotSet& slots) {
+  const SlotRecord& record = bus.ownership.record;
+  const SlotSet lost = slots & ~record.given & ~record.gone;
+  for_each_slot(slots, [&](uint16_t slot) { bus.slots.end_move(slot); });
+  for_each_slot(lost, [&](uint16_t slot) { bus.lost_slots.push_back(slot); });
+  if (taker.group != bus.myself().group || bus.myself().is_voter()) record_loss(bus, lost);
+}
+
+// Also in the slots that the later master does not claim. Its record tells it which of them it
+// holds.
+void replace_earlier_masters(BusContext& bus, Node& claimer) {
+  if (!owns_as_group(bus, claimer)) return;
+  for (const auto& entry : bus.members.all()) {
+    Node& earlier = *entry;
+    if (!earlier.is_master() || earlier.group != claimer.group ||
+        earlier.config_epoch >= claimer.config_epoch)
+      continue;
+    if (earlier.is_voter()) bus.changed();
+    bus.slots.hand_over(earlier, &claimer);
+    if (&earlier == &bus.myself().head()) follow_successor(bus, claimer);
+  }
+}
+
 void take_claim(BusContext& bus, Node& claimer, uint64_t epoch, Bytes map) {
   raise_epoch(bus, claimer, epoch);
+  if (epoch == claimer.config_epoch) replace_earlier_masters(bus, claimer);
   if (bus.slots.agrees(claimer, map)) return;
   if (claimer.slot_count == 0 && has_replicas(bus)) claimer.set(node_flag::kGetsReplicas, true);
   std::vector<const Node*> losers;
+  SlotSet own;
   for_each_slot(map, [&](uint16_t slot) {
     const Node* owner = bus.slots.owner(slot);
-    if (owner != nullptr && owner->config_epoch >= epoch && !bus.slots.is_released(slot)) return;
-    if (owner == &bus.myself()) {
-      bus.lost_slots.push_back(slot);
-      bus.slots.end_move(slot);
+    if (owner != nullptr && owner->config_epoch >= epoch) {
+      const bool is_successor = owner != &claimer && owner->group == claimer.group;
+      if (!bus.slots.is_released(slot) || is_successor) return;
     }
+    if (owner == &bus.myself() && defends(bus, slot, claimer)) {
+      bus.has_changed |= bus.ownership.rivals.insert(claimer.id).second;
+      return;
+    }
+    own[slot] = owner == &bus.myself();
     if (owner != nullptr && owner != &claimer) add_once(losers, owner);
     bus.slots.assign(slot, &claimer);
     bus.changed();
   });
+  if (own.any()) lose_slots(bus, claimer, own);
   if (epoch == claimer.config_epoch) {
     for (const uint16_t slot : bus.slots.slots_of(claimer))
       if (!has_slot(map, slot)) bus.slots.release(slot);
   }
   for (const Node* loser : losers) after_loss(bus, *loser, claimer);
+}
+
+// The sender of the UPDATE takes `owner` for the owner of a held slot, and goes by epochs.
+void note_rival(BusContext& bus, const Node& owner, const SlotsOfNode& update) {
+  if (!bus.myself().is_master() || update.config_epoch <= bus.myself().config_epoch) return;
+  for_each_slot(update.slots, [&](uint16_t slot) {
+    if (defends(bus, slot, owner)) bus.has_changed |= bus.ownership.rivals.insert(owner.id).second;
+  });
 }
 
 // Whether a master has sent this as a replica, before it won its slots.
@@ -78,6 +126,7 @@ void pass_slots_on(BusContext& bus, Node& sender, Node* master, const BusMessage
     bus.slots.assign(slot, is_passed ? master : nullptr);
     if (!is_passed || !is_ours) continue;
     bus.slots.end_move(slot);
+    record_gain(bus, SlotSet().set(slot));
     bump_epoch(bus);
   }
 }
@@ -93,11 +142,16 @@ void resign(BusContext& bus, const BusMessage& message) {
   broadcast(bus, resignation);
 }
 
-// Two masters with one epoch could claim one slot for ever. That with the smaller id moves on.
+// Two masters with one epoch could claim one slot for ever. That with the smaller id moves on. With
+// backups it must prove that it still leads. Within a group only one can, so both try.
 void resolve_collision(BusContext& bus, const Node& sender) {
   Node& myself = bus.myself();
-  if (!myself.is_master() || sender.config_epoch != myself.config_epoch || sender.id < myself.id)
+  if (!myself.is_master() || sender.config_epoch != myself.config_epoch) return;
+  if (bus.copy.is_ruled) {
+    bus.ownership.wants_epoch |= myself.id < sender.id || sender.group == myself.group;
     return;
+  }
+  if (sender.id < myself.id) return;
   myself.config_epoch = ++bus.current_epoch;
   bus.note("Node " + sender.label() + " has the same epoch, so this node takes " +
                std::to_string(myself.config_epoch),
@@ -122,7 +176,12 @@ void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
   }
   Node* master = bus.members.find(message.master);
   if (master == &sender || is_from_before_election(bus, sender, message)) return;
-  if (master == &bus.myself() && master->master == &sender) return resign(bus, message);
+  if (master == &bus.myself() && master->master == &sender) {
+    // Two empty nodes have each taken the other for a master. The smaller id becomes one.
+    if (sender.is_voter() || bus.replication.has_keys || sender.id < master->id)
+      return resign(bus, message);
+    make_master(bus, *master);
+  }
   if (sender.is_voter()) pass_slots_on(bus, sender, master, message);
   make_replica(bus, sender, master);
 }
@@ -137,9 +196,20 @@ void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& me
 
 void take_update(BusContext& bus, const SlotsOfNode& update) {
   Node* node = bus.members.find(update.id);
-  if (node == nullptr || node == &bus.myself() || node->config_epoch >= update.config_epoch) return;
+  if (node == nullptr || node == &bus.myself()) return;
+  if (node->config_epoch >= update.config_epoch) return note_rival(bus, *node, update);
   make_master(bus, *node);
   take_claim(bus, *node, update.config_epoch, update.slots);
+}
+
+void yield_slots(BusContext& bus, Node& taker, const SlotSet& slots) {
+  const SlotSet own =
+      slots_where(slots, [&](uint16_t slot) { return bus.slots.owner(slot) == &bus.myself(); });
+  for_each_slot(own, [&](uint16_t slot) { bus.slots.assign(slot, &taker); });
+  lose_slots(bus, taker, own);
+  record_loss(bus, slots);
+  if (own.any()) after_loss(bus, bus.myself(), taker);
+  bus.changed();
 }
 
 bool correct_claim(BusContext& bus, const Node& sender, LinkId link, const BusMessage& message) {

@@ -1,5 +1,5 @@
 // What the messages of other nodes mean for roles and slots. Of two claims to a slot, that with the
-// higher epoch wins. The bus thread.
+// higher epoch wins, unless this master defends the slot (I37). The bus thread.
 //
 // Two nodes have two links between them, so a message may be older than the one before it.
 #pragma once
@@ -12,6 +12,9 @@ namespace cobnut::cluster {
 void take_role(BusContext& bus, Node& sender, const BusMessage& message);
 void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& message);
 void take_update(BusContext& bus, const SlotsOfNode& update);
+
+// This master gives up slots that `taker` has confirmed as its own.
+void yield_slots(BusContext& bus, Node& taker, const SlotSet& slots);
 
 // Sends an UPDATE for each node that owns one of the message's slots under a higher epoch. False:
 // there is no such node.

@@ -45,7 +45,7 @@ Bytes SlotTable::claim_of(const Node& node) {
   if (!map.empty()) return map;
   map.resize(kSlotMapBytes);
   for (const uint16_t slot : slots_of(node))
-    if (!released_[slot]) map[slot / 8] = static_cast<char>(map[slot / 8] | 1 << (slot % 8));
+    if (!released_[slot]) add_slot(map, slot);
   return map;
 }
 
@@ -72,9 +72,12 @@ void SlotTable::end_moves() {
 }
 
 void SlotTable::redirect_moves(const Node& from, Node* to) {
-  for (auto& [slot, move] : moves_)
-    if (move.other == &from) move.other = to;
-  version_ += std::erase_if(moves_, [](const auto& move) { return move.second.other == nullptr; });
+  for (auto& [slot, move] : moves_) {
+    if (move.other != &from) continue;
+    move.other = to;
+    version_++;
+  }
+  std::erase_if(moves_, [](const auto& move) { return move.second.other == nullptr; });
 }
 
 }  // namespace cobnut::cluster

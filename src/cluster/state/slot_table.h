@@ -2,9 +2,6 @@
 // which they change hands. The bus thread owns it.
 #pragma once
 
-#include <bit>
-#include <bitset>
-#include <cstring>
 #include <map>
 #include <string>
 #include <vector>
@@ -12,20 +9,6 @@
 #include "cluster/state/node.h"
 
 namespace cobnut::cluster {
-
-// A slot map is the form that messages have: kSlotMapBytes, with one bit a slot.
-inline bool has_slot(Bytes map, uint32_t slot) { return (map[slot / 8] >> (slot % 8) & 1) != 0; }
-
-template <typename Visit>
-void for_each_slot(Bytes map, const Visit& visit) {
-  static_assert(std::endian::native == std::endian::little);
-  for (uint32_t first = 0; first < kSlots; first += 64) {
-    uint64_t bits = 0;
-    std::memcpy(&bits, map.data() + first / 8, sizeof(bits));
-    for (; bits != 0; bits &= bits - 1)
-      visit(static_cast<uint16_t>(first + std::countr_zero(bits)));
-  }
-}
 
 class SlotTable {
  public:
@@ -44,6 +27,7 @@ class SlotTable {
   // cluster does not go down while the news of a move spreads.
   void release(uint16_t slot);
   bool is_released(uint16_t slot) const { return released_[slot]; }
+  const SlotSet& released() const { return released_; }
   // The slot map of what a node owns and has not released. It is valid until the next change.
   Bytes claim_of(const Node& node);
   // Whether `map` is that map, quickly enough for each heartbeat. It may err towards no.
@@ -66,7 +50,7 @@ class SlotTable {
 
  private:
   std::vector<Node*> owners_ = std::vector<Node*>(kSlots);
-  std::bitset<kSlots> released_;
+  SlotSet released_;
   std::map<uint16_t, Move> moves_;
   std::map<const Node*, std::string> claims_;  // a cache; a change drops its owners' entries
   size_t assigned_ = 0, voters_ = 0;

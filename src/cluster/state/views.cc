@@ -18,6 +18,8 @@ NodeView node_view(const BusContext& bus, const Node& node) {
           .tls_port = node.address.tls_port,
           .flags = node.flags,
           .is_connected = is_myself || node.is_connected,
+          .keeps_records = node.keeps_records(),
+          .predates_records = node.predates_records(),
           .ping_sent_ms = bus.to_unix_ms(node.awaited_ms),
           .pong_received_ms = bus.to_unix_ms(node.pong_ms),
           .config_epoch = node.head().config_epoch,
@@ -50,7 +52,8 @@ void restore_backups(BusContext& bus, const ClusterView& saved) {
 }  // namespace
 
 ClusterView view_of(const BusContext& bus) {
-  ClusterView view = {.current_epoch = bus.current_epoch,
+  ClusterView view = {.unclaimed = bus.slots.released(),
+                      .current_epoch = bus.current_epoch,
                       .last_vote_epoch = bus.last_vote_epoch,
                       .is_down = bus.is_down,
                       .size = bus.slots.voters(),

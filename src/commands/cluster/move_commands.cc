@@ -15,6 +15,11 @@ namespace {
 
 SlotMover& mover_of(const Context& cx) { return *cx.server.cluster.cluster->mover(); }
 
+// valkey-cli sends the zero that ends a C string along with the keyword.
+bool is_keyword(Bytes word, Bytes keyword) {
+  return equal_ignore_case(word.substr(0, word.find('\0')), keyword);
+}
+
 // Reads pairs of numbers from word `*at` on, up to a word that is no number.
 Status read_ranges(Args args, size_t* at, std::vector<SlotRange>* ranges) {
   for (; *at < args.size() && parse_int(args[*at]); *at += 2) {
@@ -55,12 +60,11 @@ Status read_import(Args args, ImportOrder* order) {
 void cmd_cluster_migrateslots(Context& cx, Args args) {
   std::vector<MoveOrder> orders;
   for (size_t at = 2; at < args.size(); at += 2) {
-    if (!equal_ignore_case(args[at++], "slotsrange")) return cx.reply.error(err::kSyntax);
+    if (!is_keyword(args[at++], "slotsrange")) return cx.reply.error(err::kSyntax);
     MoveOrder& order = orders.emplace_back();
     if (const Status read = read_ranges(args, &at, &order.ranges); !read.ok())
       return cx.reply.error("ERR " + read.error());
-    if (at + 1 >= args.size() || !equal_ignore_case(args[at], "node"))
-      return cx.reply.error(err::kSyntax);
+    if (at + 1 >= args.size() || !is_keyword(args[at], "node")) return cx.reply.error(err::kSyntax);
     order.target = args[at + 1];
   }
   const Status started = mover_of(cx).start(orders);

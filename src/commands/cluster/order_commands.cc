@@ -17,6 +17,14 @@ void reply_answer(Reply& reply, const Cluster::Answer& answer) {
   answer.is_error ? reply.error(answer.text) : reply.simple(answer.text);
 }
 
+// The reply to such an order waits for the backups, so that a successor knows what the operator
+// was told.
+bool changes_slot_record(const ClusterOrder& order) {
+  return std::holds_alternative<cluster_order::SetSlot>(order) ||
+         std::holds_alternative<cluster_order::AddSlots>(order) ||
+         std::holds_alternative<cluster_order::DeleteSlots>(order);
+}
+
 // `redis-cli --cluster fix` sends orders inside MULTI, where no letter can bring the reply.
 void give(Context& cx, ClusterOrder order) {
   Cluster& cluster = *cx.server.cluster.cluster;
@@ -28,8 +36,12 @@ void give(Context& cx, ClusterOrder order) {
   Session& session = *cx.session;
   Executor* const home = session.info().executor;
   session.await_letter();
-  cluster.submit(std::move(order), [home, &session](const Cluster::Answer& answer) {
-    home->post_reply(session, [answer](Reply& reply) { reply_answer(reply, answer); });
+  const bool is_recorded = changes_slot_record(order) && cx.server.backups.holds.load();
+  cluster.submit(std::move(order), [home, &session, is_recorded](const Cluster::Answer& answer) {
+    home->post_reply(session, [=, &session](Reply& reply) {
+      if (is_recorded && !answer.is_error) home->disk_waits().await_all_changes(session);
+      reply_answer(reply, answer);
+    });
   });
 }
 
@@ -134,7 +146,12 @@ void cmd_cluster_failover(Context& cx, Args args) {
   cx.reply.error(err::kSyntax);
 }
 
-void cmd_cluster_leave(Context& cx, Args) { give(cx, cluster_order::Leave{}); }
+void cmd_cluster_leave(Context& cx, Args args) {
+  if (args.size() > 3) return reply_subcommand_syntax(cx, args);
+  if (args.size() == 3 && !equal_ignore_case(args[2], "cancel"))
+    return cx.reply.error(err::kSyntax);
+  give(cx, cluster_order::Leave{.is_called_off = args.size() == 3});
+}
 
 void cmd_cluster_reset(Context& cx, Args args) {
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);

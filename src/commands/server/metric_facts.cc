@@ -19,6 +19,7 @@
 #include "keyspace/collection.h"
 #include "keyspace/compaction.h"
 #include "memory/large.h"
+#include "memory/process_memory.h"
 #include "script/script_running.h"
 
 namespace cobnut {
@@ -167,6 +168,7 @@ void gather_backups(const Server& server, MetricFacts::Cluster& node) {
   for (const std::string& id : backups.waits_for) add(node.waits_for, id);
   node.roster = backups.roster;
   node.backups_missing = backups.backups_missing;
+  node.other_backup_counts = backups.other_backup_counts;
   node.is_settled = backups.is_settled;
   node.is_whole = backups.is_whole;
   node.replies_without_backup = server.backups.replies_without_backup.load();
@@ -203,15 +205,6 @@ void gather_pause(const Server& server, MetricFacts& facts) {
                          : pause.kind == Pause::Kind::kWrites ? "write"
                                                               : "all";
   facts.pause_left_ms = pause.left_ms;
-}
-
-uint64_t resident_bytes() {
-  FILE* file = fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
-  unsigned long long total = 0, resident = 0;
-  const int read = fscanf(file, "%llu %llu", &total, &resident);
-  fclose(file);
-  return read == 2 ? resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
 }
 
 // Not getrusage(), which also counts the program that has started this one.

@@ -1,9 +1,8 @@
-#include "cluster/moves/move_link.h"
+#include "cluster/moves/socket_link.h"
 
 #include <utility>
 
 #include "base/clock.h"
-#include "base/text.h"
 #include "loop/tls.h"
 
 namespace cobnut::cluster {
@@ -16,12 +15,12 @@ constexpr size_t kLineBytesMax = 4096;
 
 }  // namespace
 
-MoveLink::MoveLink(Loop& loop, const ConnectedSocket& socket)
+SocketLink::SocketLink(Loop& loop, const ConnectedSocket& socket)
     : loop_(loop), heard_ms_(monotonic_clock_ms()) {
   open(socket);
 }
 
-MoveLink::MoveLink(Loop& loop, LoopPort& port, ConnectTo to)
+SocketLink::SocketLink(Loop& loop, LoopPort& port, ConnectTo to)
     : loop_(loop), heard_ms_(monotonic_clock_ms()) {
   auto connected = [this, to](Result<int> fd) {
     fd.ok() ? open(with_tls_to(to.host, *fd, to.tls)) : end(fd.error());
@@ -29,42 +28,32 @@ MoveLink::MoveLink(Loop& loop, LoopPort& port, ConnectTo to)
   connecting_ = replication::Connecting::begin(std::move(to), port, std::move(connected));
 }
 
-MoveLink::~MoveLink() { end({}); }
+SocketLink::~SocketLink() { end({}); }
 
-void MoveLink::open(const ConnectedSocket& socket) {
+void SocketLink::open(const ConnectedSocket& socket) {
   socket_ = replication::PeerSocket::open(loop_, socket, *this);
   if (socket_ == nullptr) end("its socket cannot be polled");
 }
 
-void MoveLink::on_lost(const std::string& why) {
+void SocketLink::on_lost(const std::string& why) {
   socket_ = nullptr;
   end(why);
 }
 
-void MoveLink::end(const std::string& why) {
+void SocketLink::end(const std::string& why) {
   if (socket_ != nullptr) std::exchange(socket_, nullptr)->close();
   if (problem_.empty()) problem_ = why;
 }
 
 // ---- sending
 
-void MoveLink::send(std::span<const std::string> words) {
+void SocketLink::send(std::span<const std::string> words) {
   out_ += "*" + std::to_string(words.size()) + "\r\n";
   for (const std::string& word : words)
     out_.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
 }
 
-void MoveLink::say(Bytes step, Bytes argument) {
-  const std::string words[] = {"CLUSTER", "SYNCSLOTS", std::string(step), std::string(argument)};
-  send(words);
-}
-
-void MoveLink::say(Bytes step) {
-  const std::string words[] = {"CLUSTER", "SYNCSLOTS", std::string(step)};
-  send(words);
-}
-
-void MoveLink::flush() {
+void SocketLink::flush() {
   while (socket_ != nullptr && unsent() > 0 && !socket_->is_backed_up()) {
     const Bytes piece = Bytes(out_).substr(sent_, kWriteBytes);
     sent_ += piece.size();
@@ -77,7 +66,7 @@ void MoveLink::flush() {
 
 // ---- receiving
 
-void MoveLink::on_bytes(Bytes bytes) {
+void SocketLink::on_bytes(Bytes bytes) {
   if (read_ >= unread()) in_.erase(0, std::exchange(read_, 0));
   in_.append(bytes);
   is_drained_ = false;
@@ -85,7 +74,7 @@ void MoveLink::on_bytes(Bytes bytes) {
   if (unread() > kRequestBytesMax) end("a request is too long");
 }
 
-std::optional<std::string> MoveLink::read_line() {
+std::optional<std::string> SocketLink::read_line() {
   const Bytes rest = Bytes(in_).substr(read_);
   const size_t size = rest.find("\r\n");
   if (size == Bytes::npos) {
@@ -96,7 +85,7 @@ std::optional<std::string> MoveLink::read_line() {
   return std::string(rest.substr(0, size));
 }
 
-std::span<const Bytes> MoveLink::read_request() {
+std::span<const Bytes> SocketLink::read_request() {
   while (read_ < in_.size()) {
     arena_.reset();
     const RequestParser::Outcome outcome =
@@ -108,12 +97,6 @@ std::span<const Bytes> MoveLink::read_request() {
   }
   is_drained_ = true;
   return {};
-}
-
-std::string step_of(std::span<const Bytes> words) {
-  const bool is_step = words.size() >= 3 && equal_ignore_case(words[0], "cluster") &&
-                       equal_ignore_case(words[1], "syncslots");
-  return is_step ? to_upper(words[2]) : std::string();
 }
 
 }  // namespace cobnut::cluster

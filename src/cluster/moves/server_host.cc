@@ -1,0 +1,119 @@
+#include "cluster/moves/server_host.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "cluster/moves/incoming_keys.h"
+#include "cluster/moves/outgoing_keys.h"
+#include "cluster/moves/socket_link.h"
+#include "executor/held_shards.h"
+#include "executor/migrator.h"
+#include "executor/slot_control.h"
+
+namespace cobnut::cluster {
+
+// A master that refuses replicas may lack keys. A move would make that the truth for its slots.
+bool ServerHost::leads(uint64_t role) const {
+  return !stops_.load() && !server_.replication.is_replica.load() && !cluster_.refuses_replicas() &&
+         server_.replication.epoch.load() == role;
+}
+
+std::vector<MoveRecord> ServerHost::records() const {
+  std::vector<MoveRecord> found;
+  for (const auto& [name, value] : server_.group_records.all(MoveRecord::kPrefix)) {
+    if (std::optional<MoveRecord> record = read_move_record(name, value))
+      found.push_back(std::move(*record));
+  }
+  return found;
+}
+
+SlotRecord ServerHost::slot_record() const {
+  std::optional<SlotRecord> record =
+      read_slot_record(server_.group_records.get(SlotRecord::kRecordName));
+  const bool is_ours = record && record->group.bytes() == view()->myself().group_id;
+  return is_ours ? std::move(*record) : SlotRecord();
+}
+
+void ServerHost::hold(const Job& job) {
+  run_with_all_shards(server_, [&] {
+    Effects effects;
+    effects.begin(server_.change_listeners, server_.shards.all());
+    effects_ = effects.if_begun();
+    job();
+    effects_ = nullptr;
+    effects.finish();
+    for (Shard* shard : server_.shards) shard->publish_all_memory();
+  }).wait();
+}
+
+bool ServerHost::write(uint64_t role, const Job& job) {
+  const auto may = [&] {
+    return leads(role) && !server_.pause.stops(kWrite, monotonic_clock_ms());
+  };
+  if (!may()) return false;
+  bool runs = false;
+  hold([&] {
+    runs = may();
+    if (runs) job();
+  });
+  return runs;
+}
+
+bool ServerHost::store(const MoveRecord& record) {
+  return server_.group_records.set(effects_, std::string(MoveRecord::kPrefix) + record.name,
+                                   value_of(record));
+}
+
+void ServerHost::erase(const MoveRecord& record) {
+  server_.group_records.set(effects_, std::string(MoveRecord::kPrefix) + record.name, {});
+}
+
+void ServerHost::set_state(const SlotSet& slots, SlotState state) {
+  std::vector<SlotChange> changes;
+  for_each_slot(slots, [&](uint16_t slot) { changes.push_back({slot, state}); });
+  if (!changes.empty()) change_slots(server_, changes, effects_);
+}
+
+bool ServerHost::drop_keys(const SlotSet& slots) {
+  constexpr int64_t kDropUs = 500;
+  const int64_t until_us = monotonic_clock_us() + kDropUs;
+  bool is_empty = true;
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    const Keyspace& keyspace = server_.shards[i]->keyspace;
+    std::vector<uint16_t>& lost = server_.cluster.lost[i];
+    std::erase_if(lost, [&](uint16_t slot) { return slots[slot]; });
+    for (uint32_t n = 0, slot = keyspace.first_slot(); n < keyspace.slot_count(); n++, slot++) {
+      if (!slots[slot] || keyspace.keys_in_slot(0, slot) == 0) continue;
+      lost.push_back(static_cast<uint16_t>(slot));
+      is_empty = false;
+    }
+  }
+  for (size_t i = 0; i < server_.shards.size() && !is_empty; i++)
+    drop_lost_keys(server_, i, effects_, until_us - monotonic_clock_us());
+  return is_empty;
+}
+
+void ServerHost::set_closed(const SlotSet& slots, bool closed) {
+  for_each_slot(slots, [&](uint16_t slot) { closed_[slot].store(closed); });
+  closings_.fetch_add(closed ? 1 : -1);
+  server_.cluster.migrator->count_closed(closed);
+  if (!closed) server_.resume_clients();
+}
+
+std::unique_ptr<MoveLink> ServerHost::connect(const NodeView& target) {
+  constexpr int64_t kConnectMs = 5000;
+  const std::shared_ptr<const TlsContext> tls = server_.tls.get().cluster;
+  return std::make_unique<SocketLink>(
+      loop_, port_,
+      ConnectTo{target.ip, target.port_for(tls != nullptr), source_address_, kConnectMs, tls});
+}
+
+std::unique_ptr<KeySender> ServerHost::send_keys(const SlotSet& slots, MoveLink& link) {
+  return std::make_unique<OutgoingKeys>(server_, slots, static_cast<SocketLink&>(link));
+}
+
+std::unique_ptr<KeyReceiver> ServerHost::receive_keys(const SlotSet& slots) {
+  return std::make_unique<IncomingKeys>(*this, slots);
+}
+
+}  // namespace cobnut::cluster

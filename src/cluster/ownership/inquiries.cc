@@ -1,0 +1,175 @@
+#include "cluster/ownership/inquiries.h"
+
+#include "cluster/backups/group.h"
+#include "cluster/ownership/slot_changes.h"
+#include "cluster/state/outbox.h"
+#include "cluster/state/slot_owners.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kInquireAgainMs = 200;
+
+void send_inquiry(BusContext& bus, const Node& to, const Inquiry& inquiry) {
+  send(bus, to, own_message(bus, MessageType::kModule, write_inquiry(inquiry)));
+}
+
+// A master with backups vouches only for what its data say. Its table may be all that it has left.
+Statement own_statement(const BusContext& bus) {
+  const SlotRecord& record = bus.ownership.record;
+  Statement statement = {.given = record.given};
+  for (const uint16_t slot : bus.slots.slots_of(bus.myself()))
+    statement.held[slot] = !record.disowns(slot) && !bus.slots.is_migrating(slot);
+  if (!bus.copy.is_ruled) return statement;
+  statement.held &= record.held;
+  statement.gained_ms = record.gained_ms;
+  return statement;
+}
+
+// The masters to which the table gives slots that this group has granted. A target that cannot be
+// asked is taken at its word.
+std::set<const Node*> takers_of_given_slots(BusContext& bus) {
+  std::set<const Node*> takers;
+  record_loss(bus, slots_where(bus.ownership.record.given, [&](uint16_t slot) {
+                const Node* const owner = bus.slots.owner(slot);
+                if (owner == nullptr || owner == &bus.myself()) return false;
+                if (owner->keeps_records()) takers.insert(owner);
+                return owner->predates_records() || owner->make == Node::Make::kOther;
+              }));
+  return takers;
+}
+
+// The masters of the groups from which slots have arrived. Those slots are settled whose source no
+// longer exists, or cannot be asked.
+std::set<const Node*> sources_of_arrived_slots(BusContext& bus) {
+  std::set<const Node*> sources;
+  SlotSet settled;
+  for (const auto& [group, slots] : bus.ownership.record.arrived) {
+    bool may_be_asked = false;
+    for (const auto& node : bus.members.others()) {
+      if (node->head().group != group) continue;
+      may_be_asked |= node->keeps_records() || node->make == Node::Make::kUnknown;
+      if (node->is_master() && node->keeps_records()) sources.insert(node.get());
+    }
+    if (!may_be_asked) settled |= slots;
+  }
+  if (settled.any()) settle_slots(bus, settled);
+  return sources;
+}
+
+// Only an operator can make two groups hold one slot. Then the higher epoch wins, as in Redis. A
+// group with backups gets a new epoch at each start, so between two of these the later gain wins.
+bool outranks(const BusContext& bus, const Node& rival, const Statement& statement) {
+  if (bus.copy.is_outdated) return true;
+  const bool compares_gains = bus.copy.is_ruled && statement.gained_ms != 0;
+  return rival.config_epoch > bus.myself().config_epoch &&
+         !(compares_gains && bus.ownership.record.gained_ms > statement.gained_ms);
+}
+
+}  // namespace
+
+bool leads(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  return bus.myself().is_master() && !copy.is_deposed() && (!copy.is_ruled || copy.term != 0);
+}
+
+// Without backups there is nobody to ask, and only the disk must have the last change.
+uint64_t ask_for_proof(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  state.needs_write |= bus.copy.is_ruled;
+  return state.writes + (state.needs_write ? 1 : 0);
+}
+
+bool is_proved(const BusContext& bus, uint64_t write) {
+  return leads(bus) && bus.replication.copy.slot_writes_answered >= write;
+}
+
+void Inquiries::take(BusContext& bus, Node& sender, const Inquiry& inquiry) {
+  bus.has_changed = true;
+  if (!inquiry.statement) {
+    if (leads(bus) && std::exchange(received_[sender.id], inquiry.number) != inquiry.number)
+      ask_for_proof(bus);
+    return;
+  }
+  const auto sent = sent_.find(sender.id);
+  if (sent == sent_.end() || sent->second.number != inquiry.number ||
+      sent->second.record_version != bus.ownership.version || !sender.is_master())
+    return;
+  sent->second.number = 0;
+  take_statement(bus, sender, *inquiry.statement);
+}
+
+void Inquiries::take_statement(BusContext& bus, Node& sender, const Statement& statement) const {
+  OwnershipState& state = bus.ownership;
+  if (sender.group == bus.myself().group) return;
+  SlotSet yielded = state.record.given | slots_in(state.record.migrating);
+  if (outranks(bus, sender, statement)) yielded |= state.record.held;
+  // A source without backups may have lost its record of the grant.
+  if (const auto arrived = state.record.arrived.find(sender.group);
+      arrived != state.record.arrived.end()) {
+    yielded &= ~arrived->second;
+    settle_slots(bus, arrived->second & ~statement.given & ~statement.held);
+  }
+  yielded &= statement.held;
+  if (yielded.any()) yield_slots(bus, sender, yielded);
+  const bool was_rival = state.rivals.erase(sender.id) != 0;
+  if (was_rival && yielded.none() && sender.config_epoch >= bus.myself().config_epoch)
+    state.wants_epoch = true;
+}
+
+void Inquiries::ask(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  if (sent_.empty() && state.rivals.empty() && state.record.arrived.empty() &&
+      state.record.given.none())
+    return;
+  const std::set<const Node*> takers = takers_of_given_slots(bus);
+  const std::set<const Node*> sources = sources_of_arrived_slots(bus);
+  const std::set<NodeId> rivals = std::exchange(state.rivals, {});
+  const std::map<NodeId, Sent> before = std::exchange(sent_, {});
+  for (const auto& node : bus.members.others()) {
+    const auto earlier = before.find(node->id);
+    const Sent sent = earlier != before.end() ? earlier->second : Sent{.began_ms = bus.now_ms};
+    bool is_rival = rivals.contains(node->id) && node->is_master() &&
+                    node->config_epoch >= bus.myself().config_epoch;
+    // Others follow the rival's claim meanwhile. A statement can still end a wrong answer to it.
+    const bool is_silent = bus.copy.is_ruled && bus.since(sent.began_ms) >= bus.timeout_ms();
+    if (is_rival && (node->predates_records() || is_silent)) {
+      state.wants_epoch = true;
+      is_rival = false;
+    }
+    if (is_rival) state.rivals.insert(node->id);
+    if (is_rival || takers.contains(node.get())) {
+      pursue(bus, *node, sent, 0);
+    } else if (sources.contains(node.get())) {
+      pursue(bus, *node, sent, kInquireAgainMs);  // the source usually says RELEASED before that
+    }
+  }
+}
+
+void Inquiries::pursue(BusContext& bus, const Node& master, Sent sent, int64_t delay_ms) {
+  if (sent.record_version != bus.ownership.version) {
+    sent.record_version = bus.ownership.version;
+    sent.number = 0;
+    sent.sent_ms = kNever;
+  }
+  const int64_t due_ms = std::max(sent.began_ms + delay_ms, sent.sent_ms + kInquireAgainMs);
+  if (master.keeps_records() && bus.is_due(due_ms)) {
+    if (sent.number == 0) sent.number = bus.random() | 1;
+    sent.sent_ms = bus.now_ms;
+    send_inquiry(bus, master, {sent.number});
+  }
+  sent_.emplace(master.id, sent);
+}
+
+// The statement shows the newest record, so all writes of it must be acknowledged.
+void Inquiries::answer(BusContext& bus) {
+  if (!leads(bus)) return received_.clear();
+  if (received_.empty() || !is_proved(bus, bus.ownership.writes)) return;
+  const Statement statement = own_statement(bus);
+  for (const auto& [id, number] : std::exchange(received_, {})) {
+    if (const Node* const asker = bus.members.find(id.bytes()))
+      send_inquiry(bus, *asker, {number, statement});
+  }
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,171 @@
+#include "cluster/ownership/ownership.h"
+
+#include "cluster/backups/group.h"
+#include "cluster/ownership/slot_changes.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// The latest master of another group. Redis 7.0 has no ids of groups, so there it is a node's id.
+Node* master_of_group(const BusContext& bus, const NodeId& group) {
+  Node* best = nullptr;
+  for (const auto& node : bus.members.others()) {
+    const bool is_member =
+        node->head().group == group || (node->id == group && node->make == Node::Make::kOther);
+    Node* const master = node->master != nullptr ? node->master : node.get();
+    if (!is_member || master == &bus.myself()) continue;
+    if (best == nullptr || master->config_epoch > best->config_epoch) best = master;
+  }
+  return best;
+}
+
+// The table may give this master a slot that its record has as importing. With backups, no
+// SETSLOT NODE was acknowledged then. Without them, the claim has only outrun the record.
+void reopen_import(BusContext& bus, uint16_t slot, Node& source) {
+  if (bus.slots.owner(slot) == &bus.myself()) {
+    if (!bus.copy.is_ruled) return take_slots(bus, SlotSet().set(slot), std::nullopt);
+    bus.slots.assign(slot, source.is_master() ? &source : nullptr);
+  }
+  bus.slots.begin_move(slot, {&source, true});
+}
+
+// Opens the slots in the table, and takes them out of `recorded`. Those of an unknown group stay.
+void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
+  std::erase_if(recorded, [&](const auto& entry) {
+    Node* const peer = master_of_group(bus, entry.first);
+    if (peer == nullptr) return false;
+    for_each_slot(entry.second, [&](uint16_t slot) {
+      if (is_importing && !bus.ownership.record.held[slot]) reopen_import(bus, slot, *peer);
+      if (!is_importing && bus.slots.owner(slot) == &bus.myself())
+        bus.slots.begin_move(slot, {peer, false});
+    });
+    bus.changed();
+    return true;
+  });
+}
+
+}  // namespace
+
+void Ownership::start(BusContext& bus) {
+  if (bus.myself().is_master()) read_record(bus, false);
+}
+
+void Ownership::advance(BusContext& bus) {
+  if (is_master_ && !bus.myself().is_master()) {
+    *this = {};
+    bus.ownership = {.version = bus.ownership.version + 1, .writes = bus.ownership.writes};
+    bus.actions->slot_record.reset();
+  }
+  if (!bus.myself().is_master()) return;
+  if (!is_master_) read_record(bus, true);
+  if (!is_checked_ && leads(bus)) check_record(bus);
+  if (table_version_ != bus.slots.version() || record_version_ != bus.ownership.version ||
+      !bus.ownership.unknown_targets.empty() || !bus.ownership.unknown_sources.empty()) {
+    follow_open_slots(bus);
+    release_disowned_slots(bus);
+    table_version_ = bus.slots.version();
+    record_version_ = bus.ownership.version;
+  }
+  inquiries_.ask(bus);
+  take_wanted_epoch(bus);
+  write_record(bus);
+  inquiries_.answer(bus);
+}
+
+// A master of an older version leaves the record as it is. Its rosters give that away. After a
+// start, nodes.conf has the open slots.
+void Ownership::read_record(BusContext& bus, bool is_promoted) {
+  is_master_ = true;
+  const CopyFacts& facts = bus.replication.copy;
+  if (facts.slots == nullptr || facts.slots->group != bus.myself().group) return;
+  SlotRecord& record = bus.ownership.record = *facts.slots;
+  bus.ownership.version++;
+  is_current_ = facts.roster == nullptr || facts.roster->version.epoch <= record.term;
+  is_from_synced_log_ = !is_promoted && facts.offered == Trust::kAll;
+  if (!is_current_ || !bus.settings.keeps(Safeguard::kOpenSlots)) return;
+  if (!is_promoted && !bus.copy.is_ruled) return;
+  bus.ownership.unknown_targets = record.migrating;
+  bus.ownership.unknown_sources = record.importing;
+  for (const auto& [group, slots] : record.migrating) {
+    if (master_of_group(bus, group) != nullptr) continue;
+    bus.warn("Slots " + ranges_text(slots) + " were migrating to a group that this node does not " +
+             "know. They are not served until it is heard, or until CLUSTER SETSLOT STABLE");
+  }
+}
+
+// The record outranks the table only if these data have every acknowledged write. Otherwise it may
+// be older than the table, and only what agrees with the table stays.
+void Ownership::check_record(BusContext& bus) {
+  is_checked_ = true;
+  SlotRecord& record = bus.ownership.record;
+  if (record.is_empty()) return;
+  if (is_current_ && (bus.copy.is_ruled ? bus.copy.has_won_term : is_from_synced_log_))
+    return claim_held_slots(bus);
+  const SlotSet owned = slots_where(record.held | record.gone, [&](uint16_t slot) {
+    return bus.slots.owner(slot) == &bus.myself();
+  });
+  const SlotSet wrong = (record.held & ~owned) | (record.gone & owned) | record.given;
+  if (wrong.none()) return;
+  record.forget(wrong);
+  for_each_slot(wrong & owned, [&](uint16_t slot) { bus.slots.assign(slot, &bus.myself()); });
+  bus.ownership.changed();
+}
+
+// The table has the open slots of a running master. The record repeats them for its successor.
+void Ownership::follow_open_slots(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  const size_t unknown = state.unknown_targets.size();
+  reopen(bus, state.unknown_targets, false);
+  reopen(bus, state.unknown_sources, true);
+  if (unknown != state.unknown_targets.size()) state.version++;
+  SlotsByPeer migrating = state.unknown_targets, importing = state.unknown_sources;
+  for (const auto& [slot, move] : bus.slots.moves())
+    (move.is_importing ? importing : migrating)[move.other->head().group].set(slot);
+  if (migrating == state.record.migrating && importing == state.record.importing) return;
+  state.record.migrating = std::move(migrating);
+  state.record.importing = std::move(importing);
+  state.changed();
+}
+
+// The table keeps such a slot with this master until its new owner is heard.
+void Ownership::release_disowned_slots(BusContext& bus) {
+  const SlotRecord& record = bus.ownership.record;
+  const bool releases_given = bus.settings.keeps(Safeguard::kHeldSlots);
+  for_each_slot(releases_given ? record.given | record.gone : record.gone, [&](uint16_t slot) {
+    if (bus.slots.owner(slot) == &bus.myself()) bus.slots.release(slot);
+  });
+}
+
+// A master that has been replaced gets no write confirmed. So it never outbids its successor.
+void Ownership::take_wanted_epoch(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  state.wants_epoch &= leads(bus);
+  if (!state.wants_epoch) return epoch_write_.reset();
+  if (!epoch_write_) epoch_write_ = ask_for_proof(bus);
+  if (!is_proved(bus, *epoch_write_)) return;
+  state.wants_epoch = false;
+  epoch_write_.reset();
+  bus.myself().config_epoch = ++bus.current_epoch;
+  bus.note("This master takes epoch " + std::to_string(bus.current_epoch), log::Level::kVerbose);
+  bus.announces = true;
+  bus.changed();
+}
+
+// Each term and each new group writes it anew, so that read_record() can tell that it is current.
+void Ownership::write_record(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  SlotRecord& record = state.record;
+  const uint64_t term = std::max(record.term, bus.copy.term);
+  const bool is_outdated = record.term != term || record.group != bus.myself().group;
+  const bool begins_term = bus.actions->roster && bus.actions->roster->is_first;
+  if (!std::exchange(state.needs_write, false) && !(is_outdated && !record.is_empty()) &&
+      !(begins_term && state.writes > 0))
+    return;
+  record.term = term;
+  record.group = bus.myself().group;
+  bus.actions->slot_record = {std::make_shared<const SlotRecord>(record), ++state.writes};
+  stir(bus);
+  bus.tick_at(bus.now_ms + 1);  // a tick tells when the write is acknowledged
+}
+
+}  // namespace cobnut::cluster

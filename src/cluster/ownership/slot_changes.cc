@@ -1,0 +1,98 @@
+#include "cluster/ownership/slot_changes.h"
+
+#include "cluster/backups/group.h"
+
+namespace cobnut::cluster {
+namespace {
+
+void hold(BusContext& bus, const SlotSet& slots) {
+  SlotRecord& record = bus.ownership.record;
+  if ((slots & ~record.held).none()) return;
+  record.forget(slots & ~record.held);
+  record.held |= slots;
+  record.gained_ms = bus.unix_ms;
+  bus.ownership.changed();
+}
+
+}  // namespace
+
+// A group without backups records only the slots that have migrated. Its others go by epochs alone,
+// as in Redis.
+void record_gain(BusContext& bus, const SlotSet& slots) {
+  SlotRecord& record = bus.ownership.record;
+  if (has_backup_option(bus)) return hold(bus, slots);
+  const SlotSet disowned = slots & (record.given | record.gone);
+  if (disowned.none()) return;
+  record.forget(disowned);
+  bus.ownership.changed();
+}
+
+void record_loss(BusContext& bus, const SlotSet& slots) {
+  SlotRecord& record = bus.ownership.record;
+  const SlotSet lost = slots & (has_backup_option(bus) ? ~record.gone : record.held | record.given);
+  if (lost.none()) return;
+  record.forget(lost);
+  if (bus.settings.keeps(Safeguard::kGoneSlots)) record.gone |= lost;
+  bus.ownership.changed();
+}
+
+void forget_slots(BusContext& bus) {
+  OwnershipState& state = bus.ownership;
+  if (state.record.is_empty()) return;
+  state.record.forget(~SlotSet());
+  state.unknown_targets.clear();
+  state.unknown_sources.clear();
+  state.changed();
+}
+
+void give_slots(BusContext& bus, const SlotSet& slots) {
+  SlotRecord& record = bus.ownership.record;
+  const SlotSet given = slots & ~record.gone;
+  record.forget(given);
+  record.given |= given;
+  for_each_slot(given, [&](uint16_t slot) { bus.slots.end_move(slot); });
+  bus.ownership.changed();
+}
+
+void take_slots(BusContext& bus, const SlotSet& slots, const std::optional<NodeId>& source_group) {
+  SlotRecord& record = bus.ownership.record;
+  const SlotSet fresh = slots & ~record.held;
+  hold(bus, fresh);
+  if (source_group && fresh.any()) record.arrived[*source_group] |= fresh;
+  claim_held_slots(bus);
+  bus.announces = true;
+}
+
+void settle_slots(BusContext& bus, const SlotSet& slots) {
+  SlotRecord& record = bus.ownership.record;
+  if ((slots_in(record.arrived) & slots).none()) return;
+  remove_slots(record.arrived, slots);
+  bus.ownership.changed();
+}
+
+// The epoch is always a new one, because the last owner may have that of this node too.
+void claim_held_slots(BusContext& bus) {
+  Node& myself = bus.myself();
+  bool gains = false;
+  for_each_slot(bus.ownership.record.held, [&](uint16_t slot) {
+    if (bus.slots.owner(slot) == &myself && !bus.slots.is_released(slot)) return;
+    if (bus.slots.is_importing(slot)) bus.slots.end_move(slot);
+    bus.slots.assign(slot, &myself);
+    gains = true;
+  });
+  if (!gains) return;
+  myself.config_epoch = ++bus.current_epoch;
+  bus.announces = true;
+  bus.changed();
+}
+
+// Redis and Valkey go by epochs alone. A Cobnut node without a SlotRecord cannot confirm its claim,
+// so it wins only a slot that an operator migrates.
+bool defends(const BusContext& bus, uint16_t slot, const Node& claimer) {
+  if (!bus.ownership.record.held[slot] || claimer.group == bus.myself().group ||
+      claimer.make == Node::Make::kOther || !bus.settings.keeps(Safeguard::kHeldSlots))
+    return false;
+  return !claimer.predates_records() || !bus.slots.is_migrating(slot);
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,21 @@
+// Rules that the simulator takes out, one at a time, to show that it finds the writes that are lost
+// without them. No option or command takes one out of a server.
+#pragma once
+
+#include <cstdint>
+
+namespace cobnut::cluster {
+
+enum class Safeguard : uint8_t {
+  kNone,
+  kMasterIdentity,        // a replica takes data only from the node id that it follows
+  kGoneSlots,             // a group remembers the slots that it has given away
+  kHeldSlots,             // a group remembers the slots that it has taken, for any length of time
+  kOpenSlots,             // the successor of a master knows its open slots
+  kLastCopy,              // a stop waits for a second copy, and an empty master for one that loads
+  kReleaseBeforeLeave,    // a copy leaves its cluster only when it is off the roster
+  kBackedTakers,          // only a group with its backups gets slots
+  kReleaseBeforeRegroup,  // a copy joins another group only when it is off the roster
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,80 @@
+#include "cluster/state/stopping.h"
+
+#include "cluster/backups/group.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kReconnectMs = 1000;  // a node that has just started is linked by then
+
+bool is_group_peer(const BusContext& bus, const Node& node) {
+  return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) &&
+         !(bus.copy.is_ruled && node.make == Node::Make::kOther);
+}
+
+// A status from before the node opened its link may be that of an earlier process.
+bool has_all_keys(const BusContext& bus, const Node& node) {
+  if (!node.is_connected || node.inbound == 0 || node.syncs) return false;
+  if (!bus.copy.is_ruled) return !node.lacks_data;
+  const auto status = bus.copy.statuses.find(node.id);
+  if (status == bus.copy.statuses.end() || status->second.heard_ms < node.called_ms) return false;
+  const Holding& holding = status->second.note.holding;
+  const Roster* const roster = bus.copy.roster.get();
+  const bool is_listed = roster == nullptr || holding.roster > roster->version ||
+                         contains(roster->lists.front().copies, node.id);
+  return holding.is_whole && is_listed;
+}
+
+bool is_last_copy(const BusContext& bus) {
+  return (bus.replication.has_keys || bus.replication.replaces_keys) &&
+         std::ranges::none_of(bus.members.others(), [&](const auto& node) {
+           return is_group_peer(bus, *node) && has_all_keys(bus, *node);
+         });
+}
+
+}  // namespace
+
+void Stopping::begin(BusContext& bus, Handover& handover) {
+  *this = {};
+  if (bus.settings.seeds.empty() && bus.settings.backup_count == 0) {
+    bus.actions->may_stop = true;
+    return;
+  }
+  began_ms_ = copied_ms_ = bus.now_ms;
+  advance(bus, handover);
+}
+
+// A replica that still syncs could not take over, and the master's pause would be in vain.
+void Stopping::advance(BusContext& bus, Handover& handover) {
+  if (awaits_copy(bus)) {
+    if (!std::exchange(has_told_, true))
+      bus.note("This node has the only copy of its keys, so the stop waits for another node");
+    copied_ms_ = bus.now_ms;
+    return;
+  }
+  if (bus.since(copied_ms_) >= bus.settings.manual_failover_timeout_ms || !handover.pursue(bus))
+    end(bus);
+}
+
+// Without a log, the keys are worth a short wait for a node that may be starting.
+bool Stopping::awaits_copy(const BusContext& bus) const {
+  if (bus.since(began_ms_) >= bus.settings.shutdown_timeout_ms || !is_last_copy(bus) ||
+      !bus.settings.keeps(Safeguard::kLastCopy))
+    return false;
+  const bool awaits_links =
+      bus.replication.copy.offered == Trust::kNone && bus.since(began_ms_) < kReconnectMs;
+  return std::ranges::any_of(bus.members.others(), [&](const auto& node) {
+    return is_group_peer(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
+                                         (node->is_connected && !node->is_failing()));
+  });
+}
+
+void Stopping::end(BusContext& bus) {
+  if (bus.myself().is_voter() && bus.since(began_ms_) > 0)
+    bus.warn("No replica has taken over, so this node stops as a master");
+  bus.actions->may_stop = true;
+  bus.actions->is_last_copy = is_last_copy(bus);
+  *this = {};
+}
+
+}  // namespace cobnut::cluster
