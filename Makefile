@@ -161,11 +161,12 @@ chart:          ## the Helm chart: its schemas, and its pods as processes that a
 	@$(MAKE) --no-print-directory program
 	@tests/chart/run $(CHART)
 
-simulation:     ## the cluster's rules in a simulator: 1,000 small clusters with faults, one of 1,000 nodes, a million walks of backups
+simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters with data, one of 1,000 nodes, a million walks of backups
 	@tools/setup run
 	@test -f build/build.ninja || $(CMAKE) -B build
-	@$(call BUILD,build,cluster_test)
+	@$(call BUILD,build,cluster_test world_test)
 	build/cluster_test --no-skip --test-case='long*'
+	build/world_test --no-skip
 
 soak:           ## ten minutes of a full cache: errors, memory, the longest steps; SOAK="--seconds 60"
 	@tools/setup run bench

@@ -9,7 +9,10 @@
 
 namespace cobnut {
 
-constexpr uint32_t kSlots = 16384;  // Redis Cluster specification
+#ifndef COBNUT_SLOTS        // only a build of the simulator has fewer
+#define COBNUT_SLOTS 16384  // Redis Cluster specification
+#endif
+constexpr uint32_t kSlots = COBNUT_SLOTS;
 
 // CRC16/XMODEM, slicing by 8 (2.8 ns for 8 bytes against 9 ns bytewise; no Debian package has it at
 // that speed).

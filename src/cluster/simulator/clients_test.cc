@@ -1,0 +1,171 @@
+// Requests at simulated machines, by the table of executor/redirects.h, and a reshard.
+#include "cluster/simulator/test_clients.h"
+
+namespace cobnut::cluster {
+
+// ---- clients
+
+void Clients::forget_writes() {
+  written_.reset();
+  round_++;
+}
+
+void Clients::request(size_t key, bool writes) {
+  for (size_t machine = 0; machine < network_.size(); machine++) {
+    if (network_[machine].is_alive() && is_owned(network_[machine].process.slots[slot_of_key(key)]))
+      send(machine, {key, writes, false, judge_.acknowledged(key), round_});
+  }
+}
+
+void Clients::send(size_t machine, const Request& request) {
+  network_.at(network_.now_ms(), machine, [=, this] { run(machine, request); });
+}
+
+// A request that would have to wait is given up.
+void Clients::run(size_t machine, const Request& request) {
+  Machine::Process& process = network_[machine].process;
+  SimulatedCopy& copy = *network_[machine].copy;
+  const uint16_t slot = slot_of_key(request.key);
+  const SlotState state = process.slots[slot];
+  if (!is_owned(state) && !(state == SlotState::kImporting && request.is_asking)) return;
+  if (!process.is_writable(network_.now_ms()) || process.mover->is_closed(slot) ||
+      (request.writes && migrating == std::pair(machine, slot)))
+    return;
+  Value value = copy.newest().keys[request.key];
+  if (state == SlotState::kMigrating && value == 0) {
+    const ClusterView& view = *network_.cached_view(machine);
+    const auto open = std::ranges::find(view.open_slots, slot, &OpenSlot::slot);
+    if (request.is_asking || open == view.open_slots.end()) return;
+    return copy.reply(slot, [this, asking = request, node = view.nodes[open->node]]() mutable {
+      asking.is_asking = true;
+      if (const Machine* target = network_.machine_at(node.ip, node.port))
+        send(network_.index_of(*target), asking);
+    });
+  }
+  if (request.writes) copy.set_key(request.key, value = judge_.append_to(value));
+  copy.reply(slot, [=, this] {
+    const bool was_clean = judge_.verdict().empty();
+    judge_.take_reply(request.key, request.acknowledged, value);
+    if (request.writes && request.round == round_) written_.set(request.key);
+    if (was_clean && !judge_.verdict().empty())
+      network_.say(machine, (request.writes ? "A write to " : "A read of ") + judge_.verdict());
+  });
+}
+
+// ---- the operator
+
+std::string group_of(Network& network, size_t machine) {
+  return network.cached_view(machine)->myself().group_id;
+}
+
+std::optional<size_t> master_of(Network& network, const std::string& group) {
+  std::optional<size_t> best;
+  const auto epoch_of = [&](size_t i) { return network.cached_view(i)->myself().config_epoch; };
+  for (size_t i = 0; i < network.size(); i++) {
+    if (!network[i].is_alive() || !network[i].process.role.is_master) continue;
+    if (group_of(network, i) == group && (!best || epoch_of(i) > epoch_of(*best))) best = i;
+  }
+  return best;
+}
+
+void Reshard::begin(size_t key, size_t source, size_t target) {
+  first_key_ = key / 2 * 2;
+  source_group_ = group_of(network_, source);
+  target_group_ = group_of(network_, target);
+  is_open_ = has_sent_key_ = false;
+  step_ = Step::kImporting;
+  waits_until_ms_ = 0;
+}
+
+void Reshard::advance() {
+  using How = cluster_order::SetSlot::How;
+  constexpr int64_t kTimeoutMs = 400;
+  if (is_idle() || network_.now_ms() < waits_until_ms_) return;
+  if (waits_until_ms_ != 0 && step_ <= Step::kKeys) step_ = Step::kImporting;  // it has timed out
+  waits_until_ms_ = network_.now_ms() + kTimeoutMs;
+  request_++;
+  clients_.migrating.reset();
+  const std::optional<size_t> source = master_of(network_, source_group_);
+  const std::optional<size_t> target = master_of(network_, target_group_);
+  const auto exists = [this](const std::string& group) {
+    for (size_t i = 0; i < network_.size(); i++)
+      if (!network_[i].is_alive() || group_of(network_, i) == group) return true;
+    return false;
+  };
+  if (!is_open_ && !exists(source_group_)) step_ = Step::kStable;
+  if ((!is_open_ && !exists(target_group_)) ||
+      (step_ == Step::kNodeAtSource && !exists(source_group_)))
+    step_ = Step::kIdle;
+  if (step_ == Step::kStable && target)
+    return set_slot(*target, How::kStable, *target, Step::kIdle);
+  if (step_ == Step::kNodeAtTarget && target)
+    return set_slot(*target, How::kNode, *target, Step::kNodeAtSource);
+  if (!source || !target) return;
+  if (step_ == Step::kImporting) set_slot(*target, How::kImporting, *source, Step::kMigrating);
+  if (step_ == Step::kMigrating) set_slot(*source, How::kMigrating, *target, Step::kKeys);
+  if (step_ == Step::kKeys) migrate_key(*source, *target);
+  if (step_ == Step::kNodeAtSource) set_slot(*source, How::kNode, *target, Step::kIdle);
+}
+
+// The next step follows after a while, so that faults and requests fall in between.
+std::function<void()> Reshard::on_reply(Step next) {
+  return [this, next, request = request_] {
+    if (request != request_) return;
+    step_ = next;
+    waits_until_ms_ = 0;
+  };
+}
+
+void Reshard::set_slot(size_t machine, cluster_order::SetSlot::How how, size_t other, Step next) {
+  cluster_order::SetSlot order = {slot_of_key(first_key_), how, network_[other].id};
+  network_.at(network_.now_ms(), machine, [=, this, request = request_]() mutable {
+    if (request != request_) return;
+    const Change& data = network_[machine].copy->newest();
+    order.has_keys = data.keys[first_key_] != 0 || data.keys[first_key_ + 1] != 0;
+    // An attempt that has timed out may have worked, and the slot may have moved on since.
+    const SlotState state = network_[machine].process.slots[order.slot];
+    const bool is_open = state == SlotState::kImporting || state == SlotState::kMigrating;
+    if (step_ >= Step::kNodeAtTarget && !is_open && network_[machine].process.role.is_master)
+      return network_[machine].copy->reply_after_all(on_reply(next));
+    const std::string answer = network_.order(machine, order);
+    network_.say(machine, "SETSLOT " + std::to_string(order.slot) + ", step " +
+                              std::to_string(static_cast<int>(step_)) + ": " + answer);
+    is_open_ |= step_ == Step::kMigrating && answer == "OK";
+    if (answer == "OK") return network_[machine].copy->reply_after_all(on_reply(next));
+    is_open_ &= has_sent_key_ || !answer.starts_with("ERR I'm not the owner");
+    if (!is_open_) on_reply(Step::kStable)();
+  });
+}
+
+// MIGRATE with REPLACE. The source deletes the key when the target has acknowledged it.
+void Reshard::migrate_key(size_t source, size_t target) {
+  const uint16_t slot = slot_of_key(first_key_);
+  SimulatedCopy& from = *network_[source].copy;
+  const size_t key = from.newest().keys[first_key_] != 0 ? first_key_ : first_key_ + 1;
+  const Value value = from.newest().keys[key];
+  const auto is_ready = [=, this, request = request_](size_t machine, SlotState state) {
+    const Machine::Process& process = network_[machine].process;
+    return request == request_ && process.slots[slot] == state &&
+           process.is_writable(network_.now_ms()) && network_.now_ms() >= process.paused_until_ms;
+  };
+  if (!is_ready(source, SlotState::kMigrating)) return;
+  if (value == 0) return from.reply(slot, on_reply(Step::kNodeAtTarget));
+  clients_.migrating = {source, slot};
+  has_sent_key_ = true;
+  const auto remove = [=, this, &from, role = from.role(), life = network_[source].life] {
+    if (network_[source].life != life) return;
+    network_.at(network_.arrival_ms(target, source, Port::kClients), source, [=, this, &from] {
+      if (!is_ready(source, SlotState::kMigrating) || from.role() != role) return;
+      from.set_key(key, 0);
+      clients_.migrating.reset();
+      from.reply_after_all(on_reply(Step::kKeys));
+    });
+  };
+  network_.at(network_.arrival_ms(source, target, Port::kClients), target, [=, this] {
+    if (!is_ready(target, SlotState::kImporting)) return;
+    network_[target].copy->set_key(key, value);
+    network_[target].copy->reply(slot, remove);
+  });
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,84 @@
+// Runs of the whole cluster. `cluster_test` makes a few with all slots. `world_test` is built from
+// the same sources with 64 slots, which makes a run much quicker, and makes many.
+//
+// SIMULATION_SEED=n begins the long case at that seed, and SIMULATION_RUNS=n ends it after n runs.
+// SIMULATION_WITHOUT=n takes Safeguard n out.
+#include <doctest/doctest.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "base/numbers.h"
+#include "cluster/simulator/test_world.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr bool kHasFewSlots = kSlots == 64;
+
+uint64_t number_in(const char* variable, uint64_t otherwise) {
+  const char* const text = std::getenv(variable);
+  return parse_uint(text != nullptr ? text : "").value_or(otherwise);
+}
+
+std::string run_world(uint64_t seed, Safeguard left_out, WorldCounts& counts) {
+  CAPTURE(seed);
+  log::set_level(std::getenv("SIMULATION_LOG") != nullptr ? log::Level::kNotice
+                                                          : log::Level::kNothing);
+  return World(seed, left_out, counts).run();
+}
+
+WorldCounts run_worlds(uint64_t first_seed, uint64_t runs, Safeguard left_out = Safeguard::kNone) {
+  WorldCounts counts;
+  for (uint64_t seed = first_seed; seed < first_seed + runs; seed++) {
+    const std::string verdict = run_world(seed, left_out, counts);
+    if (!verdict.empty()) FAIL_CHECK("seed " << seed << ": " << verdict);
+  }
+  return counts;
+}
+
+TEST_CASE("whole cluster: no acknowledged write is lost, and it serves again") {
+  const WorldCounts counts = run_worlds(1, kHasFewSlots ? 300 : 3);
+  CHECK(counts.replies > 0);
+  if (!kHasFewSlots) return;
+  for (const uint64_t count :
+       {counts.elections, counts.atomic_moves, counts.reshards, counts.data_losses,
+        counts.strangers, counts.joins, counts.leaves, counts.stops, counts.partitions})
+    CHECK(count > 0);
+}
+
+TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kHasFewSlots)) {
+  constexpr uint64_t kRunsMax = 5000;
+  for (int number = 1; number <= static_cast<int>(Safeguard::kReleaseBeforeRegroup); number++) {
+    WorldCounts counts;
+    // A replica that has synced from a stranger, or has left too early, leaves its group without a
+    // candidate. Then no client can see what is lost.
+    const auto left_out = static_cast<Safeguard>(number);
+    const bool stalls =
+        left_out == Safeguard::kMasterIdentity || left_out == Safeguard::kReleaseBeforeRegroup;
+    const Bytes harm = stalls ? "does not serve" : "acknowledged write";
+    std::string verdict;
+    uint64_t seed = 0;
+    while (verdict.find(harm) == std::string::npos && seed < kRunsMax)
+      verdict = run_world(++seed, left_out, counts);
+    std::printf("without safeguard %d, seed %lu: %s\n", number, seed, verdict.c_str());
+    CHECK(verdict.find(harm) != std::string::npos);
+    CHECK(run_world(seed, Safeguard::kNone, counts).empty());
+  }
+}
+
+TEST_CASE("many whole clusters" * doctest::skip()) {
+  const uint64_t runs = number_in("SIMULATION_RUNS", 100'000);
+  const WorldCounts counts = run_worlds(number_in("SIMULATION_SEED", 1), runs,
+                                        static_cast<Safeguard>(number_in("SIMULATION_WITHOUT", 0)));
+  std::printf(
+      "%lu runs of %ld s in all: %lu replies, %lu elections, %lu atomic and %lu key-by-key "
+      "migrations, %lu losses of a copy, %lu strangers, %lu joins, %lu leaves, %lu stops, %lu "
+      "partitions\n",
+      runs, counts.simulated_ms / 1000, counts.replies, counts.elections, counts.atomic_moves,
+      counts.reshards, counts.data_losses, counts.strangers, counts.joins, counts.leaves,
+      counts.stops, counts.partitions);
+}
+
+}  // namespace
+}  // namespace cobnut::cluster
