@@ -394,12 +394,15 @@ set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
-         descriptions move_slots move_granted balance --binary $<TARGET_FILE:cobnut> --servers cobnut,redis)
+         descriptions move_slots move_granted full_target moved_functions balance --binary $<TARGET_FILE:cobnut>
+         --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
 add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/run crash replica_dies forced no_witnesses waiting_read
-         no_backups checks --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
+         no_backups checks stranger only_copy_stops unheard_claim outvoted_claim unheard_setslot open_source_dies
+         open_target_stops last_copy_leaves seventh_node other_backup_count
+         --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Users and their rights: in files, between servers, and taken away under load.

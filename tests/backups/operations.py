@@ -20,6 +20,7 @@ class Join:
     def __init__(self, grid: Grid, mate: Node) -> None:
         self.grid, self.mate = grid, mate
         self.node = grid.start_node()
+        self.has_followed = False  # it may be elected afterwards
 
     def begin(self) -> None:
         self.grid.note(f"{self.node.name} joins")
@@ -35,10 +36,11 @@ class Join:
             return self.node.ask("CLUSTER", "REPLICATE", master) == b"OK"
 
         self.node.order("CLUSTER", "MEET", "127.0.0.1", *self.grid.network.ports_of(self.mate.name))
-        return within(MEETING_SECONDS, is_accepted)
+        self.has_followed = within(MEETING_SECONDS, is_accepted)
+        return self.has_followed
 
     def finish(self) -> None:
-        if not self.grid.has_seeds:
+        if not self.grid.has_seeds and not self.has_followed:
             until(f"{self.node.name} follows the master of {self.mate.name}", self.follows)
 
 

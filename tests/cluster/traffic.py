@@ -2,6 +2,7 @@
 import contextlib
 import json
 import random
+import select
 import subprocess
 import threading
 import time
@@ -38,6 +39,8 @@ class Router:
         port = self.owners.get(slot) or self.last_port or random.choice(self.ports)
         for redirects in range(REDIRECTS_MAX):
             try:
+                if port in self.connections and select.select([self.connections[port].socket], [], [], 0)[0]:
+                    self.connections.pop(port).close()  # its node has ended since the last request
                 if port not in self.connections:
                     self.connections[port] = resp.Client(port, timeout=WAIT_SECONDS)
                 reply = self.connections[port].call_all([["ASKING"]] * asking + [[command, key, *rest]])[-1]
