@@ -25,6 +25,9 @@ _cobnut_flags="
   --enable-protected-configs
   --enable-debug-command
   --enable-module-command
+  --aclfile
+  --acl-pubsub-default
+  --acllog-max-len
   --threads
   --shards
   --busy-poll-us
@@ -110,9 +113,6 @@ _cobnut_flags="
   --async-backup-count
   --fail-on-indeterminate
   --failover-after
-  --aclfile
-  --acl-pubsub-default
-  --acllog-max-len
   --replicaof
   --slaveof
   --masterauth
@@ -124,6 +124,7 @@ _cobnut_flags="
   --repl-ping-replica-period
   --repl-ping-slave-period
   --repl-backlog-size
+  --repl-backlog-disk-limit
   --repl-backlog-ttl
   --shutdown-timeout
   --repl-disable-tcp-nodelay
@@ -142,6 +143,8 @@ _cobnut_flags="
   --slave-announce-ip
   --replica-announce-port
   --slave-announce-port
+  --availability-zone
+  --repl-field-ttl-replicas
   --propagation-error-behavior
   --cluster-enabled
   --cluster-config-file
@@ -175,6 +178,7 @@ _cobnut_flags="
   --tls-ca-cert-file
   --tls-ca-cert-dir
   --tls-auth-clients
+  --tls-auth-clients-user
   --tls-replication
   --tls-cluster
   --tls-client-cert-file
@@ -209,6 +213,8 @@ _cobnut_flags="
   --repl-diskless-sync
   --repl-diskless-sync-delay
   --repl-diskless-sync-max-replicas
+  --repl-mptcp
+  --replica-full-sync-buffer-limit
   --replica-ignore-disk-write-errors
   --replica-ignore-maxmemory
   --slave-ignore-maxmemory
@@ -216,7 +222,25 @@ _cobnut_flags="
   --slave-lazy-flush
   --cluster-announce-client-ipv4
   --cluster-announce-client-ipv6
+  --cluster-announce-client-port
+  --cluster-announce-client-tls-port
+  --cluster-compatibility-sample-ratio
+  --cluster-config-save-behavior
+  --cluster-databases
+  --cluster-slot-migration-handoff-max-lag-bytes
+  --cluster-slot-migration-log-max-len
+  --cluster-slot-migration-write-pause-timeout
+  --slot-migration-max-failover-repl-bytes
+  --tls-auto-reload-interval
   --tls-dh-params-file
+  --array-slice-size
+  --array-sparse-kmax
+  --array-sparse-kmin
+  --vset-force-single-threaded-execution
+  --stream-idmp-duration
+  --stream-idmp-maxsize
+  --hash-seed
+  --key-memory-histograms
   --maxmemory-samples
   --active-defrag-max-scan-fields
   --lazyfree-lazy-eviction
@@ -233,8 +257,9 @@ _cobnut_flags="
   --hide-user-data-from-log
   --log-format
   --log-timestamp-format
+  --slowlog-entry-max-argc
+  --slowlog-entry-max-string-len
   --always-show-logo
-  --availability-zone
   --bio_cpulist
   --bio-cpulist
   --crash-log-enabled
@@ -244,7 +269,9 @@ _cobnut_flags="
   --io-threads
   --io-threads-do-reads
   --locale-collate
+  --lookahead
   --max-new-connections-per-cycle
+  --mptcp
   --oom-score-adj
   --oom-score-adj-values
   --prefetch-batch-max-size
@@ -281,6 +308,8 @@ _cobnut() {
     --enable-protected-configs) words="no local yes" ;;
     --enable-debug-command) words="no local yes" ;;
     --enable-module-command) words="no local yes" ;;
+    --acl-pubsub-default) words="allchannels resetchannels" ;;
+    --acllog-max-len) words="128" ;;
     --threads) words="0" ;;
     --shards) words="0" ;;
     --busy-poll-us) words="0" ;;
@@ -353,12 +382,11 @@ _cobnut() {
     --async-backup-count) words="0" ;;
     --fail-on-indeterminate) words="yes no" ;;
     --failover-after) words="0" ;;
-    --acl-pubsub-default) words="allchannels resetchannels" ;;
-    --acllog-max-len) words="128" ;;
     --repl-timeout) words="60" ;;
     --repl-ping-replica-period) words="10" ;;
     --repl-ping-slave-period) words="10" ;;
     --repl-backlog-size) words="1mb" ;;
+    --repl-backlog-disk-limit) words="1gb" ;;
     --repl-backlog-ttl) words="3600" ;;
     --shutdown-timeout) words="10" ;;
     --repl-disable-tcp-nodelay) words="yes no" ;;
@@ -398,6 +426,7 @@ _cobnut() {
     --cluster-slot-stats-enabled) words="yes no" ;;
     --tls-port) words="0" ;;
     --tls-auth-clients) words="no yes optional" ;;
+    --tls-auth-clients-user) words="CN URI off" ;;
     --tls-replication) words="yes no" ;;
     --tls-cluster) words="yes no" ;;
     --tls-prefer-server-ciphers) words="yes no" ;;
@@ -418,15 +447,33 @@ _cobnut() {
     --sanitize-dump-payload) words="no yes clients" ;;
     --dual-channel-replication-enabled) words="yes no" ;;
     --import-mode) words="yes no" ;;
-    --repl-diskless-load) words="disabled on-empty-db swapdb" ;;
+    --repl-diskless-load) words="disabled on-empty-db swapdb flush-before-load" ;;
     --repl-diskless-sync) words="yes no" ;;
     --repl-diskless-sync-delay) words="5" ;;
     --repl-diskless-sync-max-replicas) words="0" ;;
+    --repl-mptcp) words="yes no" ;;
+    --replica-full-sync-buffer-limit) words="0" ;;
     --replica-ignore-disk-write-errors) words="yes no" ;;
     --replica-ignore-maxmemory) words="yes no" ;;
     --slave-ignore-maxmemory) words="yes no" ;;
     --replica-lazy-flush) words="yes no" ;;
     --slave-lazy-flush) words="yes no" ;;
+    --cluster-announce-client-port) words="0" ;;
+    --cluster-announce-client-tls-port) words="0" ;;
+    --cluster-compatibility-sample-ratio) words="0" ;;
+    --cluster-config-save-behavior) words="sync best-effort" ;;
+    --cluster-databases) words="1" ;;
+    --cluster-slot-migration-handoff-max-lag-bytes) words="1mb" ;;
+    --cluster-slot-migration-log-max-len) words="1000" ;;
+    --cluster-slot-migration-write-pause-timeout) words="10000" ;;
+    --tls-auto-reload-interval) words="0" ;;
+    --array-slice-size) words="4096" ;;
+    --array-sparse-kmax) words="10" ;;
+    --array-sparse-kmin) words="5" ;;
+    --vset-force-single-threaded-execution) words="yes no" ;;
+    --stream-idmp-duration) words="100" ;;
+    --stream-idmp-maxsize) words="100" ;;
+    --key-memory-histograms) words="yes no" ;;
     --maxmemory-samples) words="5" ;;
     --active-defrag-max-scan-fields) words="1000" ;;
     --lazyfree-lazy-eviction) words="yes no" ;;
@@ -441,15 +488,19 @@ _cobnut() {
     --disable-thp) words="yes no" ;;
     --jemalloc-bg-thread) words="yes no" ;;
     --hide-user-data-from-log) words="yes no" ;;
-    --log-format) words="legacy logfmt" ;;
+    --log-format) words="legacy logfmt json" ;;
     --log-timestamp-format) words="legacy iso8601 milliseconds" ;;
+    --slowlog-entry-max-argc) words="32" ;;
+    --slowlog-entry-max-string-len) words="128" ;;
     --always-show-logo) words="yes no" ;;
     --crash-log-enabled) words="yes no" ;;
     --crash-memcheck-enabled) words="yes no" ;;
     --extended-redis-compatibility) words="yes no" ;;
     --io-threads) words="1" ;;
     --io-threads-do-reads) words="yes no" ;;
+    --lookahead) words="16" ;;
     --max-new-connections-per-cycle) words="10" ;;
+    --mptcp) words="yes no" ;;
     --oom-score-adj) words="no yes relative absolute" ;;
     --prefetch-batch-max-size) words="16" ;;
     --rdma-completion-vector) words="-1" ;;

@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: cbd3fc6c75189778
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 71ce7e2215fb80ab
 ---
 apiVersion: v1
 kind: ConfigMap
