@@ -401,7 +401,7 @@ set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
 add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/run crash replica_dies forced no_witnesses waiting_read
          no_backups checks stranger only_copy_stops unheard_claim outvoted_claim unheard_setslot open_source_dies
-         open_target_stops last_copy_leaves seventh_node other_backup_count
+         open_target_stops last_copy_leaves seventh_node other_backup_count waiting_ask
          --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 

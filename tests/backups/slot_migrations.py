@@ -1,5 +1,6 @@
 """Scenarios in which a slot migration meets a failover."""
 import contextlib
+import select
 import time
 from collections.abc import Callable, Iterator
 
@@ -8,7 +9,7 @@ import resp
 from grid import Grid, Shape, within
 from nodes import WAIT_SECONDS, Node, tag_of, until
 from resharding import KeyMigration, begin_migration, finish_open_slots, open_slots
-from scenarios import KEY, OTHER_KEY, SLOT, is_error, reply_of, write
+from scenarios import KEY, OTHER_KEY, QUIET_SECONDS, SLOT, is_error, replication_of, reply_of, write
 from writers import Caller, value_of
 
 TWO_PAIRS = Shape(3, [0, 1], 1)
@@ -166,3 +167,20 @@ def open_target_dies(grid: Grid) -> None:
 def open_target_stops(grid: Grid) -> None:
     """the same when it stops gracefully"""
     fail_over_with_open_slot(grid, grid.shut_down, ends_source=False)
+
+
+def waiting_ask(grid: Grid) -> None:
+    """ASK and the reply to CLUSTER SETSLOT wait until the source's backup knows that the slot is open"""
+    source, target, replica = grid.build(Shape(2, [0], 1))  # without witnesses the replica cannot be dropped
+    target.order("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id)
+    with contextlib.closing(source.connect()) as operator, contextlib.closing(source.connect()) as reader:
+        with grid.network.holding(replication_of(source, replica)):
+            operator.send_requests([("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id)])
+            until("the slot is open", lambda: "->-" in source.text("CLUSTER", "NODES"))
+            reader.send_requests([("GET", KEY)])
+            early = select.select([operator.socket, reader.socket], [], [], QUIET_SECONDS)[0]
+            for client in (operator, reader):  # on a busy machine the master may have given up
+                assert client.socket not in early or is_error(reply := client.read(), "INDETERMINATE"), reply
+        if not early:
+            assert (reply := operator.read()) == b"OK" or is_error(reply, "INDETERMINATE"), reply
+            assert is_error(reply := reader.read(), "ASK") or is_error(reply, "INDETERMINATE"), reply
