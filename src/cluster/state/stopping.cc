@@ -1,11 +1,13 @@
 #include "cluster/state/stopping.h"
 
 #include "cluster/backups/group.h"
+#include "cluster/state/outbox.h"
 
 namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kReconnectMs = 1000;  // a node that has just started is linked by then
+constexpr int64_t kPongMs = 5;          // between two looks for an answer
 
 bool is_group_peer(const BusContext& bus, const Node& node) {
   return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) &&
@@ -25,11 +27,20 @@ bool has_all_keys(const BusContext& bus, const Node& node) {
   return holding.is_whole && is_listed;
 }
 
-bool is_last_copy(const BusContext& bus) {
+// Only a node counts that has answered a ping of `since_ms` or later.
+bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
   return (bus.replication.has_keys || bus.replication.replaces_keys) &&
          std::ranges::none_of(bus.members.others(), [&](const auto& node) {
-           return is_group_peer(bus, *node) && has_all_keys(bus, *node);
+           return is_group_peer(bus, *node) && has_all_keys(bus, *node) &&
+                  node->answered_ping_ms >= since_ms;
          });
+}
+
+// The other copy may have ended a moment ago, and its links may still look open.
+void ask_copies(BusContext& bus) {
+  for (const auto& node : bus.members.others())
+    if (is_group_peer(bus, *node)) ping(bus, *node);
+  bus.tick_at(bus.now_ms + kPongMs);
 }
 
 }  // namespace
@@ -47,8 +58,11 @@ void Stopping::begin(BusContext& bus, Handover& handover) {
 // A replica that still syncs could not take over, and the master's pause would be in vain.
 void Stopping::advance(BusContext& bus, Handover& handover) {
   if (awaits_copy(bus)) {
-    if (!std::exchange(has_told_, true))
+    if (!is_last_copy(bus)) {
+      ask_copies(bus);
+    } else if (!std::exchange(has_told_, true)) {
       bus.note("This node has the only copy of its keys, so the stop waits for another node");
+    }
     copied_ms_ = bus.now_ms;
     return;
   }
@@ -58,7 +72,7 @@ void Stopping::advance(BusContext& bus, Handover& handover) {
 
 // Without a log, the keys are worth a short wait for a node that may be starting.
 bool Stopping::awaits_copy(const BusContext& bus) const {
-  if (bus.since(began_ms_) >= bus.settings.shutdown_timeout_ms || !is_last_copy(bus) ||
+  if (bus.since(began_ms_) >= bus.settings.shutdown_timeout_ms || !is_last_copy(bus, began_ms_) ||
       !bus.settings.keeps(Safeguard::kLastCopy))
     return false;
   const bool awaits_links =
