@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/moves/move_record.h"
 #include "executor/held_shards.h"
 #include "executor/replay.h"
 #include "executor/slot_control.h"
@@ -18,6 +19,13 @@ bool database_has_keys(const Server& server, size_t db) {
 
 bool slot_has_keys(const Server& server, uint32_t slot) {
   return server.shards[server.shards.index_of_slot(slot)]->keyspace.keys_in_slot(0, slot) > 0;
+}
+
+bool has_move_record(const Server& server, uint32_t slot) {
+  return std::ranges::any_of(server.group_records.all(MoveRecord::kPrefix), [&](const auto& named) {
+    const std::optional<MoveRecord> record = read_move_record(named.first, named.second);
+    return record && record->slots[slot];
+  });
 }
 
 }  // namespace
@@ -48,7 +56,10 @@ Result<input::Start> LocalNode::look_at_keys() const {
 
 void LocalNode::note_keys(ClusterOrder& order) const {
   if (auto* const set = std::get_if<cluster_order::SetSlot>(&order)) {
-    set->has_keys = slot_has_keys(server_, set->slot);
+    // An import may find keys, except for the old ones that an atomic migration has yet to drop.
+    const bool is_import = set->how == cluster_order::SetSlot::How::kImporting;
+    set->has_keys =
+        slot_has_keys(server_, set->slot) && (!is_import || has_move_record(server_, set->slot));
     return;
   }
   const auto note = [&](auto& any) {

@@ -122,6 +122,10 @@ void Reshard::set_slot(size_t machine, cluster_order::SetSlot::How how, size_t o
     if (request != request_) return;
     const Change& data = network_[machine].copy->newest();
     order.has_keys = data.keys[first_key_] != 0 || data.keys[first_key_ + 1] != 0;
+    if (how == cluster_order::SetSlot::How::kImporting) {
+      const auto has_slot = [&](const auto& named) { return named.second.slots[order.slot]; };
+      order.has_keys &= std::ranges::any_of(data.records->moves, has_slot);
+    }
     // An attempt that has timed out may have worked, and the slot may have moved on since.
     const SlotState state = network_[machine].process.slots[order.slot];
     const bool is_open = state == SlotState::kImporting || state == SlotState::kMigrating;

@@ -48,7 +48,8 @@ struct BusContext {
   // The replica that has replaced this master without taking all of its slots, and when.
   NodeId successor;
   int64_t replaced_ms = kNever;
-  int64_t moved_ms = kNever;  // when a slot migration of this group may last have run
+  int64_t moved_ms = kNever;   // when a slot migration of this group may last have run
+  bool wants_to_lead = false;  // a manual failover of this replica runs
   bool is_down = true;
   bool can_save = true;
   bool has_learned_ip = false;  // since the start

@@ -109,6 +109,14 @@ bool may_pick_roles(const BusContext& bus) {
          knows_all_roles(bus);
 }
 
+// The master that this node follows if its group has ended without it. nullptr: it stays.
+Node* refuge(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  const bool needs_one = myself.is_master() && !myself.is_voter() && is_left_behind(bus) &&
+                         !bus.settings.seeds.empty() && !myself.shows(scaling_flag::kLeaves);
+  return needs_one && knows_all_roles(bus) ? smallest_voter(balancing_groups(bus)) : nullptr;
+}
+
 }  // namespace
 
 bool has_node_to_place(const BusContext& bus) {
@@ -133,6 +141,7 @@ const Node* group_to_dissolve(const BusContext& bus) {
 }
 
 void Joining::tick(BusContext& bus) {
+  if (Node* const master = refuge(bus)) return fill(bus, *master);
   if (!bus.myself().shows(scaling_flag::kBalances) || bus.myself().is_voter() ||
       !may_pick_roles(bus))
     return lacking_.reset();

@@ -22,6 +22,7 @@ Bytes obstacle_to_leaving(BusContext& bus) {
   const auto follows = [&](const auto& node) { return node->master == &myself; };
   if (!bus.members.failing().empty()) return "another node is failing";
   if (myself.is_voter() || myself.shows(scaling_flag::kMoves)) return "it has slots";
+  if (bus.wants_to_lead) return "its manual failover has not ended";
   if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
   if (myself.is_master() && !may_end_group(bus)) return "slots may be on their way to it";
   if (std::ranges::any_of(bus.members.others(), follows)) return "it has replicas";

@@ -18,6 +18,7 @@ void tell_replicas(BusContext& bus) {
 void ManualFailover::begin(BusContext& bus, bool asks_master) {
   bus.note(asks_master ? "Manual failover begins" : "Manual failover begins, without the master");
   is_agreed_ = asks_master;
+  bus.wants_to_lead = true;
   stage_ = asks_master ? Stage::kAsked : Stage::kElects;
   deadline_ms_ = bus.now_ms + bus.settings.manual_failover_timeout_ms;
   if (asks_master) send(bus, *bus.myself().master, own_message(bus, MessageType::kPauseRequest));
@@ -64,6 +65,7 @@ void ManualFailover::tick(BusContext& bus) {
 void ManualFailover::end(BusContext& bus) {
   if (stage_ == Stage::kPauses) bus.actions->pause_writes_until_ms = 0;
   bus.paused_offset.reset();
+  bus.wants_to_lead = false;
   stage_ = Stage::kNone;
 }
 

@@ -84,7 +84,9 @@ Outcome open_slot(BusContext& bus, const order::SetSlot& set, bool is_importing)
   Node* other = bus.members.find(set.id);
   if (other == nullptr) return Error{"I don't know about node " + echoed(set.id)};
   if (!other->is_master()) return Error{"Target node is not a master"};
-  if (slots_in(bus.ownership.record.arrived)[set.slot] || bus.ownership.record.given[set.slot])
+  const SlotRecord& record = bus.ownership.record;
+  if (slots_in(record.arrived)[set.slot] || record.given[set.slot] ||
+      (is_importing && set.has_keys))
     return still_moving(set.slot);
   bus.slots.begin_move(set.slot, {other, is_importing});
   return done();
@@ -159,6 +161,8 @@ struct Clerk {
     if (failover.how == How::kAgreed &&
         (myself.master->is_failed() || !myself.master->is_connected))
       return Error{"Master is down or failed, please use CLUSTER FAILOVER FORCE"};
+    if (myself.shows(scaling_flag::kHasLeft))
+      return Error{"This node cannot lead, because the other nodes are forgetting it"};
     if (!bus.can_save)
       return Error{"This node cannot lead, because it cannot save its cluster-config-file"};
     election.restart(bus);

@@ -60,12 +60,13 @@ void Scaling::show_moves(BusContext& bus) const {
   bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
 }
 
-// An empty master offers itself as a replica or for slots. It cannot while it has stray keys.
+// An empty master offers itself as a replica or for slots. It cannot while it has stray keys,
+// or waits for an election that its group can no longer hold.
 bool Scaling::balances(const BusContext& bus) const {
   const Node& myself = bus.myself();
   if (bus.settings.seeds.empty() || myself.shows(scaling_flag::kLeaves)) return false;
   if (myself.is_voter() || !myself.is_master() || balance_.is_moving(bus)) return true;
-  return (!bus.replication.has_keys || is_left_behind(bus)) &&
+  return !bus.replication.has_keys && !is_left_behind(bus) &&
          bus.since(met_ms_) >= kOperatorsTurnMs;
 }
 
