@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log.h"
 #include "base/text.h"
 #include "cluster/moves/move_rules.h"
 
@@ -273,6 +274,11 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
     withhold_slots();
   // CLUSTER FORGET and CANCELSLOTMIGRATIONS together say that the target is gone for good.
   const NodeView* const target = peer_master(view, record_);
+  if (target == nullptr && !std::exchange(has_warned_, true))
+    log::warning("cluster",
+                 "The target group of slot migration %s has no node. If it is gone for good, take "
+                 "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
+                 name().c_str());
   is_abandoned_ |= context_.board.take_cancel(name()) && target == nullptr;
   const SourceStep step = source_step({.has_record = true,
                                        .is_answered = host_.is_answered(*position_),

@@ -68,6 +68,7 @@ class SlotExport final : public Move {
   Phase phase_ = Phase::kConnecting;
   int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
+  bool has_warned_ = false;           // that the target group is gone
   bool is_disowned_ = false;          // this master has told the bus that the slots are given
   bool is_closed_ = false;            // commands wait for the slots
   std::optional<uint64_t> position_;  // after the newest record that this master has written

@@ -44,6 +44,7 @@ class World : private Network {
   bool pass_until(const std::function<bool()>& is_met, int64_t limit_ms);
   void tend_machines();
   void forget_lost_nodes();
+  void take_back_slots();
   bool serves_all_keys();
   bool is_at_rest();
   void show_tables();

@@ -155,10 +155,27 @@ void World::forget_lost_nodes() {
   });
 }
 
+// The operator follows the advice in the log of a source whose target group has ended.
+void World::take_back_slots() {
+  const auto exists = [this](const std::string& group) {
+    for (size_t i = 0; i < size(); i++)
+      if ((*this)[i].is_alive() && group_of(cached_view(i)->myself()) == group) return true;
+    return false;
+  };
+  for (size_t i = 0; i < size(); i++) {
+    if (!(*this)[i].is_alive() || is_paused(i)) continue;
+    for (const auto& [name, record] : (*this)[i].copy->newest().records->moves) {
+      if (record.kind == MoveRecord::Kind::kGiven && !exists(record.peer_group))
+        (*this)[i].process.mover->moves().board().cancel_exports();
+    }
+  }
+}
+
 bool World::is_at_rest() {
   const auto restarts = [](const Fate& fate) { return fate.starts_ms != kForever || fate.stops; };
   if (std::ranges::any_of(fates_, restarts)) return false;
   forget_lost_nodes();
+  take_back_slots();
   for (size_t i = 0; i < size(); i++) {
     if (!(*this)[i].is_alive()) continue;
     const SimulatedRecords& records = *(*this)[i].copy->newest().records;

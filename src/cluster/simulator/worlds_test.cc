@@ -47,7 +47,14 @@ TEST_CASE("whole cluster: no acknowledged write is lost, and it serves again") {
     CHECK(count > 0);
 }
 
-TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kHasFewSlots)) {
+// The search takes thousands of runs, which are too slow with all slots or under a sanitizer.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr bool kSearches = false;
+#else
+constexpr bool kSearches = kHasFewSlots;
+#endif
+
+TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
   constexpr uint64_t kRunsMax = 5000;
   for (int number = 1; number <= static_cast<int>(Safeguard::kReleaseBeforeRegroup); number++) {
     WorldCounts counts;
