@@ -5,11 +5,11 @@ VALUE = b"v" * MB
 TIMES = 2000
 LIMIT = ["--client-output-buffer-limit", "normal 8mb 0 0 pubsub 8mb 0 0"]
 PEAK_MB = 64  # the program, the values, and the limit
-MGET = ["MGET", *["string"] * TIMES]
+MGET: list = ["MGET", *["string"] * TIMES]
 WRITE_FIRST, WRITE_LAST = ["INCR", "first"], ["INCR", "last"]
 REPEAT = "local t = {} for i = 1, 1000 do t[i] = v end return t"
 
-LONG_REPLIES = [
+LONG_REPLIES: list = [
     MGET,
     ["HMGET", "hash", *["field"] * TIMES],
     ["HRANDFIELD", "hash", -10**12, "WITHVALUES"],
@@ -47,7 +47,8 @@ def expect_peak(server: Capped, most_mb: int = PEAK_MB) -> None:
 def expect_whole_transactions(server: Capped) -> None:
     script = "redis.call('INCR', 'first') local v = redis.call('GET', 'string') redis.call('INCR', 'last') " + REPEAT
     gets = [["GET", "string"]] * TIMES
-    for count, middle in enumerate(([MGET], gets, [["EVAL", script, 0]]), start=1):
+    middles: list = [[MGET], gets, [["EVAL", script, 0]]]
+    for count, middle in enumerate(middles, start=1):
         expect_closed(server, ["MULTI"], WRITE_FIRST, *middle, WRITE_LAST, ["EXEC"])
         first, last = server.admin.call("MGET", "first", "last")
         assert first == last and int(last) >= count, (first, last)
@@ -135,8 +136,8 @@ def test_without_a_limit_only_the_client_ends(binary: str) -> None:
     with Capped(binary, addresses_mb=384) as server:
         store_values(server)
         server.ok("SADD", "short", "m" * 500)
-        for request in (MGET, ["SRANDMEMBER", "short", -10**12]):
-            expect_closed(server, request)
+        expect_closed(server, MGET)
+        expect_closed(server, ["SRANDMEMBER", "short", -10**12])
         expect_whole_transactions(server)
         assert "get no more memory" in server.log()
         for index in range(64):  # the memory of the replies is there for keys again

@@ -1,7 +1,6 @@
 // The record of a move is refused, or it is the same after it was written and read again.
-#include "cluster/moves/move_record.h"
-
 #include "base/assert.h"
+#include "cluster/moves/move_record.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace cobnut::cluster;

@@ -111,11 +111,11 @@ void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
   state_.step(input::Closed{to.link});
 }
 
-void BusSockets::add(LinkId id, ConnectedSocket socket, bool is_outgoing) {
+void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing) {
   tune_tcp(socket.fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
   auto link = std::make_unique<BusLink>(home, id, is_outgoing);
-  if (!link->open(loop_, std::move(socket))) return state_.step(input::Closed{id});
+  if (!link->open(loop_, socket)) return state_.step(input::Closed{id});
   links_.emplace(id, std::move(link));
   if (!is_outgoing) silent_.insert(id);
   facts_changed_ = true;

@@ -61,7 +61,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
 
   void close_oldest_silent();
   void add_outgoing(const action::Connect& to, Result<int> fd);
-  void add(LinkId id, ConnectedSocket socket, bool is_outgoing);
+  void add(LinkId id, const ConnectedSocket& socket, bool is_outgoing);
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
   void rest(BusLink& link);
