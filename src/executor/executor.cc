@@ -550,11 +550,17 @@ void Executor::wait_for(Session& session, const Request& request, std::span<Shar
 
 // ---- output
 
+// Out of line, so that each command inlines the first test of open_output().
+[[gnu::noinline]] static void open_with_limit(Session& session, const Options& options,
+                                              Arena& arena) {
+  session.output.set_limit(output_bytes_max(session, options));
+  session.output.open(&arena);
+}
+
 void Executor::open_output(Session& session) {
   if (writing_ == &session) return;
   close_output();
-  session.output.set_limit(output_bytes_max(session, server_.options.current()));
-  session.output.open(&arena_);
+  open_with_limit(session, server_.options.current(), arena_);
   writing_ = &session;
 }
 
