@@ -142,7 +142,8 @@ class Grid(Cluster):
 
     def owner_of(self, slot: int) -> Node:
         ranges = self.present()[0].ask("CLUSTER", "SLOTS")
-        owners = [self.node_at(master[1]) for first, last, master, *_ in ranges if first <= slot <= last]
+        owners = [self.node_at(master[1]) for first, last, master, *_ in ranges
+                  if first <= slot <= last and master[1] != 0]  # port 0: a stranger has taken the address
         return owners[0] if owners else self.present()[0]
 
     def others(self, node: Node) -> list[str]:

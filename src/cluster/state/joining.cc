@@ -69,11 +69,17 @@ Node* lacking_master(const BusContext& bus, const Groups& groups) {
   return best != nullptr ? best->master : nullptr;
 }
 
+// The master of a node that no group needs. nullptr: the node waits, because a failing node may
+// come back and make a new group possible.
+Node* host_of_extra_node(const BusContext& bus, const Groups& groups) {
+  return bus.members.failing().empty() ? smallest_voter(groups) : nullptr;
+}
+
 // If all groups are whole, the first empty master begins a new one.
 Placement place_spare(const BusContext& bus, const Groups& groups) {
   if (wanted_copies(bus) == 1) return {};
   Node* master = lacking_master(bus, groups);
-  if (master == nullptr) master = smallest_voter(groups);
+  if (master == nullptr) master = host_of_extra_node(bus, groups);
   for (const GroupCount& group : groups)
     if (master != nullptr && is_spare(group) && group.master != master)
       return {group.master, master};
@@ -93,8 +99,10 @@ Node* better_master(const BusContext& bus, const Groups& groups) {
   if (own == groups.end() || !bus.settings.allows_replica_migration ||
       std::ranges::any_of(bus.members.others(), goes_before))
     return nullptr;
-  if (is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups))
-    return smallest_voter(groups);
+  if (is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups)) {
+    Node* const lacking = lacking_master(bus, groups);
+    return lacking != nullptr ? lacking : host_of_extra_node(bus, groups);
+  }
   const bool has_surplus = own == std::ranges::max_element(groups, {}, &GroupCount::copies) &&
                            own->copies > wanted_copies(bus);
   if (!has_surplus) return nullptr;
