@@ -192,17 +192,18 @@ class Grid(Cluster):
                        for master in entries if entries[master].slots]
         return sum(map(len, self.groups)) == len(entries)
 
-    def is_balanced(self) -> bool:
-        """The nodes make as many groups with backups as they can, and these have equal shares of the slots."""
+    def is_balanced(self, allows_spares: bool) -> bool:
+        """The groups have their backups and equal shares of the slots. Without spares, there are as many as can be."""
         copies, mean = 1 + self.backups, SLOTS // len(self.groups)
-        return (len(self.groups) == len(self.present()) // copies and min(map(len, self.groups)) >= copies and
+        has_all_groups = allows_spares or len(self.groups) == len(self.present()) // copies
+        return (has_all_groups and min(map(len, self.groups)) >= copies and
                 all(abs(group[0].entry().slot_count() - mean) <= mean / 50 for group in self.groups))
 
-    def await_rest(self) -> None:
+    def await_rest(self, allows_spares: bool = False) -> None:
         """Like await_whole(), where nodes may have changed their groups. With seeds it waits for the balance, too."""
         def rests() -> bool:
             return (self.regroup() and all(self.whole_master(group) is group[0] for group in self.groups) and
-                    (not self.has_seeds or self.is_balanced()))
+                    (not self.has_seeds or self.is_balanced(allows_spares)))
 
         what = "all groups are whole" + (", have their backups and equal shares" if self.has_seeds else "")
         until(what, rests)

@@ -100,7 +100,7 @@ class Rounds:
             self.finish(chosen)
             self.writers.await_writes()
             self.writers.check()
-            grid.await_rest()  # a busy machine may have made a node look dead meanwhile
+            grid.await_rest(allows_spares=True)  # a busy machine may have made a node look dead meanwhile
             self.counts["rounds"] += 1
             self.counts["failovers"] += sum(group[0] in replicas for group in grid.groups)
             self.counts["moved slots"] += sum(grid.owner_of(slot) not in group for slot, group in owners.items())
@@ -220,7 +220,7 @@ class Rounds:
             self.replace(chosen.change.node)
         if chosen.migration == KEY_BY_KEY:
             finish_open_slots(self.grid)
-        self.grid.await_rest()
+        self.grid.await_rest(allows_spares=True)  # a new node may have stood in for one that is back now
 
     def replace(self, leaver: Node) -> None:
         """A new node joins if the cluster or the group has fewer nodes than its shape."""
