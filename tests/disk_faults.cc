@@ -2,6 +2,7 @@
 // hangs, or the system allows no more threads. The file that $COBNUT_DISK_FAULT names says which (8
 // bytes, as the machine writes an int64_t): one of tests/disk_fault.h. It is mapped, so that a test
 // may change it while the server runs.
+// NOLINTNEXTLINE(clang-diagnostic-reserved-macro-identifier): the name is that of libc
 #undef _FORTIFY_SOURCE  // it would define open() in <fcntl.h>
 #include <dlfcn.h>
 #include <fcntl.h>
