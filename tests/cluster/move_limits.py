@@ -44,8 +44,10 @@ def full_target(cluster: Cluster) -> None:
     until("the migration has failed", lambda: any(move[b"state"] == b"failed" for move in moves_of(source)))
     source.order("CLUSTER", "LEAVE", "CANCEL")
     assert "not leaving" in source.ask("CLUSTER", "LEAVE", "CANCEL")
-    for node in (source, target):
-        until(f"{node.name} has logged the cause", lambda: "Ran out of memory (OOM)" in log_of(node))
+    until("the target has logged the cause", lambda: "Ran out of memory (OOM)" in log_of(target))
+    # The target closes the link while keys still arrive, so the reset may overtake its last words.
+    causes = ("Ran out of memory (OOM)", "Connection lost to target")
+    until("the source has logged the failure", lambda: any(cause in log_of(source) for cause in causes))
     until("the target takes writes again", lambda: target.ask("SET", tag_of(200), 1) == b"OK")
     cluster.settle()
     assert source.entry().slots == ["0-99"] and source.ask("DBSIZE") == len(keys)
