@@ -78,7 +78,8 @@ TEST_CASE("a replica has the deadlines of members that its kind knows") {
     for (const std::string set : {"set ", "copy "})
       CHECK(replica.run({"SPEXPIRETIME", set + name, "MEMBERS", "1", "a"}).part(0)->integer ==
             33000000000000);
-    CHECK(replica.run({"BLESS", "GET", "set " + name}).size() == 1);
+    // The digest does not cover STICK, which was the last write.
+    CHECK(eventually([&] { return replica.run({"BLESS", "GET", "set " + name}).size() == 1; }));
   }
   CHECK(info_value(redis, "errorstats", "errorstat_ERR").empty());
 }
