@@ -178,7 +178,7 @@ format:         ## clang-format over all C++ files, in place
 	@git ls-files -co --exclude-standard -- 'src/*.h' 'src/*.cc' 'tests/*.h' 'tests/*.cc' | \
 	  xargs clang-format-14 -i
 
-docs: build     ## write the generated text again: conf/, the table of redis-compat/COMMANDS.md
+docs: build     ## write the generated text again: conf/, the table of docs/COMMANDS.md
 	@tools/docs build/cobnut
 	@tools/kubernetes_yaml
 

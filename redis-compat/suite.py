@@ -40,7 +40,7 @@ SKIPPED_IN_SPAWN = [
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
     # Only `--tls` runs the units of these in spawn mode.
-    "MULTI / EXEC with REPLICAOF",  # conf/REPLICAS.md, Limits
+    "MULTI / EXEC with REPLICAOF",  # docs/REPLICAS.md, Limits
     "/^valkey-cli pubsub mode",  # they need valkey-cli 8.1
 ]
 

@@ -1,4 +1,4 @@
-# conf/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
+# docs/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
 
 # The image that conf/Containerfile builds.
 image:

@@ -1,4 +1,4 @@
-"""A full cache whose values change their size: the process stays within what conf/MEMORY.md promises."""
+"""A full cache whose values change their size: the process stays within what docs/MEMORY.md promises."""
 import resp
 from capped import MB, Capped
 

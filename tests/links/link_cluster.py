@@ -9,7 +9,7 @@ from nodes import BUS_PORT_ABOVE, SLOTS, until
 from relay import Relay
 
 CLUSTER = ["--cluster-enabled", "yes", "--cluster-node-timeout", "60000"]
-# The permissions that conf/USERS.md names for a replica.
+# The permissions that docs/USERS.md names for a replica.
 WITH_USER = "--user copy on >pw +psync +replconf +ping --masteruser copy --masterauth pw".split()
 ALL_MESSAGES, NO_MESSAGES = -2, -1
 

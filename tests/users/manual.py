@@ -1,4 +1,4 @@
-"""The commands of conf/USERS.md, as that page has them."""
+"""The commands of docs/USERS.md, as that page has them."""
 import contextlib
 import pathlib
 import re
@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import servers
 from talk import NO_KEY, PATIENCE_SECONDS, Client, Node, eventually
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "conf/USERS.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/USERS.md"
 PASSWORD = "SECRET"
 
 
