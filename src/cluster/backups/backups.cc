@@ -27,6 +27,13 @@ bool has_all_backups(const BusContext& bus) {
                              [&](const CopyList& list) { return list.backups() >= wanted; });
 }
 
+// A new replica can have the data of its master before it has heard from it on the bus.
+bool has_replicated_roster(const BusContext& bus) {
+  const Node* const master = bus.myself().master;
+  return master != nullptr && master->make != Node::Make::kOther && bus.copy.roster != nullptr &&
+         bus.copy.roster->has_backups();
+}
+
 uint64_t count_other_backup_counts(const BusContext& bus) {
   return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
     return node->keeps_records() && node->backup_count != bus.myself().backup_count;
@@ -58,7 +65,8 @@ bool Backups::rules_election(const BusContext& bus, const ManualFailover& manual
   const Node* const master = bus.myself().master;
   const Note* const status = master != nullptr ? last_status(bus, master->id) : nullptr;
   const bool is_ruled =
-      bus.copy.is_ruled || (status != nullptr && status->role >= Note::Role::kLeader);
+      bus.copy.is_ruled ||
+      (status != nullptr ? status->role >= Note::Role::kLeader : has_replicated_roster(bus));
   return is_ruled && (!manual.wants_votes(bus) || manual.is_agreed());
 }
 

@@ -48,10 +48,13 @@ void take_witness_request(BusContext& bus, const NodeId& candidate, const Note& 
              .is_granted = witness.promise.epoch() == note.epoch && entry->allowed == candidate});
 }
 
-bool bypasses_witness(const BusContext& bus, const Node& master, uint64_t epoch) {
+bool bypasses_witness(const BusContext& bus, const Node& candidate, uint64_t epoch) {
+  const Node& master = *candidate.master;
   const auto entry = bus.witnessed.find(master.group);
-  return entry != bus.witnessed.end() && entry->second.has_backups &&
-         entry->second.witness.promise.epoch() < epoch && master.make != Node::Make::kOther;
+  if (entry == bus.witnessed.end() || master.make == Node::Make::kOther) return false;
+  const WitnessedGroup& group = entry->second;
+  return group.has_backups &&
+         (group.witness.promise.epoch() != epoch || group.allowed != candidate.id);
 }
 
 }  // namespace cobnut::cluster

@@ -10,8 +10,9 @@ namespace cobnut::cluster {
 void take_told_roster(BusContext& bus, const NodeId& master, const Note& note);
 void take_witness_request(BusContext& bus, const NodeId& candidate, const Note& note);
 
-// Whether the group of this master has backups, and the candidate in `epoch` has passed over the
-// rule. It may be a Redis replica, or one that has never seen a roster.
-bool bypasses_witness(const BusContext& bus, const Node& master, uint64_t epoch);
+// Whether the group of this replica has backups, and this witness has not promised `epoch` to it.
+// It may be a Redis replica, or one that has never heard from its master on the bus. The witness
+// may have promised the same epoch to another replica of the group.
+bool bypasses_witness(const BusContext& bus, const Node& candidate, uint64_t epoch);
 
 }  // namespace cobnut::cluster

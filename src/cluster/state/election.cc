@@ -27,7 +27,7 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
     return "it is not known as a replica of its master";
   if ((request.message_flags & message_flag::kForced) != 0) return {};
   if (master->is_master() && master->lacks_data) return {};
-  if (bypasses_witness(bus, *master, request.current_epoch))
+  if (bypasses_witness(bus, candidate, request.current_epoch))
     return "its group has backups, and it may lack answered writes";
   if (!master->is_failed()) return "its master has not failed";
   // The lease of that master may rest on an answer of this node.
