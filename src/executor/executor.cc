@@ -31,10 +31,10 @@ Executor::Executor(Server& server, size_t loop_index, LoopPort& port, Flusher& f
       wanted_mark_(server.shards) {
   entered_.reserve(server.shards.size());
   wanted_.reserve(server.shards.size());
-  server.executors.push_back(this);
+  server.wakers.push_back(this);
 }
 
-Executor::~Executor() { std::erase(server_.executors, this); }
+Executor::~Executor() { std::erase(server_.wakers, static_cast<LoopWaker*>(this)); }
 
 // ---- which sessions have something to run
 

@@ -57,7 +57,7 @@ class Flusher {
   virtual void close(Session& session) = 0;  // at once; replies that are not written are dropped
 };
 
-class Executor {
+class Executor final : private LoopWaker {
  public:
   Executor(Server& server, size_t loop_index, LoopPort& port, Flusher& flusher);
   ~Executor();
@@ -95,7 +95,7 @@ class Executor {
   // One of these has got its shards when it could not run (slot_waits.h), and asks for them anew.
   void queue_again(const Request& request);
   // A script is slow: those that still wait are refused, as are those that come now.
-  void refuse_queued();
+  void refuse_queued_now();
   // The process ends: those that still wait never run, and get no reply. REQUIRES: the connections
   // are closing.
   void drop_queued();
@@ -145,6 +145,10 @@ class Executor {
     kLater,      // in a following batch
     kAlone,      // next, when this batch is done
   };
+
+  void resume_clients() override { waiting_.post_resume(); }
+  void positions_moved() override { disk_waits_.tell(); }
+  void refuse_queued() override;
 
   void ready_first(Session& session);
   Session* pop_ready();
@@ -266,8 +270,5 @@ class Executor {
 // Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread
 // wakes it already. Any thread.
 bool wake_client(ClientInfo& info, Wake how);
-
-// Makes each loop call refuse_queued() soon. Any thread.
-void refuse_queued_everywhere(Server& server);
 
 }  // namespace cobnut

@@ -16,7 +16,7 @@ void Executor::refuse(const Request& request, Bytes why, Output& output) {
   note_refusal(session, request, server_);
 }
 
-void Executor::refuse_queued() {
+void Executor::refuse_queued_now() {
   const bool loads = !server_.lifecycle.has_data();
   if (!loads && !server_.pause.is_busy()) return;  // it has ended meanwhile
   // Clients that wait for eviction are refused too: the script may hold the keys that may go.
@@ -43,9 +43,8 @@ void Executor::drop_queued() {
   waiting_.resume_parked();
 }
 
-void refuse_queued_everywhere(Server& server) {
-  for (Executor* executor : server.executors)
-    executor->port().post_call([executor] { executor->refuse_queued(); });
+void Executor::refuse_queued() {
+  port_.post_call([this] { refuse_queued_now(); });
 }
 
 // A refusal shows no key, so it does not wait. A client must learn that its write has not happened.

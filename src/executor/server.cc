@@ -1,12 +1,19 @@
 #include "executor/server.h"
 
 #include "command/table.h"
-#include "executor/executor.h"
 
 namespace cobnut {
 
 void Server::resume_clients() {
-  for (Executor* executor : executors) executor->waiting().post_resume();
+  for (LoopWaker* waker : wakers) waker->resume_clients();
+}
+
+void Server::positions_moved() {
+  for (LoopWaker* waker : wakers) waker->positions_moved();
+}
+
+void Server::refuse_queued() {
+  for (LoopWaker* waker : wakers) waker->refuse_queued();
 }
 
 void Server::kill(ClientInfo& client) {

@@ -24,6 +24,7 @@
 #include "executor/duel.h"
 #include "executor/group_records.h"
 #include "executor/lifecycle.h"
+#include "executor/loop_waker.h"
 #include "executor/replication.h"
 #include "executor/saver.h"
 #include "executor/users.h"
@@ -38,8 +39,6 @@
 #include "shard/shard_map.h"
 
 namespace cobnut {
-
-class Executor;
 
 struct Server {
   Server(Options initial, size_t loop_count)
@@ -59,7 +58,7 @@ struct Server {
   uint64_t memory_at_start = 0;  // used memory of shards without a key, bytes
   ShardMap shards;
   std::vector<LoopPort*> loops;
-  std::vector<Executor*> executors;  // one a loop; each enters itself
+  std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
 
   // any thread
   Pause pause;                       // read by every command, hardly ever written
@@ -97,8 +96,10 @@ struct Server {
   Users users{*this, options.current()};
   ClusterState cluster;  // last, since it is large
 
-  // Clients that wait in their input for the end of a pause, or for room, try again.
+  // Each calls its namesake in every loop's LoopWaker.
   void resume_clients();
+  void positions_moved();
+  void refuse_queued();
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   uint64_t commands_run() const;  // by all loops

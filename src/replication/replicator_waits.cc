@@ -62,9 +62,9 @@ void Replicator::wake_waiting() {
   for (const Wanted& each : wanted) {
     if (count_with(each.position, each.on_disk) < each.replicas) continue;
     if (each.on_disk)
-      each.client->executor->disk_waits().tell();  // the own disk counts too
+      server_.positions_moved();  // the own disk counts too
     else
-      each.client->executor->port().post_call([this, client = each.client] { end_wait(*client); });
+      each.client->loop->post_call([this, client = each.client] { end_wait(*client); });
   }
 }
 

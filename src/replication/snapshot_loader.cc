@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "command/effects.h"
-#include "executor/executor.h"
 #include "executor/held_shards.h"
 #include "executor/shards_hold.h"
 #include "persist/dump/dump_file.h"
@@ -27,7 +26,7 @@ class Refusing {
   explicit Refusing(Server& server) : server_(server) {
     server_.lifecycle.set_replacing(true);
     server_.pause.set_replacing(true);
-    refuse_queued_everywhere(server_);
+    server_.refuse_queued();
   }
   ~Refusing() {
     if (stays_) return;

@@ -56,7 +56,7 @@ bool CommandHost::is_killed() {
   if (is_slow_ && !is_busy_ && threshold_ms_ > 0) {
     is_busy_ = true;
     cx_.server.pause.begin_busy(is_function());
-    refuse_queued_everywhere(cx_.server);
+    cx_.server.refuse_queued();
     log::warning("script", "slow script detected: still in execution after %lld ms name=%s",
                  static_cast<long long>(now_ms - running_.began_ms), running_.name.c_str());
   }

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "executor/executor.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {
@@ -56,9 +55,7 @@ bool LocalCopy::read_records() {
   return roster_ != nullptr;
 }
 
-void LocalCopy::tell_loops() {
-  for (Executor* executor : server_.executors) executor->disk_waits().tell();
-}
+void LocalCopy::tell_loops() { server_.positions_moved(); }
 
 // ---- all shards are held
 

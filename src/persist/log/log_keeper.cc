@@ -10,7 +10,6 @@
 #include "base/random.h"
 #include "command/effects.h"
 #include "config/config_command.h"
-#include "executor/executor.h"
 #include "executor/held_shards.h"
 #include "persist/dump/aof_import.h"
 #include "persist/dump/dump_file.h"
@@ -370,10 +369,8 @@ Status LogKeeper::begin_anew() {
 
 // Makes every waiting client check whether it still has to wait.
 void LogKeeper::release_all() {
-  for (Executor* executor : server_.executors) {
-    executor->disk_waits().tell();
-    executor->waiting().post_resume();
-  }
+  server_.positions_moved();
+  server_.resume_clients();
 }
 
 }  // namespace cobnut::data_log

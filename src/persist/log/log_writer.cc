@@ -21,7 +21,6 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "command/record.h"
-#include "executor/executor.h"
 
 namespace cobnut::data_log {
 namespace {

@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "executor/executor.h"
 #include "executor/held_shards.h"
 #include "persist/log/log_writer.h"
 
@@ -151,7 +150,7 @@ void LogWriter::forget_needs() {
 }
 
 void LogWriter::tell_loops() {
-  for (Executor* executor : server_.executors) executor->disk_waits().tell();
+  server_.positions_moved();
   Replication* const replication = server_.replication.replication;
   if (replication != nullptr) replication->disk_moved();
 }
