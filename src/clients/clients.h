@@ -72,7 +72,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::atomic<bool> redirect_broken{false};
 
   // anybody writes, the client's loop reads before every command
-  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // executor/users.h has the second
+  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // process/users.h has the second
   std::atomic<uint8_t> alerts{0};
 
   // Fixed. A connection to another server belongs to the replication thread, and has no loop.

@@ -68,7 +68,7 @@ class Pause {
   void end_full() { word_.fetch_and(~kFull); }
   bool is_full() const { return (word_.load(std::memory_order_relaxed) & kFull) != 0; }
   // Some commands wait while MIGRATE has closed slots, and while a master's lease has run out.
-  // executor/slot_waits.h says which. Who ends one of both wakes the clients that wait.
+  // executor/waits/slot_waits.h says which. Who ends one of both wakes the clients that wait.
   void set_migrating(bool migrating) { set(kMigrating, migrating); }
   bool is_migrating() const { return (word_.load() & kMigrating) != 0; }
   void set_lapsed(bool lapsed) { set(kLapsed, lapsed); }

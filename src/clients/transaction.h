@@ -68,7 +68,8 @@ class Transaction {
   // Forgets them all without holding a shard: jobs remove them from the shards' tables.
   void unwatch(const ShardMap& shards, LoopPort& port);
 
-  // Set while EXEC runs the queue. The scripts of the queue share it (executor/admission.h).
+  // Set while EXEC runs the queue. The scripts of the queue share it
+  // (executor/admission/admission.h).
   Admission* admission = nullptr;
 
  private:

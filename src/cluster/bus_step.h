@@ -14,9 +14,9 @@
 #include "cluster/bus_message.h"
 #include "cluster/safeguards.h"
 #include "config/seeds.h"
-#include "executor/backup_state.h"
-#include "executor/cluster_view.h"
-#include "executor/slot_mover.h"
+#include "process/backup_state.h"
+#include "process/cluster_view.h"
+#include "process/slot_mover.h"
 #include "replication/master_identity.h"
 #include "shard/slot_states.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "executor/cluster_view.h"
+#include "process/cluster_view.h"
 
 namespace cobnut::cluster {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "executor/cluster_view.h"
+#include "process/cluster_view.h"
 
 namespace cobnut::cluster {
 

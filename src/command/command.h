@@ -16,16 +16,16 @@ namespace cobnut {
 
 class Session;
 struct ClientInfo;
-struct Server;  // executor/server.h: options, shards, counters, clients
+struct Server;  // process/server.h: options, shards, counters, clients
 
 // What a command may know of its client. A command that runs on another thread gets a copy.
 struct Client {
   uint64_t id = 0;
   int db = 0;
   int resp = 2;
-  // It has not logged in, or its user may not do everything (executor/access_check.h).
+  // It has not logged in, or its user may not do everything (executor/admission/access_check.h).
   bool judged = false;
-  bool routed = false;  // it may be sent to another server (executor/redirects.h)
+  bool routed = false;  // it may be sent to another server (executor/admission/redirects.h)
   bool authenticated = true;
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
   bool asking = false;         // ASKING: it may use a slot that is being imported

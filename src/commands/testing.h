@@ -12,8 +12,8 @@
 #include "clients/session.h"
 #include "command/table.h"
 #include "commands/families.h"
-#include "executor/server.h"
 #include "keyspace/mutation.h"
+#include "process/server.h"
 
 namespace cobnut::testing {
 

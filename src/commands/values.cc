@@ -1,8 +1,8 @@
 #include "commands/values.h"
 
 #include "command/arguments.h"
-#include "executor/server.h"
 #include "memory/large.h"
+#include "process/server.h"
 #include "types/list/list_value.h"
 
 namespace cobnut {

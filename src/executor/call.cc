@@ -3,7 +3,7 @@
 #include "base/ticks.h"
 #include "command/effects.h"
 #include "executor/command_clock.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "executor/admission.h"
+#include "executor/admission/admission.h"
 #include "resp/output.h"
 
 namespace cobnut {

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/ticks.h"
 #include "clients/session.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 namespace {

@@ -14,8 +14,8 @@
 
 #include "base/clock.h"
 #include "command/request.h"
-#include "executor/server.h"
 #include "executor/slot_usage.h"
+#include "process/server.h"
 
 namespace cobnut {
 

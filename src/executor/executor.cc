@@ -6,14 +6,14 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "command/table.h"
+#include "executor/admission/client_memory.h"
 #include "executor/call.h"
-#include "executor/client_memory.h"
-#include "executor/key_waits.h"
-#include "executor/log_needs.h"
 #include "executor/multi.h"
 #include "executor/note_command.h"
 #include "executor/route.h"
 #include "executor/travelling_command.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/log_needs.h"
 #include "keyspace/collection.h"
 
 namespace cobnut {

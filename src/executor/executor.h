@@ -37,10 +37,10 @@
 #include "command/effects.h"
 #include "command/request.h"
 #include "executor/command_clock.h"
-#include "executor/disk_waits.h"
-#include "executor/lease_waits.h"
-#include "executor/server.h"
-#include "executor/waiting_clients.h"
+#include "executor/waits/disk_waits.h"
+#include "executor/waits/lease_waits.h"
+#include "executor/waits/waiting_clients.h"
+#include "process/server.h"
 #include "shard/port.h"
 
 namespace cobnut {

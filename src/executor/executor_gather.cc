@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "clients/transaction.h"
 #include "command/table.h"
-#include "executor/admission.h"
+#include "executor/admission/admission.h"
 #include "executor/executor.h"
 #include "executor/multi.h"
 #include "executor/note_command.h"

@@ -1,10 +1,10 @@
 // How an Executor refuses requests: those of its batch, and those that wait for a shard.
 #include "base/errors.h"
-#include "executor/admission.h"
+#include "executor/admission/admission.h"
 #include "executor/executor.h"
-#include "executor/log_needs.h"
 #include "executor/multi.h"
 #include "executor/travelling_command.h"
+#include "executor/waits/log_needs.h"
 
 namespace cobnut {
 

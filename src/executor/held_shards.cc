@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 

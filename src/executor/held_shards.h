@@ -35,7 +35,7 @@
 #include <type_traits>
 
 #include "command/effects.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -3,7 +3,7 @@
 
 #include "clients/transaction.h"
 #include "command/request.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

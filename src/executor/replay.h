@@ -18,7 +18,7 @@
 #include "clients/channels.h"
 #include "command/command.h"
 #include "command/record.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "command/request.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

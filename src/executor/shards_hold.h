@@ -12,7 +12,7 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "executor/server.h"
+#include "process/server.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {

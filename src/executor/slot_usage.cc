@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "executor/request_keys.h"
+#include "executor/admission/request_keys.h"
 
 namespace cobnut {
 namespace {

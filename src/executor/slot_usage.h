@@ -8,7 +8,7 @@
 #include <unordered_map>
 
 #include "command/request.h"
-#include "executor/cluster_state.h"
+#include "process/cluster_state.h"
 
 namespace cobnut {
 

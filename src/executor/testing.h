@@ -14,8 +14,8 @@
 #include "base/numbers.h"
 #include "command/table.h"
 #include "executor/executor.h"
-#include "executor/key_waits.h"
 #include "executor/multi.h"
+#include "executor/waits/key_waits.h"
 #include "memory/large.h"
 
 namespace cobnut::testing {

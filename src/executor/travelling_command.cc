@@ -6,13 +6,13 @@
 #include "clients/transaction.h"
 #include "command/effects.h"
 #include "command/table.h"
+#include "executor/admission/client_memory.h"
 #include "executor/call.h"
-#include "executor/client_memory.h"
 #include "executor/held_shards.h"
-#include "executor/key_waits.h"
-#include "executor/log_needs.h"
 #include "executor/multi.h"
-#include "executor/slot_waits.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/log_needs.h"
+#include "executor/waits/slot_waits.h"
 
 namespace cobnut {
 namespace {

@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "base/version.h"
 #include "command/table.h"
-#include "executor/cluster.h"
 #include "http/nodes_data.h"
 #include "http/verdict.h"
+#include "process/cluster.h"
 
 namespace cobnut::http {
 namespace {

@@ -5,12 +5,12 @@
 #include <cstdint>
 #include <deque>
 
-#include "executor/server.h"
 #include "http/health.h"
 #include "http/history.h"
 #include "http/json.h"
 #include "http/key_walk.h"
 #include "metrics/metric_table.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

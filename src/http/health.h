@@ -7,9 +7,9 @@
 #include <span>
 #include <vector>
 
-#include "executor/lifecycle.h"
-#include "executor/server.h"
 #include "http/exchange.h"
+#include "process/lifecycle.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

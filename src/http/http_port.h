@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "base/thread.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "executor/server.h"
 #include "http/key_sizes.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

@@ -3,10 +3,10 @@
 #pragma once
 
 #include "config/options.h"
-#include "executor/backup_state.h"
-#include "executor/cluster_view.h"
 #include "http/json.h"
 #include "metrics/metric_table.h"
+#include "process/backup_state.h"
+#include "process/cluster_view.h"
 
 namespace cobnut::http {
 

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "executor/server.h"
 #include "http/history.h"
 #include "metrics/metric_table.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

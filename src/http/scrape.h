@@ -1,8 +1,8 @@
 // The answer of /metrics.
 #pragma once
 
-#include "executor/server.h"
 #include "http/exchange.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

@@ -4,12 +4,12 @@
 
 #include <cstdint>
 
-#include "executor/server.h"
 #include "http/exchange.h"
 #include "http/health.h"
 #include "http/history.h"
 #include "http/key_walk.h"
 #include "http/sampler.h"
+#include "process/server.h"
 
 namespace cobnut::http {
 

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <string>
 
-#include "executor/cluster_view.h"
 #include "http/health.h"
 #include "http/history.h"
 #include "metrics/metric_table.h"
+#include "process/cluster_view.h"
 
 namespace cobnut::http {
 

@@ -2,8 +2,8 @@
 // key, in the order in which they came, and which of these keys have changed. Like WatchTable it
 // listens to the shard's changes only while it is not empty.
 //
-// The table does not know how a client is served: executor/key_waits.h does. Owner: the thread that
-// holds the shard.
+// The table does not know how a client is served: executor/waits/key_waits.h does. Owner: the
+// thread that holds the shard.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace cobnut {
 
-struct KeyWait;  // executor/key_waits.h
+struct KeyWait;  // executor/waits/key_waits.h
 
 class WaitTable final : public MutationListener {
  public:

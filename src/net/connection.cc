@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "executor/client_memory.h"
+#include "executor/admission/client_memory.h"
 #include "loop/tls.h"
 #include "net/loop_thread.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "executor/eviction.h"
+#include "executor/admission/eviction.h"
 #include "executor/held_shards.h"
 #include "keyspace/compaction.h"
 #include "memory/discarded.h"

@@ -14,7 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -6,10 +6,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/ticks.h"
-#include "executor/client_memory.h"
-#include "executor/eviction.h"
+#include "cluster/migrate/slot_control.h"
+#include "executor/admission/client_memory.h"
+#include "executor/admission/eviction.h"
 #include "executor/held_shards.h"
-#include "executor/slot_control.h"
 #include "memory/discarded.h"
 
 namespace cobnut {

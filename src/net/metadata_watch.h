@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -22,8 +22,8 @@
 #include "command/change_listeners.h"
 #include "command/effects.h"
 #include "command/record_content.h"
-#include "executor/server.h"
 #include "persist/log/log_stream.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

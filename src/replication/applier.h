@@ -20,8 +20,8 @@
 
 #include "command/effects.h"
 #include "executor/replay.h"
-#include "executor/server.h"
 #include "executor/slot_purge.h"
+#include "process/server.h"
 #include "replication/incoming_stream.h"
 #include "shard/shard_lock.h"
 

@@ -27,10 +27,10 @@
 
 #include "command/record_content.h"
 #include "config/options.h"
-#include "executor/replication.h"
-#include "executor/server.h"
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
+#include "process/replication.h"
+#include "process/server.h"
 #include "replication/applier.h"
 #include "replication/backlog.h"
 #include "replication/converter.h"

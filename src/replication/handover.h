@@ -14,7 +14,7 @@
 #include <optional>
 #include <vector>
 
-#include "executor/replication.h"
+#include "process/replication.h"
 
 namespace cobnut::replication {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "clients/clients.h"
-#include "executor/users.h"
+#include "process/users.h"
 
 namespace cobnut::replication {
 

@@ -20,7 +20,7 @@
 #include <string>
 
 #include "config/options.h"
-#include "executor/replication.h"
+#include "process/replication.h"
 #include "replication/applier.h"
 #include "replication/connecting.h"
 #include "replication/copy_keeper.h"

@@ -18,7 +18,7 @@
 
 #include "command/change_listeners.h"
 #include "command/effects.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut::replication {
 

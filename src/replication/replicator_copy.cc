@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "executor/cluster.h"
+#include "process/cluster.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {

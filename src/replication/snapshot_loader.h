@@ -21,8 +21,8 @@
 
 #include "base/thread.h"
 #include "command/record_content.h"
-#include "executor/server.h"
 #include "persist/dump/dump_saver.h"
+#include "process/server.h"
 
 namespace cobnut::replication {
 

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "command/effects.h"
 #include "command/table.h"
-#include "executor/access_check.h"
+#include "executor/admission/access_check.h"
 #include "executor/call.h"
 #include "executor/executor.h"
 #include "script/interpreter.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "command/command.h"
-#include "executor/admission.h"
+#include "executor/admission/admission.h"
 #include "script/host.h"
 #include "script/script_running.h"
 

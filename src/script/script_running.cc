@@ -11,10 +11,10 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/cluster_errors.h"
-#include "executor/eviction.h"
+#include "executor/admission/eviction.h"
+#include "executor/admission/request_keys.h"
 #include "executor/executor.h"
-#include "executor/request_keys.h"
+#include "process/cluster_errors.h"
 #include "script/script_host.h"
 
 namespace cobnut {

@@ -10,7 +10,7 @@
 
 #include "base/mutex.h"
 #include "command/command.h"
-#include "executor/saver.h"
+#include "process/saver.h"
 #include "script/function_store.h"
 #include "script/interpreter.h"
 #include "script/script_store.h"

@@ -1,5 +1,5 @@
 // The end of the process up to the moment from which it can't go on any more: waits for scripts and
-// transactions, syncs the data log, and saves if there are save points (executor/lifecycle.h).
+// transactions, syncs the data log, and saves if there are save points (process/lifecycle.h).
 // Clients without a key are served meanwhile. Main thread, except where it says otherwise.
 #pragma once
 
@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "executor/server.h"
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_keeper.h"
+#include "process/server.h"
 #include "replication/replicator.h"
 
 namespace cobnut {

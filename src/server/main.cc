@@ -10,8 +10,8 @@
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
-#include "executor/user_sources.h"
 #include "persist/log/log_report.h"
+#include "process/user_sources.h"
 #include "server/server.h"
 #include "server/try_cluster.h"
 

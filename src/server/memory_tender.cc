@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "executor/eviction.h"
+#include "executor/admission/eviction.h"
 #include "memory/large.h"
 
 namespace cobnut {

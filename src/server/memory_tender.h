@@ -11,7 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "base/thread.h"
-#include "executor/lifecycle.h"
+#include "process/lifecycle.h"
 
 namespace cobnut {
 

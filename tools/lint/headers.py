@@ -17,7 +17,7 @@ FLAGS = ("-std=c++20 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missi
          '-DCOBNUT_SOURCES="."').split()
 # The largest come first.
 SHARED = [frozenset(names.split()) for names in (
-    "executor/server.h",
+    "process/server.h",
     "command/command.h",
     "keyspace/keyspace.h",
     "algorithm array functional map optional span string variant vector",

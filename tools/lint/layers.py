@@ -19,6 +19,7 @@ LAYERS = [
     ["shard"],
     ["command"],
     ["clients"],
+    ["process"],
     ["executor"],
     ["persist"],
     ["replication"],

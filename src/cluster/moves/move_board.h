@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "executor/slot_mover.h"
+#include "process/slot_mover.h"
 
 namespace cobnut::cluster {
 

@@ -2,7 +2,7 @@
 // "ERR ". Where Valkey has the same case, they have its words.
 #pragma once
 
-#include "executor/slot_mover.h"
+#include "process/slot_mover.h"
 
 namespace cobnut::cluster {
 

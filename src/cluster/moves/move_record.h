@@ -1,4 +1,4 @@
-// What a group remembers of a move. It is a group record (executor/group_records.h) named
+// What a group remembers of a move. It is a group record (process/group_records.h) named
 // "move:<name>", so a new or restarted master has it. Its value is a line such as
 //
 //   given <id of the other master> <id of its group> 0-99 200-200

@@ -7,8 +7,8 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "cluster/migrate/migrator.h"
 #include "cluster/moves/socket_link.h"
-#include "executor/migrator.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -13,8 +13,8 @@
 #include "cluster/moves/socket_link.h"
 #include "command/change_listeners.h"
 #include "command/record.h"
-#include "executor/server.h"
 #include "keyspace/scan_progress.h"
+#include "process/server.h"
 #include "replication/converter.h"
 
 namespace cobnut::cluster {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "cluster/migrate/migrator.h"
+#include "cluster/migrate/slot_control.h"
 #include "cluster/moves/incoming_keys.h"
 #include "cluster/moves/outgoing_keys.h"
 #include "cluster/moves/socket_link.h"
 #include "executor/held_shards.h"
-#include "executor/migrator.h"
-#include "executor/slot_control.h"
 
 namespace cobnut::cluster {
 

@@ -4,9 +4,9 @@
 #include <atomic>
 
 #include "cluster/moves/move_host.h"
-#include "executor/cluster.h"
-#include "executor/server.h"
 #include "loop/loop.h"
+#include "process/cluster.h"
+#include "process/server.h"
 
 namespace cobnut::cluster {
 

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "cluster/migrate/slot_control.h"
 #include "executor/held_shards.h"
-#include "executor/slot_control.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {

@@ -14,7 +14,7 @@
 
 #include "base/mutex.h"
 #include "cluster/bus_step.h"
-#include "executor/backup_state.h"
+#include "process/backup_state.h"
 #include "replication/copy_keeper.h"
 
 namespace cobnut {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "cluster/migrate/slot_control.h"
 #include "cluster/moves/move_record.h"
 #include "executor/held_shards.h"
 #include "executor/replay.h"
-#include "executor/slot_control.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "executor/cluster_view.h"
+#include "process/cluster_view.h"
 
 namespace cobnut::cluster {
 

@@ -15,7 +15,7 @@
 
 #include "base/mutex.h"
 #include "cluster/bus_state.h"
-#include "executor/cluster.h"
+#include "process/cluster.h"
 
 namespace cobnut::cluster {
 

@@ -1,4 +1,4 @@
-// Requests at simulated machines, by the table of executor/redirects.h, and a reshard.
+// Requests at simulated machines, by the table of executor/admission/redirects.h, and a reshard.
 #include "cluster/simulator/test_clients.h"
 
 namespace cobnut::cluster {

@@ -6,7 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

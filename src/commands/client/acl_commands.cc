@@ -1,4 +1,4 @@
-// ACL: users, their rights, and what was refused. executor/users.h keeps them.
+// ACL: users, their rights, and what was refused. process/users.h keeps them.
 #include <algorithm>
 #include <vector>
 
@@ -11,8 +11,8 @@
 #include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/access_check.h"
-#include "executor/user_sources.h"
+#include "executor/admission/access_check.h"
+#include "process/user_sources.h"
 
 namespace cobnut {
 namespace {

@@ -15,7 +15,7 @@
 #include "commands/client/client_view.h"
 #include "commands/families.h"
 #include "executor/executor.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {
@@ -88,7 +88,7 @@ std::optional<bool> on_or_off(Context& cx, Bytes word) {
   return std::nullopt;
 }
 
-// Spares the client when maxmemory-clients is reached (executor/client_memory.h).
+// Spares the client when maxmemory-clients is reached (executor/admission/client_memory.h).
 void cmd_client_no_evict(Context& cx, Args args) {
   const std::optional<bool> on = on_or_off(cx, args[2]);
   if (!on) return;

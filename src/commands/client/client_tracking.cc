@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command/arguments.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

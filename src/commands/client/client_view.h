@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "clients/client_line.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -10,9 +10,9 @@
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
 #include "commands/values.h"
-#include "executor/cluster_errors.h"
 #include "executor/multi.h"
-#include "executor/server.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

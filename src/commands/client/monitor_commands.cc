@@ -4,7 +4,7 @@
 #include "command/well_formed.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

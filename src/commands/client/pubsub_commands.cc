@@ -4,8 +4,8 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/cluster.h"
 #include "executor/executor.h"
+#include "process/cluster.h"
 #include "resp/reply_text.h"
 
 namespace cobnut {

@@ -5,9 +5,9 @@
 
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/cluster.h"
-#include "executor/cluster_errors.h"
-#include "executor/server.h"
+#include "process/cluster.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

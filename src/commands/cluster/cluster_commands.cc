@@ -6,8 +6,8 @@
 #include "commands/cluster/slot_commands.h"
 #include "commands/cluster/view_commands.h"
 #include "commands/families.h"
-#include "executor/cluster_errors.h"
-#include "executor/server.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

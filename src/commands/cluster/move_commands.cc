@@ -5,10 +5,10 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/cluster.h"
-#include "executor/cluster_errors.h"
 #include "executor/executor.h"
-#include "executor/slot_mover.h"
+#include "process/cluster.h"
+#include "process/cluster_errors.h"
+#include "process/slot_mover.h"
 
 namespace cobnut {
 namespace {

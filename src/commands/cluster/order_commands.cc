@@ -6,9 +6,9 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "config/option_checks.h"
-#include "executor/cluster.h"
-#include "executor/cluster_errors.h"
 #include "executor/executor.h"
+#include "process/cluster.h"
+#include "process/cluster_errors.h"
 
 namespace cobnut {
 namespace {

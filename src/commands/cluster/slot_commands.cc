@@ -9,8 +9,8 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/cluster_errors.h"
-#include "executor/server.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

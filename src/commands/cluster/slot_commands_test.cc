@@ -1,9 +1,9 @@
 // What commands do differently in cluster mode, and how MIGRATE reads its words.
 #include <doctest/doctest.h>
 
+#include "cluster/migrate/slot_control.h"
 #include "commands/testing.h"
-#include "executor/slot_control.h"
-#include "executor/test_fixed_cluster.h"
+#include "process/test_fixed_cluster.h"
 
 namespace cobnut::testing {
 namespace {

@@ -10,7 +10,7 @@
 #include "command/well_formed.h"
 #include "commands/geo/geo_commands.h"
 #include "commands/zset/zset_commands.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

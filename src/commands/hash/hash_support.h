@@ -2,7 +2,7 @@
 #pragma once
 
 #include "command/arguments.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/hash/hash.h"
 
 namespace cobnut {

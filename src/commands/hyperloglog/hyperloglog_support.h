@@ -3,7 +3,7 @@
 #pragma once
 
 #include "command/arguments.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/hyperloglog/hyperloglog.h"
 
 namespace cobnut {

@@ -3,9 +3,9 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/cluster_errors.h"
-#include "executor/server.h"
-#include "executor/slot_mover.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
+#include "process/slot_mover.h"
 
 namespace cobnut {
 namespace {

@@ -7,8 +7,8 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
-#include "executor/server.h"
 #include "keyspace/collection.h"
+#include "process/server.h"
 #include "rdb/codec.h"
 
 namespace cobnut {

@@ -6,9 +6,9 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/values.h"
-#include "executor/cluster_errors.h"
-#include "executor/server.h"
 #include "keyspace/collection.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

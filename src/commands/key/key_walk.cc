@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "command/scan_arguments.h"
-#include "executor/server.h"
 #include "keyspace/scan.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

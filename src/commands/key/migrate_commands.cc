@@ -1,15 +1,15 @@
-// MIGRATE: reads the request, and leaves the work to the migrator (executor/migration.h). Its
-// client waits, and all others go on.
+// MIGRATE: reads the request, and leaves the work to the migrator (cluster/migrate/migration.h).
+// Its client waits, and all others go on.
 #include <optional>
 #include <utility>
 
 #include "base/text.h"
+#include "cluster/migrate/migrator.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/cluster_errors.h"
 #include "executor/executor.h"
-#include "executor/migrator.h"
+#include "process/cluster_errors.h"
 
 namespace cobnut {
 namespace {

@@ -10,8 +10,8 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
-#include "executor/server.h"
-#include "executor/slot_mover.h"
+#include "process/server.h"
+#include "process/slot_mover.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,8 @@
-// Lists: commands that wait until there is an element. executor/key_waits.h has what happens then.
+// Lists: commands that wait until there is an element. executor/waits/key_waits.h has what happens
+// then.
 #include "command/well_formed.h"
 #include "commands/list/list_support.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 namespace {

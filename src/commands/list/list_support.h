@@ -8,7 +8,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "commands/listpack_reply.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/list/list_value.h"
 
 namespace cobnut {

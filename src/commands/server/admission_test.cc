@@ -1,5 +1,5 @@
-// One check of executor/admission.h, asked in every way in which a command can come to run. What
-// holds for this one holds for each that is marked for the same ways.
+// One check of executor/admission/admission.h, asked in every way in which a command can come to
+// run. What holds for this one holds for each that is marked for the same ways.
 #include <doctest/doctest.h>
 
 #include "base/errors.h"

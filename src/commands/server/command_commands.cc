@@ -10,7 +10,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

@@ -9,7 +9,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/metric_facts.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

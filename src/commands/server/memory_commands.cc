@@ -9,8 +9,8 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/metric_facts.h"
-#include "executor/server.h"
 #include "memory/large.h"
+#include "process/server.h"
 #include "script/script_running.h"
 
 namespace cobnut {

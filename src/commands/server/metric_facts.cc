@@ -11,15 +11,15 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "cluster/migrate/migrator.h"
 #include "command/table.h"
 #include "config/option_table.h"
-#include "executor/cluster.h"
-#include "executor/migrator.h"
-#include "executor/slot_mover.h"
 #include "keyspace/collection.h"
 #include "keyspace/compaction.h"
 #include "memory/large.h"
 #include "memory/process_memory.h"
+#include "process/cluster.h"
+#include "process/slot_mover.h"
 #include "script/script_running.h"
 
 namespace cobnut {

@@ -1,8 +1,8 @@
 // Gathers what the metric table reads from the server and the operating system.
 #pragma once
 
-#include "executor/server.h"
 #include "metrics/metric_table.h"
+#include "process/server.h"
 
 namespace cobnut {
 

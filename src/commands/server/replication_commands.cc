@@ -6,10 +6,10 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/cluster.h"
-#include "executor/cluster_errors.h"
 #include "executor/executor.h"
-#include "executor/server.h"
+#include "process/cluster.h"
+#include "process/cluster_errors.h"
+#include "process/server.h"
 #include "replication/master_identity.h"
 #include "replication/peer.h"
 

@@ -12,7 +12,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "executor/executor.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

@@ -14,12 +14,12 @@
 #include "config/config_command.h"
 #include "config/maxmemory_doubts.h"
 #include "config/option_table.h"
-#include "executor/admission.h"
-#include "executor/eviction.h"
+#include "executor/admission/admission.h"
+#include "executor/admission/eviction.h"
 #include "executor/executor.h"
-#include "executor/server.h"
 #include "executor/slot_usage.h"
-#include "executor/user_sources.h"
+#include "process/server.h"
+#include "process/user_sources.h"
 
 namespace cobnut {
 namespace {

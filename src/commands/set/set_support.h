@@ -3,7 +3,7 @@
 
 #include "command/arguments.h"
 #include "commands/listpack_reply.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/set/set.h"
 
 namespace cobnut {

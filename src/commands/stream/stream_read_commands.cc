@@ -8,7 +8,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/stream/stream_parts.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 namespace {

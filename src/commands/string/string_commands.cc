@@ -8,7 +8,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/values.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/string/lcs.h"
 
 namespace cobnut {

@@ -10,7 +10,7 @@
 #include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/zset/zset_commands.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "types/set/set.h"
 
 namespace cobnut {

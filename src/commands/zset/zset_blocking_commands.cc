@@ -1,9 +1,9 @@
-// Sorted sets: commands that wait until there is an element. executor/key_waits.h has what happens
-// then.
+// Sorted sets: commands that wait until there is an element. executor/waits/key_waits.h has what
+// happens then.
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/zset/zset_commands.h"
-#include "executor/key_waits.h"
+#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 namespace {

@@ -11,7 +11,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -11,7 +11,7 @@
 #include "command/well_formed.h"
 #include "commands/values.h"
 #include "commands/zset/zset_commands.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -9,7 +9,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/zset/zset_commands.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 namespace {

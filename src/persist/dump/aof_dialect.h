@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "executor/server.h"
+#include "process/server.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "executor/server.h"
+#include "process/server.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
 

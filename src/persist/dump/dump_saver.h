@@ -13,10 +13,10 @@
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "command/record_content.h"
-#include "executor/saver.h"
-#include "executor/server.h"
 #include "persist/dump/moment_walk.h"
 #include "persist/dump/snapshot.h"
+#include "process/saver.h"
+#include "process/server.h"
 #include "rdb/file_writer.h"
 #include "rdb/origin.h"
 

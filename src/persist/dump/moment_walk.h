@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "executor/server.h"
 #include "persist/dump/moment.h"
+#include "process/server.h"
 #include "rdb/file_writer.h"
 
 namespace cobnut {

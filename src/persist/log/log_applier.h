@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "executor/replay.h"
-#include "executor/server.h"
 #include "persist/log/log_reader.h"
 #include "persist/log/part_merger.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

@@ -25,10 +25,10 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
-#include "executor/server.h"
 #include "persist/change_feed.h"
 #include "persist/log/log_stream.h"
 #include "persist/log/log_writer.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

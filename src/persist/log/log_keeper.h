@@ -11,12 +11,12 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "executor/data_log.h"
-#include "executor/server.h"
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_collector.h"
 #include "persist/log/log_writer.h"
+#include "process/data_log.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

@@ -17,8 +17,8 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
-#include "executor/server.h"
 #include "persist/log/log_reader.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

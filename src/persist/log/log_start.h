@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/result.h"
-#include "executor/server.h"
 #include "persist/log/log_reader.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

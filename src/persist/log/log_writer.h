@@ -30,11 +30,11 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
-#include "executor/server.h"
 #include "persist/log/log_files.h"
 #include "persist/log/log_newest.h"
 #include "persist/log/log_stream.h"
 #include "persist/log/off_mark.h"
+#include "process/server.h"
 
 namespace cobnut::data_log {
 

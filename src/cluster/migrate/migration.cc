@@ -1,0 +1,201 @@
+#include "cluster/migrate/migration.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "base/clock.h"
+#include "cluster/migrate/migrate_link.h"
+#include "cluster/migrate/migrator.h"
+#include "executor/held_shards.h"
+#include "executor/remove_key.h"
+#include "process/cluster_errors.h"
+#include "rdb/codec.h"
+
+namespace cobnut {
+namespace {
+
+// A batch ends at one of these. So the shard is held briefly, and the replies fit into the socket.
+constexpr size_t kBatchKeys = 256;
+constexpr size_t kBatchBytes = 256 << 10;
+
+struct Copy {
+  Key key;
+  std::string ttl_ms;
+  std::string payload;
+  std::string valkey_payload;  // for a target that refuses `payload`; empty: there is no other form
+};
+
+// Redis and Valkey each have a form of their own for a hash whose fields have deadlines.
+std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
+  constexpr uint16_t kValkeyVersion = 80;
+  if (static_cast<rdb::ValueType>(payload[0]) != rdb::ValueType::kHashMetadata) return {};
+  rdb::Writer out(rdb::LongTexts::kCompressed, rdb::Deadlines::kValkeyFields);
+  out.needs_version(kValkeyVersion);
+  rdb::kHashCodec.save(out, entry, now_ms);
+  return out.finish();
+}
+
+class Transfer {
+ public:
+  Transfer(Server& server, const Migration& order, MigrateLink& link)
+      : server_(server), order_(order), link_(link) {
+    std::set<Bytes> named;
+    for (const std::string& name : order.keys) {
+      const Key key(name);
+      if (named.insert(name).second) wanted_[server.shards.index_of(key.position)].push_back(key);
+    }
+  }
+
+  MigrationEnd run() {
+    if (!has_some()) return {false, error_};
+    if (!connect()) return {true, error_};
+    close_slots(true);
+    for (const auto& [shard, keys] : wanted_) {
+      for (std::span<const Key> left = keys; !left.empty() && link_.is_open() && may_go_on();)
+        restore(restore(serialize(shard, left)));
+    }
+    for (const auto& [shard, keys] : stored_) remove(shard, keys);
+    close_slots(false);
+    server_.resume_clients();
+    return {true, error_};
+  }
+
+ private:
+  using ByShard = std::map<size_t, std::vector<Key>>;
+
+  bool fail(Bytes error) {
+    if (error_.empty()) error_ = error;
+    return false;
+  }
+  bool fail_by_target(const std::string& line) {
+    return fail("ERR Target instance replied with error: " + line.substr(1));
+  }
+  bool may_go_on() {
+    const bool stops = server_.lifecycle.phase() == Phase::kLastSave || server_.lifecycle.hurries();
+    const bool has_role = server_.replication.epoch.load() == order_.role;
+    return (!stops && has_role) || fail(err::kMigrateInterrupted);
+  }
+
+  bool has_some() {
+    return std::ranges::any_of(wanted_, [this](const auto& of_shard) {
+      Keyspace& keyspace = server_.shards[of_shard.first]->keyspace;
+      bool found = false;
+      with_shard(server_, of_shard.first, [&] {
+        for (const Key& key : of_shard.second) found = found || keyspace.peek(order_.db, key);
+      });
+      return found;
+    });
+  }
+
+  bool ask(const std::vector<Bytes>& words) {
+    link_.add(words);
+    if (!link_.flush()) return fail(err::kMigrateWrite);
+    const std::optional<std::string> line = link_.read_line();
+    if (!line) return fail(err::kMigrateRead);
+    return *line == "+OK" || fail_by_target(*line);
+  }
+
+  // It awaits each reply, so that no key goes into the wrong database.
+  bool connect() {
+    using enum MigrateLink::Opening;
+    // Without TLS, Redis notices a refusal only when it writes. Tools know its words.
+    if (const MigrateLink::Opening opening = link_.open(order_.to); opening != kDone)
+      return fail(opening == kRefused && !order_.to.tls ? err::kMigrateWrite
+                                                        : err::kMigrateConnect);
+    std::vector<Bytes> auth = {"AUTH"};
+    auth.insert(auth.end(), order_.login.begin(), order_.login.end());
+    if (!order_.login.empty() && !ask(auth)) return false;
+    if (link_.db != order_.target_db && !ask({"SELECT", std::to_string(order_.target_db)}))
+      return false;
+    link_.db = order_.target_db;
+    return true;
+  }
+
+  // A command that has missed this holds its shard, and so ends before serialize() begins.
+  void close_slots(bool closed) {
+    for (const auto& [shard, keys] : wanted_) {
+      for (const Key& key : keys) server_.cluster.slots.set_closed(slot_of(key.position), closed);
+    }
+    server_.cluster.migrator->count_closed(closed);
+  }
+
+  // Takes a batch off the front of `left`.
+  std::vector<Copy> serialize(size_t shard, std::span<const Key>& left) {
+    Keyspace& keyspace = server_.shards[shard]->keyspace;
+    std::vector<Copy> copies;
+    with_shard(server_, shard, [&] {
+      const int64_t now_ms = keyspace.now_ms();
+      for (size_t bytes = 0; !left.empty() && copies.size() < kBatchKeys && bytes < kBatchBytes;
+           left = left.subspan(1)) {
+        const Found found = keyspace.peek(order_.db, left.front());
+        std::optional<std::string> payload = found ? rdb::dump(*found.entry, now_ms) : std::nullopt;
+        if (!payload) continue;
+        const int64_t expiry_ms = found->expiry_ms();
+        const int64_t ttl_ms =
+            expiry_ms == kNoExpiry ? 0 : std::max<int64_t>(expiry_ms - now_ms, 1);
+        bytes += payload->size();
+        std::string other = valkey_payload(*payload, *found.entry, now_ms);
+        copies.push_back(
+            {left.front(), std::to_string(ttl_ms), std::move(*payload), std::move(other)});
+      }
+    });
+    return copies;
+  }
+
+  // Returns those that the target has refused, and may take in their other form.
+  std::vector<Copy> restore(std::vector<Copy> copies) {
+    using enum Migration::IfThere;
+    const Bytes command = server_.cluster.enabled() ? "RESTORE-ASKING" : "RESTORE";
+    for (const Copy& copy : copies) {
+      const Bytes words[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
+      link_.add(std::span(words).first(order_.if_there == kReplaces ? 5 : 4));
+    }
+    if (!link_.flush()) return fail(err::kMigrateWrite), std::vector<Copy>();
+    std::vector<Copy> refused;
+    for (Copy& copy : copies) {
+      const std::optional<std::string> line = link_.read_line();
+      if (!line) return fail(err::kMigrateRead), std::vector<Copy>();
+      if (*line == "+OK" || (order_.if_there == kYields && line->starts_with("-BUSYKEY"))) {
+        if (!order_.copies) stored_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
+      } else if (line->starts_with("-ERR") && !copy.valkey_payload.empty()) {
+        refused.push_back({copy.key, copy.ttl_ms, std::move(copy.valkey_payload), {}});
+      } else {
+        fail_by_target(*line);
+      }
+    }
+    return refused;
+  }
+
+  // This is a write, so it waits for the end of a pause.
+  void remove(size_t shard, std::span<const Key> keys) {
+    constexpr std::chrono::milliseconds kPausePoll{1};
+    for (bool waits = true; waits;) {
+      with_shard(server_, shard, [&](Effects* effects) {
+        const bool may = may_go_on();
+        waits = may && server_.pause.stops(kWrite, monotonic_clock_ms());
+        if (!may || waits) return;
+        for (const Key& key : keys) remove_key(server_, order_.db, key, effects, Notifies::kYes);
+      });
+      if (waits) std::this_thread::sleep_for(kPausePoll);
+    }
+  }
+
+  Server& server_;
+  const Migration& order_;
+  MigrateLink& link_;
+  ByShard wanted_;
+  ByShard stored_;  // at the target, and to be removed here
+  std::string error_;
+};
+
+}  // namespace
+
+MigrationEnd migrate(Server& server, const Migration& migration, MigrateLink& link) {
+  return Transfer(server, migration, link).run();
+}
+
+}  // namespace cobnut

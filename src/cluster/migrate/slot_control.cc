@@ -1,0 +1,134 @@
+#include "cluster/migrate/slot_control.h"
+
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/migrate/migrator.h"
+#include "executor/executor.h"
+#include "executor/remove_key.h"
+#include "executor/slot_usage.h"
+#include "executor/waits/key_waits.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kDropKeys = 256;        // between two looks at the clock
+constexpr int64_t kFirstSliceUs = 1000;  // for which change_slots() drops keys itself
+
+// False: the slot is empty now.
+bool drop_some(Server& server, uint32_t slot, Effects* effects) {
+  std::vector<std::string> names;
+  server.shards[server.shards.index_of_slot(slot)]->keyspace.for_each_in_slot(
+      0, slot, kDropKeys, [&](Bytes name, const Entry&) { names.emplace_back(name); });
+  for (const std::string& name : names) remove_key(server, 0, Key(name), effects, Notifies::kNo);
+  return names.size() == kDropKeys;
+}
+
+void settle_keys(Server& server, const SlotChange& change, SlotState before, Effects* effects) {
+  const size_t shard = server.shards.index_of_slot(change.slot);
+  if (server.replication.is_replica.load()) return;  // its master says which keys go
+  std::vector<uint16_t>& lost = server.cluster.lost[shard];
+  if (is_owned(change.state) || change.state == SlotState::kImporting) {
+    // The slot comes back before it was empty. Its old keys must not be taken for new ones.
+    for (bool more = std::erase(lost, change.slot) > 0; more;)
+      more = drop_some(server, change.slot, effects);
+  } else if (change.drops_keys && server.shards[shard]->keyspace.keys_in_slot(0, change.slot) > 0) {
+    before == SlotState::kMigrating ? server.cluster.migrator->send_strays(change.slot)
+                                    : lost.push_back(change.slot);
+  }
+}
+
+bool is_of_group(SlotState state) { return is_owned(state) || state == SlotState::kOfMaster; }
+
+void end_shard_channels(Server& server) {
+  for (LoopPort* loop : server.loops) {
+    loop->post_call([&server, loop] {
+      server.channels.end_shard_channels(*loop, [&](Bytes channel) {
+        return server.cluster.slots.state(key_slot(channel)) == SlotState::kElsewhere;
+      });
+    });
+  }
+}
+
+class RedirectWaiting final : public Job {
+ public:
+  RedirectWaiting(Server& server, Shard& shard) : server_(server), shard_(shard) {}
+  void deliver() override { shard_.lock.push(this, *server_.loops[0]); }
+  void run_held(ShardLock&, LoopPort&) override {
+    redirect_waiting(server_, shard_);
+    delete this;
+  }
+
+ private:
+  Server& server_;
+  Shard& shard_;
+};
+
+// Replies that wait for the lease will never leave.
+void forfeit_if_lapsed(Server& server) {
+  if (monotonic_clock_ms() < server.cluster.serves_until_ms.load()) return;
+  server.cluster.forfeits.fetch_add(1);
+  server.resume_clients();
+}
+
+}  // namespace
+
+void enable_cluster(Server& server, Cluster& cluster) {
+  server.cluster.cluster = &cluster;
+  server.cluster.use = std::vector<SlotUse>(kSlots);
+  server.cluster.lost.resize(server.shards.size());
+}
+
+void change_slots(Server& server, std::span<const SlotChange> changes, Effects* effects) {
+  ShardSet changed(server.shards);
+  bool loses = false, group_loses = false;
+  for (const SlotChange& change : changes) {
+    const SlotState before = server.cluster.slots.state(change.slot);
+    server.cluster.slots.set(change.slot, change.state);
+    changed.add_shard(server.shards.index_of_slot(change.slot));
+    loses |= is_owned(before) && !is_owned(change.state);
+    group_loses |= before != change.state && change.state == SlotState::kElsewhere;
+    if (is_of_group(before) != is_of_group(change.state)) reset(server.cluster.use[change.slot]);
+    settle_keys(server, change, before, effects);
+  }
+  if (loses) forfeit_if_lapsed(server);
+  if (group_loses) end_shard_channels(server);
+  const int64_t until_us = monotonic_clock_us() + kFirstSliceUs;
+  for (size_t i = 0; i < server.shards.size(); i++) {
+    if (!changed.has(i)) continue;
+    redirect_waiting(server, *server.shards[i]);
+    drop_lost_keys(server, i, effects, until_us - monotonic_clock_us());
+  }
+}
+
+void set_serving(Server& server, bool is_down, int64_t until_ms) {
+  ClusterState& cluster = server.cluster;
+  const bool goes_down = is_down && !cluster.is_down.load();
+  // In this order no loop sees a state in which it would serve more than before or after.
+  if (goes_down) forfeit_if_lapsed(server);
+  if (is_down) cluster.is_down.store(true);
+  const int64_t before_ms = cluster.serves_until_ms.exchange(until_ms);
+  const int64_t now_ms =
+      monotonic_clock_ms();  // no loop has compared `before_ms` with a later time
+  const bool lapsed = now_ms >= until_ms;
+  if (server.pause.is_lapsed() != lapsed) server.pause.set_lapsed(lapsed);
+  if (!is_down) cluster.is_down.store(false);
+  if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
+  if (!goes_down) return;
+  for (Shard* shard : server.shards) server.loops[0]->post(new RedirectWaiting(server, *shard));
+}
+
+bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budget_us) {
+  std::vector<uint16_t>& lost = server.cluster.lost[shard];
+  if (server.replication.is_replica.load()) lost.clear();
+  // While writes are paused, replicas must get nothing more.
+  if (lost.empty() || server.pause.stops(kWrite, monotonic_clock_ms())) return false;
+  const int64_t until_us = monotonic_clock_us() + budget_us;
+  while (!lost.empty() && monotonic_clock_us() < until_us) {
+    if (!drop_some(server, lost.back(), effects)) lost.pop_back();
+  }
+  return !lost.empty();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,139 @@
+#include "executor/admission/access_check.h"
+
+#include <tuple>
+
+#include "base/clock.h"
+#include "clients/client_line.h"
+
+namespace cobnut {
+namespace {
+
+using acl::Reason;
+
+acl::KeyNeeds needs_of(Bytes flags) {
+  const auto has = [&](Bytes flag) { return flags.find(flag) != Bytes::npos; };
+  return (has("access") ? acl::kReads : 0) |
+         (has("update") || has("insert") || has("delete") ? acl::kWrites : 0);
+}
+
+bool allows_command(const acl::Selector& rights, const CommandSpec& spec,
+                    std::span<const Bytes> words) {
+  return rights.allows_command(spec.number) || (spec.flags & kNoAuth) ||
+         (words.size() > 1 && rights.allows_first_argument(spec.number, words[1]));
+}
+
+std::optional<Denial> denied_key(const acl::Selector& rights, const CommandSpec& spec,
+                                 std::span<const Bytes> words) {
+  const KeyUse only{spec.keys, spec.key_flags};
+  for (const KeyUse& use : spec.key_uses.empty() ? std::span(&only, 1) : spec.key_uses) {
+    const KeyRange range = key_range_by_rule(use.keys, words);
+    if (range.count == 0) continue;
+    const acl::KeyNeeds needs =
+        needs_of(spec.key_flags_of != nullptr ? spec.key_flags_of(Args(words)) : use.flags);
+    for (size_t i = 0, word = range.first; i < range.count; i++, word += range.step) {
+      if (!rights.allows_key(words[word], needs)) return Denial{Reason::kKey, word};
+    }
+  }
+  return std::nullopt;
+}
+
+// To leave a channel needs no right.
+std::optional<Denial> denied_channel(const acl::Selector& rights, const CommandSpec& spec,
+                                     std::span<const Bytes> words) {
+  const bool publishes = spec.name == "publish" || spec.name == "spublish";
+  const bool has_patterns = spec.name == "psubscribe";
+  const bool subscribes = has_patterns || spec.name == "subscribe" || spec.name == "ssubscribe";
+  const size_t end = publishes ? 2 : subscribes ? words.size() : 0;
+  for (size_t word = 1; word < end; word++) {
+    const bool allowed = has_patterns ? rights.allows_channel_pattern(words[word])
+                                      : rights.allows_channel(words[word]);
+    if (!allowed) return Denial{Reason::kChannel, word};
+  }
+  return std::nullopt;
+}
+
+std::optional<Denial> denial_by(const acl::Selector& rights, const CommandSpec& spec,
+                                std::span<const Bytes> words) {
+  if (!allows_command(rights, spec, words)) return Denial{Reason::kCommand};
+  return spec.flags & kPubsub ? denied_channel(rights, spec, words)
+                              : denied_key(rights, spec, words);
+}
+
+// Calls f(const acl::User&) with the rights that the client has now.
+template <typename F>
+auto with_user_of(const Client& client, Server& server, F f) {
+  const ClientInfo& info = *client.info;
+  if (info.user != nullptr && !info.has_new_rights()) return f(*info.user);
+  return f(*server.users.newest_of(info));
+}
+
+std::string changed_before_exec(Reason reason) {
+  return std::string(
+             "NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
+             "EXEC call. This command is no longer allowed for the following reason: no permission "
+             "to ") +
+         (reason == Reason::kCommand ? "execute the command or subcommand"
+          : reason == Reason::kKey   ? "touch the specified keys"
+                                     : "access one of the channels used as arguments");
+}
+
+[[gnu::cold]] std::string refuse_access(Way way, const Question& q, const acl::User& user,
+                                        const Denial& denial) {
+  const CommandSpec& spec = *q.request.spec;
+  const std::span<const Bytes> words = q.request.args.words();
+  Session* const session = q.request.session;
+  const bool in_multi = session != nullptr && session->queueing();
+  q.server.users.denials.add(
+      denial.reason,
+      way == Way::kScript ? "lua"
+      : in_multi          ? "multi"
+                          : "toplevel",
+      denial.reason == Reason::kCommand ? spec.name : words[denial.word], user.name(),
+      client_line(q.server.clients, *q.client.info, session, monotonic_clock_ms()),
+      wall_clock_ms());
+  if (way == Way::kInTransaction) return changed_before_exec(denial.reason);
+  return (way == Way::kScript ? "ERR ACL failure in script: " : "NOPERM ") +
+         denial_text(denial, user, spec, words, false);
+}
+
+}  // namespace
+
+std::optional<Denial> denial_of(const acl::User& user, const CommandSpec& spec,
+                                std::span<const Bytes> words) {
+  Denial told{Reason::kCommand};  // of the selector that got furthest
+  const bool allowed = user.any_selector([&](const acl::Selector& rights) {
+    const std::optional<Denial> denial = denial_by(rights, spec, words);
+    if (denial && std::tie(denial->reason, denial->word) > std::tie(told.reason, told.word))
+      told = *denial;
+    return !denial;
+  });
+  return allowed ? std::nullopt : std::optional(told);
+}
+
+std::string denial_text(const Denial& denial, const acl::User& user, const CommandSpec& spec,
+                        std::span<const Bytes> words, bool names_object) {
+  const std::string subject = "User " + user.name() + " has no permissions to ";
+  if (denial.reason == Reason::kCommand)
+    return subject + "run the '" + std::string(spec.name) + "' command";
+  const std::string kind = denial.reason == Reason::kKey ? "key" : "channel";
+  if (!names_object) return "No permissions to access a " + kind;
+  return subject + "access the '" + std::string(words[denial.word]) + "' " + kind;
+}
+
+std::string access_error(Way way, const Question& question) {
+  return with_user_of(question.client, question.server, [&](const acl::User& user) {
+    const std::optional<Denial> denial =
+        denial_of(user, *question.request.spec, question.request.args.words());
+    return denial ? refuse_access(way, question, user, *denial) : std::string();
+  });
+}
+
+bool may_read_any_key(Context& cx, Args args) {
+  return !cx.client.judged || with_user_of(cx.client, cx.server, [&](const acl::User& user) {
+    return user.any_selector([&](const acl::Selector& rights) {
+      return rights.reads_all_keys() && !denial_by(rights, cx.spec, args.words());
+    });
+  });
+}
+
+}  // namespace cobnut

@@ -1,0 +1,62 @@
+// Keeps the keys within maxmemory. A command that may need memory is admitted while less than the
+// limit is used. Above it, keys are evicted before the command runs, but none of those that the
+// request names. What a deletion or an expiry has freed and what only waits to be freed do not
+// count as used.
+//
+// The victims come from the shards that this thread holds anyway, from the one with the most keys
+// that may go. So all shards stay equally full, and a key lives equally long in each. If they have
+// nothing to give, or much less than the others, free shards are entered. One command spends about
+// 500 us at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
+//
+// A command is refused only if no key may go, or if its own words are larger than maxmemory. It is
+// admitted although more than the limit is used if its time is up, or if other threads hold the
+// shards with the keys that may go. But when the data have grown by 1 % of maxmemory above the
+// limit, all further commands that may need memory wait, and their loops go on evicting (pause.h).
+// So the data never exceed the limit by more than that 1 % and what the commands write that have
+// already begun: at most a batch of each loop, and one command of each client that waits for a
+// shard. After CONFIG SET has lowered maxmemory, clients may write while eviction catches up: only
+// what the data grow by counts.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "command/request.h"
+#include "keyspace/eviction.h"
+#include "process/server.h"
+#include "shard/port.h"
+
+namespace cobnut {
+
+struct Options;
+struct Server;
+
+EvictionSettings eviction_settings(const Options& options);
+// Tells every shard what the options say now. REQUIRES: all are held, or no loop runs yet.
+void follow_eviction_options(Server& server);
+
+// Whether maxmemory allows a command that may need memory. `keys`: nullptr if it holds no shard, as
+// when MULTI queues it.
+bool memory_admits(const Request& request, Keys* keys, Server& server);
+
+// What the process may have beside its data and the buffers of connections: the program, and gaps.
+constexpr size_t overhead_most(size_t maxmemory) {
+  return std::max<size_t>(maxmemory / 20, 32 << 20);
+}
+
+// How much of maxmemory may be withheld from the data (memory/budget.h). What is withheld may come
+// from a higher maxmemory, until the next look at the process's memory.
+constexpr size_t withheld_most(size_t maxmemory) { return maxmemory / 12; }
+
+// Whether the data are close to maxmemory. Eviction then frees as much as is written, and what the
+// process has beyond the data counts: it is given back sooner. REQUIRES: the options can't change.
+bool is_nearly_full(const Server& server);
+
+// For a loop that holds no shard: what commands had no time for, and what a lower maxmemory asks
+// for. Then the clients that wait for it go on. True: more is due.
+bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us);
+// Whether so much more than maxmemory is used that this should not wait for the loop's timer.
+bool is_far_over_limit(const Server& server);
+
+}  // namespace cobnut

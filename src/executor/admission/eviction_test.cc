@@ -1,0 +1,139 @@
+// Which writes maxmemory admits, lets wait and refuses, whatever other threads hold.
+#include "executor/admission/eviction.h"
+
+#include <string>
+#include <vector>
+
+#include "base/errors.h"
+#include "executor/testing.h"
+
+namespace cobnut {
+
+using namespace testing;
+
+namespace {
+
+constexpr size_t kValueBytes = 1000;
+const std::string kRefused = "-" + std::string(err::kOutOfMemory) + "\r\n";
+
+// A cache that is full of keys of one shard.
+struct Full : Harness {
+  Full() {
+    session->info().loop = &port;
+    session->info().executor = &executor;
+    for (int i = 0; keys < 4000; i++) {
+      const std::string name = "key:" + std::to_string(i);
+      if (&shard_of(name) != &shard_of("a")) continue;
+      put(name, kValueBytes);
+      keys++;
+    }
+    for (Shard* shard : server.shards) shard->publish_all_memory();
+    limit(server.budget.used());
+  }
+  ~Full() override { executor.forget(*session); }
+
+  void limit(size_t maxmemory, int64_t tenacity = 10) {
+    REQUIRE(server.options
+                .update([&](Options& options) -> Status {
+                  options.maxmemory = maxmemory;
+                  options.maxmemory_policy = "allkeys-lru";
+                  options.maxmemory_eviction_tenacity = tenacity;
+                  return Ok{};
+                })
+                .ok());
+    run(*session, "");  // the loop takes note
+    follow_eviction_options(server);
+    server.budget.mark();
+  }
+  std::string put(const std::string& name, size_t bytes) {
+    const auto word = [](const std::string& text) {
+      return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+    };
+    const std::string sent = "*3\r\n" + word("put") + word(name) + word(std::string(bytes, 'v'));
+    run(*session, sent.substr(0, 35));  // a long value never comes at once
+    return run(*session, sent.substr(35));
+  }
+  size_t used() const { return server.budget.used(); }
+  size_t maxmemory() const { return server.options.current().maxmemory; }
+  void evict() {
+    while (evict_in_background(server, port, 1000)) {
+    }
+  }
+
+  std::unique_ptr<Session> session = make_session();
+  int keys = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a write is admitted while another thread holds the keys that may go, and then waits") {
+  Full full;
+  REQUIRE(&full.shard_of("a") != &full.shard_of("b"));
+  Intruder intruder(full.shard_of("a"));
+  const size_t step = full.maxmemory() / 200;
+  size_t bytes = 0;
+  while (full.used() <= full.maxmemory() + full.maxmemory() / 100) {
+    REQUIRE(bytes < 4 * full.maxmemory() / 100);
+    CHECK(full.put("b", bytes += step) == "+OK\r\n");
+  }
+  CHECK(full.put("b", bytes += step) == "+OK\r\n");  // it finds that the data have grown too much
+  CHECK(full.put("b", bytes += step) == "");
+  CHECK(full.session->state() == Session::State::kHeldBack);
+  auto other = make_session();
+  CHECK(full.run(*other, "get c\r\ndrop c\r\n") == "$-1\r\n+OK\r\n");  // these need no memory
+  Intruder second(full.shard_of("b"));
+  CHECK(evict_in_background(full.server, full.port, 1000));  // more is due, but nothing can go now
+  CHECK(full.run(*other, "") == "");
+  second.leave();
+  intruder.leave();
+  full.evict();
+  CHECK(full.used() <= full.maxmemory());
+  CHECK(full.run(*other, "") == "+OK\r\n");
+  CHECK(full.session->state() == Session::State::kIdle);
+  full.executor.forget(*other);
+}
+
+TEST_CASE("a write is refused if all keys stay, and those that wait for room then are too") {
+  Full full;
+  for (Shard* shard : full.server.shards) {
+    std::vector<std::string> names;
+    shard->keyspace.for_each(0, [&](Bytes key, const Entry&) { names.emplace_back(key); });
+    for (const std::string& name : names)
+      shard->keyspace.set_stays(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
+  }
+  full.server.pause.begin_full();
+  CHECK(full.put("b", 10) == "");
+  full.limit(full.used() - 10);
+  full.evict();
+  CHECK(full.run(*full.session, "") == kRefused);
+  for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
+  Intruder intruder(full.shard_of("a"));  // it is known that these stay
+  for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
+  intruder.leave();
+  Shard& shard = full.shard_of("a");
+  std::string name;
+  REQUIRE(shard.keyspace.random_key(0, 7, &name));
+  shard.keyspace.set_stays(0, Key(name), shard.keyspace.peek(0, Key(name)), false);
+  CHECK(full.put("b", 10) == "+OK\r\n");
+  full.evict();
+  CHECK(!shard.keyspace.peek(0, Key(name)));
+}
+
+TEST_CASE("a value that is larger than maxmemory is refused, and evicts nothing") {
+  Full full;
+  full.limit(2 * full.used());
+  CHECK(full.put("b", full.maxmemory() + 1) == kRefused);
+  CHECK(full.run(*full.session, "count\r\n") == ":" + std::to_string(full.keys) + "\r\n");
+}
+
+TEST_CASE("after maxmemory was lowered clients go on writing while eviction catches up") {
+  Full full;
+  full.limit(full.used() / 2, 0);  // one command evicts a few keys only
+  for (int i = 0; i < 20; i++) CHECK(full.put("b" + std::to_string(i), kValueBytes) == "+OK\r\n");
+  CHECK(full.used() > full.maxmemory());
+  full.evict();
+  CHECK(full.used() <= full.maxmemory());
+  CHECK(full.used() > full.maxmemory() * 9 / 10);
+}
+
+}  // namespace cobnut

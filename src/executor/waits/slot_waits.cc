@@ -1,0 +1,49 @@
+#include "executor/waits/slot_waits.h"
+
+#include "executor/admission/request_keys.h"
+#include "process/cluster.h"
+#include "process/server.h"
+#include "process/slot_mover.h"
+
+namespace cobnut {
+namespace {
+
+bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Server& server) {
+  const uint32_t flags = flags_of(spec, args.words());
+  if (!(flags & (kWrite | kMayReplicate)) || (flags & kPubsub)) return false;
+  if ((flags & kRests) || spec.keys.first == 0) return true;  // a script, FLUSHALL: any key
+  bool may = false;
+  for_each_key(spec, args, [&](const Key& key) {
+    may |= server.cluster.slots.is_closed(slot_of(key.position));
+    // Outside of a cluster, a client that waits in BLMOVE takes the element on to any slot.
+    may |= !server.cluster.enabled() && server.shards.of(key.position).waits.keys() > 0;
+  });
+  return may;
+}
+
+bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server& server) {
+  const SlotMover* mover = server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  if (mover == nullptr || !mover->has_closed() || (spec.flags & kPubsub)) return false;
+  if (spec.flags & kRests) return true;  // a script: any key
+  bool may = false;
+  for_each_key(spec, args, [&](const Key& key) { may |= mover->is_closed(slot_of(key.position)); });
+  return may;
+}
+
+}  // namespace
+
+bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms) {
+  const bool lapsed =
+      now_ms >= server.cluster.serves_until_ms.load() && !server.cluster.is_down.load();
+  const bool migrates = server.pause.is_migrating();
+  if ((!lapsed && !migrates) || !routable(request.spec, request.args.words())) return false;
+  bool waits = false;
+  for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+    waits = waits || (lapsed && needs_lease(spec)) ||
+            (migrates && (may_change_closed_slot(spec, args, server) ||
+                          may_use_moving_slot(spec, args, server)));
+  });
+  return waits;
+}
+
+}  // namespace cobnut

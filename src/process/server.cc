@@ -1,0 +1,31 @@
+#include "process/server.h"
+
+#include "command/table.h"
+
+namespace cobnut {
+
+void Server::resume_clients() {
+  for (LoopWaker* waker : wakers) waker->resume_clients();
+}
+
+void Server::positions_moved() {
+  for (LoopWaker* waker : wakers) waker->positions_moved();
+}
+
+void Server::refuse_queued() {
+  for (LoopWaker* waker : wakers) waker->refuse_queued();
+}
+
+void Server::kill(ClientInfo& client) {
+  client.kill();
+  clients.remove(client.id);
+  if (kick) kick(client);
+}
+
+uint64_t Server::commands_run() const {
+  uint64_t run = 0;
+  for (const LoopStats& loop : stats) run += loop.calls(command_table().rows().size());
+  return run;
+}
+
+}  // namespace cobnut

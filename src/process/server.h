@@ -1,0 +1,114 @@
+// What commands may know of the process. server/server.cc builds it before the loops start, and it
+// lives until all of them have ended.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "clients/channels.h"
+#include "clients/clients.h"
+#include "clients/monitors.h"
+#include "clients/notifications.h"
+#include "clients/pause.h"
+#include "clients/tracking.h"
+#include "command/change_listeners.h"
+#include "config/published.h"
+#include "config/rewrite.h"
+#include "loop/tls_in_force.h"
+#include "memory/budget.h"
+#include "memory/pages.h"
+#include "metrics/command_log.h"
+#include "metrics/command_stats.h"
+#include "metrics/counters.h"
+#include "metrics/latency_monitor.h"
+#include "metrics/rates.h"
+#include "process/backup_state.h"
+#include "process/cluster_state.h"
+#include "process/data_log.h"
+#include "process/duel.h"
+#include "process/group_records.h"
+#include "process/lifecycle.h"
+#include "process/loop_waker.h"
+#include "process/replication.h"
+#include "process/saver.h"
+#include "process/users.h"
+#include "shard/shard_map.h"
+
+namespace cobnut {
+
+struct Server {
+  Server(Options initial, size_t loop_count)
+      : pages(initial.memory_page_size),
+        options(std::move(initial), loop_count),
+        counters(loop_count),
+        stats(loop_count) {}
+
+  PagePool pages;  // any thread; first, since the shards give their pages back to it
+
+  // fixed after construction
+  std::string run_id;  // 40 hex digits, new at each start (INFO run_id)
+  std::string executable;
+  bool supervised = false;  // systemd is told of the start
+  ConfigSource config_source;
+  int64_t started_ms = 0;        // monotonic
+  uint64_t memory_at_start = 0;  // used memory of shards without a key, bytes
+  ShardMap shards;
+  std::vector<LoopPort*> loops;
+  std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
+
+  // any thread
+  Pause pause;                       // read by every command, hardly ever written
+  ChangeListeners change_listeners;  // any thread looks whether there are some
+  PublishedOptions options;
+  Clients clients;
+  MemoryBudget budget;
+  Duel duel;
+  std::vector<LoopCounters> counters;  // one a loop, written by it
+  std::vector<LoopStats> stats;        // one a loop, written by it
+  Samples samples;
+  CommandLogs command_logs;
+  LatencyMonitor latency;
+  Monitors monitors;
+  Channels channels{[this] { resume_clients(); }};
+  Notifications notifications{options, change_listeners, channels};
+  Tracking tracking{shards, options, change_listeners, channels};
+  Saving saving;
+  DataLogState data_log;
+  ReplicationState replication;
+  BackupState backups{data_log};
+  GroupRecords group_records;
+  Lifecycle lifecycle;
+  TlsInForce tls;
+  // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the
+  // server goes on.
+  std::function<void(const StopWish&, std::function<void(bool ends)> done)> shutdown;
+  std::function<bool()> abort_shutdown = [] { return false; };  // false: there is none
+  // CONFIG SET calls this, under the lock of `options`, so that the process does at once what the
+  // new options ask for: other listeners, more file descriptors. An error becomes the reply;
+  // everything is then as before.
+  std::function<Status(const Options& before, const Options& after)> apply;
+  // Makes the client's loop look at its alerts soon, even if the client is silent.
+  std::function<void(ClientInfo&)> kick;
+  Users users{*this, options.current()};
+  ClusterState cluster;  // last, since it is large
+
+  // Each calls its namesake in every loop's LoopWaker.
+  void resume_clients();
+  void positions_moved();
+  void refuse_queued();
+  // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
+  void kill(ClientInfo& client);
+  uint64_t commands_run() const;  // by all loops
+  template <typename Field>
+  uint64_t sum(Field LoopCounters::*field) const {
+    uint64_t total = 0;
+    for (const LoopCounters& loop : counters) total += (loop.*field).get();
+    return total;
+  }
+};
+
+}  // namespace cobnut

@@ -1,0 +1,35 @@
+#include "process/slot_mover.h"
+
+#include <algorithm>
+
+#include "process/cluster.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+HiddenSlots::HiddenSlots(const Server& server) {
+  const SlotMover* mover = server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  if (mover != nullptr) slots_ = mover->hidden_slots();
+}
+
+size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {
+  size_t keys = keyspace.size(db);
+  for (uint32_t i = 0; slots_ && i < keyspace.slot_count(); i++) {
+    const uint32_t slot = keyspace.first_slot() + i;
+    if ((*slots_)[slot]) keys -= keyspace.keys_in_slot(db, slot);
+  }
+  return keys;
+}
+
+std::string HiddenSlots::shown_key_near(Keyspace& keyspace, int db, size_t n) const {
+  std::string key;
+  for (uint32_t i = 0; i < keyspace.slot_count() && key.empty(); i++) {
+    const uint32_t slot = keyspace.first_slot() + i;
+    const size_t keys = (*slots_)[slot] ? 0 : keyspace.keys_in_slot(db, slot);
+    if (n < keys) keyspace.for_each_in_slot(db, slot, 1, [&](Bytes name, auto&) { key = name; });
+    n -= std::min(n, keys);
+  }
+  return key;
+}
+
+}  // namespace cobnut
