@@ -16,7 +16,7 @@
 #include "config/seeds.h"
 #include "process/backup_state.h"
 #include "process/cluster_view.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 #include "replication/master_identity.h"
 #include "shard/slot_states.h"
 
@@ -191,7 +191,7 @@ struct Actions {
   std::vector<LinkId> closes;
   std::vector<action::Deliver> deliveries;
   std::vector<Seed> look_ups;
-  std::optional<BackupFacts> backups;  // for INFO
+  std::optional<BackupStats> backups;  // for INFO
   std::optional<replication::MasterAnswer> master_answer;
   bool changes_view = false;  // in more than times, offsets and counters
 
@@ -211,7 +211,7 @@ struct Actions {
   std::optional<int64_t> pause_writes_until_ms;  // 0: the pause ends
   std::vector<action::Send> sends;
   std::vector<action::Answer> answers;
-  std::optional<MoveOrder> gift;  // these slots begin to move
+  std::optional<ExportOrder> gift;  // these slots begin to move
   bool may_stop = false;
   bool is_last_copy = false;  // with may_stop: no other node is known to have these keys
 };

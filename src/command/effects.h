@@ -100,7 +100,7 @@ class Effects final : public MutationListener {
   // Both, if somebody listens.
   void begin(const ChangeListeners& readers, std::span<Shard* const> shards);
   // Without begin() it does nothing. Returns the position in the log that a reply depends on which
-  // shows something of these shards (data_log.h); 0: none.
+  // shows something of these shards (append_only_log.h); 0: none.
   uint64_t finish() {
     const uint64_t needs = finish_records();
     tell();

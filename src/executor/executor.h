@@ -257,9 +257,9 @@ class Executor final : private LoopWaker {
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
   bool clients_wait_ = false;        // for keys of a shard that this batch holds
   ShardSet entered_mark_;
-  std::vector<uint32_t> entered_;        // shards that this batch holds
-  Effects* recording_ = nullptr;         // effects_, while this batch has changes recorded
-  uint64_t log_needs_ = 0;               // what the replies of this batch depend on (data_log.h)
+  std::vector<uint32_t> entered_;  // shards that this batch holds
+  Effects* recording_ = nullptr;   // effects_, while this batch has changes recorded
+  uint64_t log_needs_ = 0;         // what the replies of this batch depend on (append_only_log.h)
   std::vector<const Request*> refused_;  // of this batch, if it is recorded
   Effects effects_;
   ShardSet wanted_mark_;

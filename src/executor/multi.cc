@@ -114,7 +114,7 @@ namespace {
 // Why EXEC may not run the queue; empty: it may.
 Bytes refusal_of_queue(Context& cx, const Transaction& transaction, Admission& admission) {
   const Request request{cx.session, &cx.spec, {}};
-  const Question question{request, cx.client, cx.server, &cx.keys, transaction.flags()};
+  const AdmissionRequest question{request, cx.client, cx.server, &cx.keys, transaction.flags()};
   return refusal(Way::kTransaction, question, &admission);
 }
 

@@ -26,10 +26,10 @@ bool depends_on_lease(const CommandSpec& spec) {
 }
 
 // A script goes on writing when the cluster goes down (I36). If the lease ends before the script, a
-// replica may have taken over. The bus counts that as a forfeit only if the lease ends first (I24).
-void forfeit_if_outlasted(ClusterState& cluster) {
+// replica may have taken over. The bus counts that as a loss only if the lease ends first (I24).
+void count_lease_loss(ClusterState& cluster) {
   if (cluster.is_down.load() && monotonic_clock_ms() >= cluster.serves_until_ms.load())
-    cluster.forfeits.fetch_add(1);
+    cluster.lease_losses.fetch_add(1);
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   const int64_t now_ms = advance_clocks(shards);
   const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
   if (server.cluster.enabled() || server.pause.any()) {
-    forfeits_ = server.cluster.forfeits.load();
+    lease_losses_ = server.cluster.lease_losses.load();
     waits_for_slots_ = must_wait_for_slots(request(), server, shards.front()->keyspace.clock_ms());
     if (waits_for_slots_) return home_.port().post(this);
   }
@@ -82,7 +82,7 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   if (session != nullptr) home_.clock().begin_batch();
   outcome_ = call.run_timed(Way::kRun);
   if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
-    forfeit_if_outlasted(server.cluster);
+    count_lease_loss(server.cluster);
   took_ns_ = call.took_ns();
   error_code_ = call.reply.error_code();
   // A word that was taken is a value now. Its bytes may not be read after the shards are left.
@@ -134,7 +134,7 @@ void Completion::deliver() {
                                 : shows_absent_key(error_code_))
     session_.need_log(log_needs_);
   if (home_.server().cluster.enabled() && depends_on_lease(*spec_))
-    home_.lease_waits().check(session_, forfeits_);
+    home_.lease_waits().check(session_, lease_losses_);
   if (session_.info().key_wait != nullptr) {
     home_.begin_wait(session_);
   } else {

@@ -49,7 +49,7 @@ class Completion final : public Message {
   std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
   bool withdrawn_ = false;
   bool waits_for_slots_ = false;
-  uint32_t forfeits_ = 0;                                // before it ran (lease_waits.h)
+  uint32_t lease_losses_ = 0;                            // before it ran (lease_waits.h)
   std::optional<std::vector<std::string>> shown_words_;  // for SLOWLOG, if words_ may not be read
   Output output_;
   Outcome outcome_ = Outcome::kRan;

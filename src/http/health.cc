@@ -16,7 +16,7 @@ bool has_any_key(const Server& server) {
 
 // A node of a cluster waits only while the keys arrive. Its master may be a node that Kubernetes
 // starts after it.
-bool awaits_first_sync(const Server& server, const ReplicationFacts& facts) {
+bool awaits_first_sync(const Server& server, const ReplicationStats& facts) {
   if (facts.link == LinkState::kNone || has_any_key(server)) return false;
   if (facts.link == LinkState::kConnected || facts.has_backlog) return false;  // it has synced
   return !server.cluster.enabled() || facts.link == LinkState::kSync;
@@ -51,7 +51,7 @@ Readiness readiness_of(const Server& server) {
   const Phase phase = server.lifecycle.phase();
   if (phase != Phase::kReading && phase != Phase::kServing) return Readiness::kStopping;
   if (!server.lifecycle.has_data()) return Readiness::kLoading;
-  const ReplicationFacts facts = server.replication.replication->facts();
+  const ReplicationStats facts = server.replication.replication->facts();
   if (facts.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
   return awaits_first_sync(server, facts) ? Readiness::kSyncing : Readiness::kReady;
 }

@@ -56,8 +56,8 @@ Json nodes_json(const MetricFacts& facts, const ClusterView* cluster) {
        {"replicas", Json::array(facts.replicas, replica)}});
 }
 
-Json backups_json(const MetricFacts& facts, const BackupFacts& backups, const Options& options) {
-  const auto copy = [](const BackupFacts::Copy& each) {
+Json backups_json(const MetricFacts& facts, const BackupStats& backups, const Options& options) {
+  const auto copy = [](const BackupStats::Copy& each) {
     return Json::object({{"id", each.id}, {"behind", each.behind_bytes}});
   };
   return Json::object({{"wanted", options.backup_count},

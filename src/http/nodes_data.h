@@ -11,6 +11,6 @@
 namespace cobnut::http {
 
 Json nodes_json(const MetricFacts& facts, const ClusterView* cluster);  // nullptr: no cluster
-Json backups_json(const MetricFacts& facts, const BackupFacts& backups, const Options& options);
+Json backups_json(const MetricFacts& facts, const BackupStats& backups, const Options& options);
 
 }  // namespace cobnut::http

@@ -11,7 +11,7 @@ namespace {
 ScrapeFacts gather_scrape_facts(Server& server) {
   ScrapeFacts facts;
   if (server.cluster.enabled()) facts.cluster_info = cluster_info_text(server);
-  for (const BackupFacts::Copy& copy : server.backups.facts().copies)
+  for (const BackupStats::Copy& copy : server.backups.facts().copies)
     facts.copies_behind[copy.id] = copy.behind_bytes;
   facts.slow_commands = server.command_logs.slow.size();
   for (LoggedCommand& last : server.command_logs.slow.latest(1))

@@ -1,8 +1,8 @@
 // Which replies may leave on a master with backups (I28), and what INFO tells of the backups.
 // cluster/runtime/local_copy.h changes it. Any thread.
 //
-// A position is one of the stream of changes, as in data_log.h. So a reply has one position to wait
-// for, on the disk and on the backups.
+// A position is one of the stream of changes, as in append_only_log.h. So a reply has one position
+// to wait for, on the disk and on the backups.
 #pragma once
 
 #include <atomic>
@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "process/data_log.h"
+#include "process/append_only_log.h"
 
 namespace cobnut {
 
-struct BackupFacts {
+struct BackupStats {
   struct Copy {
     std::string id;
     uint64_t behind_bytes = 0;
@@ -28,12 +28,12 @@ struct BackupFacts {
   bool is_settled = false;             // one list, which its copies and most witnesses have
   bool is_whole = true;                // this node has all that it has ever acknowledged
   std::vector<std::string> waits_for;  // the nodes without which this node's election cannot end
-  bool operator==(const BackupFacts&) const = default;
+  bool operator==(const BackupStats&) const = default;
 };
 
 class BackupState {
  public:
-  explicit BackupState(const DataLogState& data_log) : data_log_(data_log) {}
+  explicit BackupState(const AppendOnlyLogState& data_log) : data_log_(data_log) {}
 
   enum class Fate : uint8_t {
     kLeaves,
@@ -56,11 +56,11 @@ class BackupState {
     return holds.load(std::memory_order_relaxed) || data_log_.holds.load(std::memory_order_relaxed);
   }
 
-  BackupFacts facts() const {
+  BackupStats facts() const {
     const MutexLock lock(mutex_);
     return facts_;
   }
-  void set_facts(const BackupFacts& facts) {
+  void set_facts(const BackupStats& facts) {
     const MutexLock lock(mutex_);
     facts_ = facts;
   }
@@ -73,9 +73,9 @@ class BackupState {
   std::atomic<uint64_t> replies_without_backup{0};
 
  private:
-  const DataLogState& data_log_;
+  const AppendOnlyLogState& data_log_;
   mutable Mutex mutex_;
-  BackupFacts facts_ GUARDED_BY(mutex_);
+  BackupStats facts_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut

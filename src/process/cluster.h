@@ -15,7 +15,7 @@
 namespace cobnut {
 
 class Effects;
-class SlotMover;
+class SlotMigrations;
 
 // The host that clients get for a node, by the option cluster-preferred-endpoint-type.
 inline Bytes endpoint_of(const NodeView& node, EndpointType type) {
@@ -24,7 +24,7 @@ inline Bytes endpoint_of(const NodeView& node, EndpointType type) {
 }
 
 // The connections to other nodes.
-struct BusFacts {
+struct BusStats {
   struct Link {
     std::string node;  // its id; empty: it is not known
     bool is_outgoing = false;
@@ -52,11 +52,11 @@ class Cluster {
   virtual std::shared_ptr<const ClusterView> view() = 0;
   // The same with the times and counters of now, at the cost of a walk over all nodes and slots.
   virtual std::shared_ptr<const ClusterView> newest_view() = 0;
-  virtual BusFacts bus_facts() = 0;
+  virtual BusStats bus_stats() = 0;
   // This master has come back empty. A full sync would wipe the replica that should take over.
   virtual bool refuses_replicas() const = 0;
 
-  virtual SlotMover* mover() = 0;  // nullptr only in tests
+  virtual SlotMigrations* mover() = 0;  // nullptr only in tests
 
   // Carries the order out, and sets its field `has_keys` for that. `done` is called once, on any
   // thread, when nodes.conf is saved. No shard is needed for that.
@@ -75,7 +75,7 @@ class Cluster {
 
   // -- DEBUG
   virtual void change_faults(const std::function<void(BusFaults&)>& change) = 0;
-  virtual void close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) = 0;
+  virtual void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) = 0;
 };
 
 }  // namespace cobnut

@@ -29,7 +29,7 @@ struct ClusterState {
   // The lease: until this time no other node can have taken over this master's slots (I24).
   std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
   // How often a slot was lost, or the cluster went down, after the lease had run out.
-  std::atomic<uint32_t> forfeits{0};
+  std::atomic<uint32_t> lease_losses{0};
   SlotStates slots;
   std::vector<SlotUse> use;  // by slot
 

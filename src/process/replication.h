@@ -35,7 +35,7 @@ enum class LinkState : uint8_t {
 
 // A replica of this server.
 enum class ReplicaState : uint8_t { kWaits, kReceives, kOnline };  // for all keys, and these
-struct ReplicaFacts {
+struct ReplicaStats {
   std::string address;  // without its port
   int port = 0;         // on which it serves clients; 0: unknown
   ReplicaState state = ReplicaState::kWaits;
@@ -51,7 +51,7 @@ struct ReplicaFacts {
 };
 
 // What INFO and ROLE tell.
-struct ReplicationFacts {
+struct ReplicationStats {
   // An id has 40 hex digits and names a history of changes. The second one names the history
   // before, up to an offset. Offsets count the bytes of the stream of changes.
   std::string id, second_id;
@@ -59,7 +59,7 @@ struct ReplicationFacts {
 
   // -- of replicas, and of what is kept for them
   const char* handover = "no-failover";  // master_failover_state
-  std::vector<ReplicaFacts> replicas;
+  std::vector<ReplicaStats> replicas;
   bool has_backlog = false;
   int64_t backlog_begin = 0, backlog_bytes = 0;
   uint64_t backlog_memory = 0, backlog_disk_bytes = 0;
@@ -95,7 +95,7 @@ struct ReplicationCounts {
 };
 
 // FAILOVER. No host: any replica will do.
-struct HandoverOrder {
+struct FailoverOrder {
   std::string host;
   int64_t port = 0;
   int64_t timeout_ms = 0;  // 0: none
@@ -115,7 +115,7 @@ class Replication {
   // REPLICAOF NO ONE. REQUIRES: the same.
   virtual void lead() = 0;
   // FAILOVER, and its end by ABORT: an error reply, or nothing. REQUIRES: the same.
-  virtual Bytes hand_over(const HandoverOrder& order) = 0;
+  virtual Bytes hand_over(const FailoverOrder& order) = 0;
   virtual Bytes abort_handover() = 0;
   // The history and the offset that the keys belong to now, for dump.rdb. A master knows that only
   // in its last save. REQUIRES: the same.
@@ -125,7 +125,7 @@ class Replication {
   virtual void forget_history() = 0;
 
   // -- any thread
-  virtual ReplicationFacts facts() const = 0;
+  virtual ReplicationStats facts() const = 0;
   // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the words of its
   // REPLCONFs, and after them the name of its user. Takes the socket.
   virtual void adopt(ConnectedSocket socket, std::vector<std::string> said,

@@ -26,15 +26,15 @@
 #include "metrics/counters.h"
 #include "metrics/latency_monitor.h"
 #include "metrics/rates.h"
+#include "process/append_only_log.h"
 #include "process/backup_state.h"
 #include "process/cluster_state.h"
-#include "process/data_log.h"
-#include "process/duel.h"
 #include "process/group_records.h"
 #include "process/lifecycle.h"
 #include "process/loop_waker.h"
 #include "process/replication.h"
 #include "process/saver.h"
+#include "process/set_dueling.h"
 #include "process/users.h"
 #include "shard/shard_map.h"
 
@@ -66,7 +66,7 @@ struct Server {
   PublishedOptions options;
   Clients clients;
   MemoryBudget budget;
-  Duel duel;
+  SetDueling dueling;
   std::vector<LoopCounters> counters;  // one a loop, written by it
   std::vector<LoopStats> stats;        // one a loop, written by it
   Samples samples;
@@ -77,7 +77,7 @@ struct Server {
   Notifications notifications{options, change_listeners, channels};
   Tracking tracking{shards, options, change_listeners, channels};
   Saving saving;
-  DataLogState data_log;
+  AppendOnlyLogState data_log;
   ReplicationState replication;
   BackupState backups{data_log};
   GroupRecords group_records;

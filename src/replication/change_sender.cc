@@ -111,7 +111,7 @@ void ChangeSender::note_mark() {
 // With appendfsync always, replicas get only what is on disk here. So none of them has a change
 // that this server loses in a crash. Returns whether they may read more than before.
 bool ChangeSender::show_durable() {
-  const DataLogState& data_log = parts_.server.data_log;
+  const AppendOnlyLogState& data_log = parts_.server.data_log;
   uint64_t until = UINT64_MAX;
   if (converts_ && data_log.must_wait(position_)) {
     const auto after =
@@ -325,7 +325,7 @@ void ChangeSender::end_stream() {
   });
 }
 
-void ChangeSender::tell(ReplicationFacts& facts) const {
+void ChangeSender::tell(ReplicationStats& facts) const {
   facts.replicas.clear();
   for (const auto& link : replicas_.links()) {
     using State = ReplicaLink::State;

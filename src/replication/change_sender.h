@@ -87,7 +87,7 @@ class ChangeSender final : private Replicas::Host {
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
   uint64_t position() const { return position_; }  // of a master: that of offset()
   Bookmark bookmark() const;                       // of a master, at offset()
-  void tell(ReplicationFacts& facts) const;
+  void tell(ReplicationStats& facts) const;
   void tell(std::vector<LinkedCopy>& copies) const;  // they hold until the loop polls again
   void publish_counts();                             // for INFO stats
 

@@ -5,11 +5,11 @@
 
 namespace cobnut::replication {
 
-bool Handover::is_meant(const HandoverOrder& order, const ReplicaFacts& replica) {
+bool Handover::is_meant(const FailoverOrder& order, const ReplicaStats& replica) {
   return order.host.empty() || (replica.address == order.host && replica.port == order.port);
 }
 
-Bytes Handover::refusal(const HandoverOrder& order, const std::vector<ReplicaFacts>& replicas) {
+Bytes Handover::refusal(const FailoverOrder& order, const std::vector<ReplicaStats>& replicas) {
   if (replicas.empty()) return err::kFailoverNoReplicas;
   if (order.force && (order.timeout_ms == 0 || order.host.empty())) return err::kFailoverForce;
   const auto meant =
@@ -19,17 +19,17 @@ Bytes Handover::refusal(const HandoverOrder& order, const std::vector<ReplicaFac
   return is_online ? Bytes() : err::kFailoverNotOnline;
 }
 
-void Handover::begin(HandoverOrder order, int64_t now_ms) {
+void Handover::begin(FailoverOrder order, int64_t now_ms) {
   state_ = State::kWaits;
   order_ = std::move(order);
   until_ms_ = order_.timeout_ms == 0 ? INT64_MAX : now_ms + order_.timeout_ms;
 }
 
-std::optional<ReplicaFacts> Handover::choose(const std::vector<ReplicaFacts>& replicas,
+std::optional<ReplicaStats> Handover::choose(const std::vector<ReplicaStats>& replicas,
                                              int64_t offset, int64_t now_ms) {
   if (state_ != State::kWaits) return std::nullopt;
   const bool forces = order_.force && now_ms >= until_ms_;
-  for (const ReplicaFacts& replica : replicas) {
+  for (const ReplicaStats& replica : replicas) {
     if (!is_meant(order_, replica) || replica.state != ReplicaState::kOnline) continue;
     if (replica.offset != offset && !forces) continue;
     state_ = State::kHandsOver;

@@ -24,21 +24,21 @@ class Handover {
   State state() const { return state_; }
 
   // Why it can't begin; empty: it can.
-  static Bytes refusal(const HandoverOrder& order, const std::vector<ReplicaFacts>& replicas);
-  void begin(HandoverOrder order, int64_t now_ms);
+  static Bytes refusal(const FailoverOrder& order, const std::vector<ReplicaStats>& replicas);
+  void begin(FailoverOrder order, int64_t now_ms);
   void end() { state_ = State::kNone; }
 
   // The replica that is to take over now, once. `offset`: of the master.
-  std::optional<ReplicaFacts> choose(const std::vector<ReplicaFacts>& replicas, int64_t offset,
+  std::optional<ReplicaStats> choose(const std::vector<ReplicaStats>& replicas, int64_t offset,
                                      int64_t now_ms);
   // Its time is over, and it has to end.
   bool is_late(int64_t now_ms) const { return state_ == State::kWaits && now_ms >= until_ms_; }
 
  private:
-  static bool is_meant(const HandoverOrder& order, const ReplicaFacts& replica);
+  static bool is_meant(const FailoverOrder& order, const ReplicaStats& replica);
 
   State state_ = State::kNone;
-  HandoverOrder order_;
+  FailoverOrder order_;
   int64_t until_ms_ = 0;  // monotonic
 };
 

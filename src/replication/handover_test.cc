@@ -5,14 +5,14 @@
 namespace cobnut::replication {
 namespace {
 
-ReplicaFacts replica(const char* address, int64_t offset) {
+ReplicaStats replica(const char* address, int64_t offset) {
   return {.address = address, .port = 7001, .state = ReplicaState::kOnline, .offset = offset};
 }
 
 TEST_CASE("the first replica that has everything takes over") {
   Handover handover;
   handover.begin({}, 0);
-  const std::vector<ReplicaFacts> behind = {replica("a", 5), replica("b", 7)};
+  const std::vector<ReplicaStats> behind = {replica("a", 5), replica("b", 7)};
   CHECK(!handover.choose(behind, 9, 1));
   CHECK(!handover.is_late(1'000'000));
   CHECK(handover.choose(behind, 7, 1)->address == "b");
@@ -21,9 +21,9 @@ TEST_CASE("the first replica that has everything takes over") {
 }
 
 TEST_CASE("one that is named, and only by force before it has everything") {
-  const std::vector<ReplicaFacts> both = {replica("a", 7), replica("b", 5)};
+  const std::vector<ReplicaStats> both = {replica("a", 7), replica("b", 5)};
   Handover handover;
-  HandoverOrder order{.host = "b", .port = 7001, .timeout_ms = 100};
+  FailoverOrder order{.host = "b", .port = 7001, .timeout_ms = 100};
   handover.begin(order, 0);
   CHECK(!handover.choose(both, 7, 100));
   CHECK(handover.is_late(100));
@@ -34,7 +34,7 @@ TEST_CASE("one that is named, and only by force before it has everything") {
 }
 
 TEST_CASE("what can't begin") {
-  std::vector<ReplicaFacts> replicas;
+  std::vector<ReplicaStats> replicas;
   CHECK(Handover::refusal({}, replicas) == err::kFailoverNoReplicas);
   replicas = {replica("a", 1)};
   CHECK(Handover::refusal({}, replicas).empty());

@@ -54,7 +54,7 @@ LinkState MasterLink::state() const {
   return stage_ < Stage::kSync ? LinkState::kHandshake : LinkState::kSync;
 }
 
-void MasterLink::tell(ReplicationFacts& facts, int64_t now_ms) const {
+void MasterLink::tell(ReplicationStats& facts, int64_t now_ms) const {
   facts.link = state();
   facts.master_host = master_.host;
   facts.master_port = master_.port;
@@ -466,7 +466,7 @@ void MasterLink::begin_reports() {
 }
 
 void MasterLink::note_log() {
-  const DataLogState& data_log = home_.data_log();
+  const AppendOnlyLogState& data_log = home_.data_log();
   if (!data_log.on.load()) return log_marks_.clear();
   if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();  // one that comes later has it, too
   log_marks_.push_back({data_log.log->appended(), home_.applier().offset()});
@@ -474,7 +474,7 @@ void MasterLink::note_log() {
 
 // A log that began beside the keys of a full sync does not count before its first cycle has ended.
 int64_t MasterLink::offset_on_disk() {
-  const DataLogState& data_log = home_.data_log();
+  const AppendOnlyLogState& data_log = home_.data_log();
   if (!data_log.on.load() || !data_log.log->is_whole()) return 0;
   while (!log_marks_.empty() && log_marks_.front().position <= data_log.durable.load()) {
     on_disk_ = log_marks_.front().offset;

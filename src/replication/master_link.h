@@ -51,7 +51,7 @@ class MasterLink final : private PeerSocket::Owner {
     virtual LoopPort& port() = 0;
     virtual std::shared_ptr<const TlsContext> tls() = 0;  // nullptr: the link is plain
     virtual Clients& clients() = 0;
-    virtual const DataLogState& data_log() = 0;
+    virtual const AppendOnlyLogState& data_log() = 0;
     virtual ReplicationCounts& counts() = 0;
     virtual Applier& applier() = 0;
     virtual SnapshotLoader& loader() = 0;
@@ -87,7 +87,7 @@ class MasterLink final : private PeerSocket::Owner {
   // Since when this server has been without a master, if the link ends now; 0: it never had one.
   int64_t broke_ms(int64_t now_ms) const { return stage_ == Stage::kStream ? now_ms : broke_ms_; }
   // Everything but ids and offset().
-  void tell(ReplicationFacts& facts, int64_t now_ms) const;
+  void tell(ReplicationStats& facts, int64_t now_ms) const;
 
  private:
   enum class Stage : uint8_t {

@@ -194,9 +194,9 @@ void Replicator::acknowledged() {
 
 // ---- any thread
 
-ReplicationFacts Replicator::facts() const {
+ReplicationStats Replicator::facts() const {
   const MutexLock lock(mutex_);
-  ReplicationFacts facts = facts_;
+  ReplicationStats facts = facts_;
   facts.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
   facts.failed_commands = applier_.failures();  // after the offset, so it covers all up to there
   std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->is_killed(); });
@@ -215,7 +215,8 @@ void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
 }
 
 void Replicator::disk_moved() {
-  const bool sends = server_.data_log.holds.load() && server_.replication.has_replicas.load();
+  const bool sends =
+      server_.append_only_log.holds.load() && server_.replication.has_replicas.load();
   if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) sender_.nudge();
 }
 

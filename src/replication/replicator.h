@@ -76,11 +76,11 @@ class Replicator final : public Replication,
   bool follow(const std::string& host, int64_t port) override;
   void follow_node(const std::string& id, const std::string& host, int64_t port) override;
   void lead() override;
-  Bytes hand_over(const HandoverOrder& order) override;
+  Bytes hand_over(const FailoverOrder& order) override;
   Bytes abort_handover() override;
   std::optional<Bookmark> bookmark_of_keys() const override;
   void forget_history() override;
-  ReplicationFacts facts() const override;
+  ReplicationStats facts() const override;
   void adopt(ConnectedSocket socket, std::vector<std::string> said,
              std::vector<std::string> request) override;
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
@@ -114,7 +114,7 @@ class Replicator final : public Replication,
   LoopPort& port() override { return *this; }
   std::shared_ptr<const TlsContext> tls() override { return server_.tls.get().replication; }
   Clients& clients() override { return server_.clients; }
-  const DataLogState& data_log() override { return server_.data_log; }
+  const AppendOnlyLogState& data_log() override { return server_.data_log; }
   ReplicationCounts& counts() override { return server_.replication.counts; }
   Applier& applier() override { return applier_; }
   SnapshotLoader& loader() override { return loader_; }
@@ -184,7 +184,7 @@ class Replicator final : public Replication,
   std::atomic<bool> awaits_replicas_{false};
   std::atomic<int64_t> stops_at_ms_{0};  // monotonic: when that wait ends; 0: there is none
   mutable Mutex mutex_;
-  ReplicationFacts facts_ GUARDED_BY(mutex_);
+  ReplicationStats facts_ GUARDED_BY(mutex_);
   Handover handover_ GUARDED_BY(mutex_);
   std::optional<Bookmark> last_bookmark_ GUARDED_BY(mutex_);  // of a master, from note_end()
   // Whether the keys of a replica are those of facts_.id at the offset of the applier.

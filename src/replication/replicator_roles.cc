@@ -37,7 +37,7 @@ void Replicator::judge() {
   const bool is_replica = state.is_replica.load();
   if (is_replica && !rules.read_only) own_keys_.begin();
   state.is_read_only.store(is_replica && rules.read_only);
-  const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaFacts& replica) {
+  const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaStats& replica) {
     return replica.has_keys() && replica.silent_ms <= rules.lag_most_ms;
   });
   state.lacks_replicas.store(!is_replica && rules.lag_most_ms > 0 && good < rules.replicas_least);
@@ -174,7 +174,7 @@ void Replicator::begin_leading(bool has_history) {
 // ---- FAILOVER
 
 // REQUIRES: all shards are held, as for abort_handover().
-Bytes Replicator::hand_over(const HandoverOrder& order) {
+Bytes Replicator::hand_over(const FailoverOrder& order) {
   if (server_.replication.is_replica.load()) return err::kFailoverOnReplica;
   const MutexLock lock(mutex_);
   if (handover_.state() != Handover::State::kNone) return err::kFailoverRuns;
@@ -212,7 +212,7 @@ void Replicator::end_handover() {
 }
 
 void Replicator::tend_handover(int64_t now_ms) {
-  std::optional<ReplicaFacts> chosen;
+  std::optional<ReplicaStats> chosen;
   {
     const MutexLock lock(mutex_);
     chosen = handover_.choose(facts_.replicas, sender_.offset(), now_ms);

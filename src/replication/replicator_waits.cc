@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kPoll{5};
 constexpr int64_t kBlockedAfterMs = 10'000;  // a client that is not blocked by then has gone on
 
 // Whether the replica has acknowledged all changes up to a position of the stream.
-bool has(const ReplicaFacts& replica, uint64_t position, bool on_disk = false) {
+bool has(const ReplicaStats& replica, uint64_t position, bool on_disk = false) {
   return replica.has_keys() &&
          (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
 }
@@ -32,7 +32,7 @@ size_t Replicator::count_with(uint64_t position, bool on_disk) const {
   const MutexLock lock(mutex_);
   return static_cast<size_t>(std::ranges::count_if(
       facts_.replicas,
-      [&](const ReplicaFacts& replica) { return has(replica, position, on_disk); }));
+      [&](const ReplicaStats& replica) { return has(replica, position, on_disk); }));
 }
 
 void Replicator::await(Wanted wanted) {
@@ -122,15 +122,15 @@ bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
 // Nobody waits here for replicas whose snapshot is still on its way.
 bool Replicator::have_all(uint64_t position) const {
   const MutexLock lock(mutex_);
-  return std::ranges::none_of(facts_.replicas, [&](const ReplicaFacts& replica) {
+  return std::ranges::none_of(facts_.replicas, [&](const ReplicaStats& replica) {
     return replica.state == ReplicaState::kOnline && !has(replica, position);
   });
 }
 
 void Replicator::tell_who_lags(uint64_t position) const {
-  const ReplicationFacts now = facts();
+  const ReplicationStats now = facts();
   size_t lagging = 0;
-  for (const ReplicaFacts& replica : now.replicas) {
+  for (const ReplicaStats& replica : now.replicas) {
     if (has(replica, position)) continue;
     lagging++;
     if (!replica.has_keys()) {

@@ -129,7 +129,7 @@ Status Ending::await_log() {
     const MutexLock lock(mutex_);
     if (wish_.force) return Ok{};
   }
-  const DataLogState& data_log = server_.data_log;
+  const AppendOnlyLogState& data_log = server_.data_log;
   const int64_t until_ms = monotonic_clock_ms() + kDiskMostMs;
   while (data_log.failed.load() && server_.lifecycle.is_patient() &&
          monotonic_clock_ms() < until_ms)

@@ -115,7 +115,7 @@ void warn_of_threads(size_t threads, size_t cpus) {
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
-  DataLog& data_log = services.keeper;
+  AppendOnlyLog& data_log = services.keeper;
   if (const Bytes name = backups_without_cluster(after); !name.empty())
     return config_set_failed(name, kBackupsNeedCluster);
   if (!after.cluster_seeds.empty() && !after.cluster_enabled)

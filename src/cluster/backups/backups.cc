@@ -112,7 +112,7 @@ void Backups::take_own_notes(BusContext& bus) {
 
 void Backups::report(BusContext& bus) {
   const CopyState& copy = bus.copy;
-  BackupFacts facts = {.other_backup_counts = count_other_backup_counts(bus),
+  BackupStats facts = {.other_backup_counts = count_other_backup_counts(bus),
                        .is_settled = lead_.is_settled(bus),
                        .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
   for (const NodeId& id : campaign_.waits_for()) facts.waits_for.emplace_back(id.bytes());
@@ -124,7 +124,7 @@ void Backups::report(BusContext& bus) {
     for (const PeerFacts& peer : bus.replication.copy.peers) {
       const bool is_listed = roster != nullptr && contains(roster->copies(), peer.id);
       if (!peer.is_linked && !is_listed) continue;
-      BackupFacts::Copy& shown = facts.copies.emplace_back();
+      BackupStats::Copy& shown = facts.copies.emplace_back();
       shown.id = peer.id.bytes();
       shown.behind_bytes = peer.behind_bytes;
       linked += peer.is_linked ? 1 : 0;

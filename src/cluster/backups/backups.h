@@ -27,7 +27,7 @@ class Backups {
   Lead lead_;
   Campaign campaign_;
   bool was_master_ = true;
-  BackupFacts reported_;
+  BackupStats reported_;
 };
 
 }  // namespace cobnut::cluster

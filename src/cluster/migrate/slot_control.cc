@@ -66,9 +66,9 @@ class RedirectWaiting final : public Job {
 };
 
 // Replies that wait for the lease will never leave.
-void forfeit_if_lapsed(Server& server) {
+void count_lease_loss(Server& server) {
   if (monotonic_clock_ms() < server.cluster.serves_until_ms.load()) return;
-  server.cluster.forfeits.fetch_add(1);
+  server.cluster.lease_losses.fetch_add(1);
   server.resume_clients();
 }
 
@@ -92,7 +92,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
     if (is_of_group(before) != is_of_group(change.state)) reset(server.cluster.use[change.slot]);
     settle_keys(server, change, before, effects);
   }
-  if (loses) forfeit_if_lapsed(server);
+  if (loses) count_lease_loss(server);
   if (group_loses) end_shard_channels(server);
   const int64_t until_us = monotonic_clock_us() + kFirstSliceUs;
   for (size_t i = 0; i < server.shards.size(); i++) {
@@ -106,7 +106,7 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   ClusterState& cluster = server.cluster;
   const bool goes_down = is_down && !cluster.is_down.load();
   // In this order no loop sees a state in which it would serve more than before or after.
-  if (goes_down) forfeit_if_lapsed(server);
+  if (goes_down) count_lease_loss(server);
   if (is_down) cluster.is_down.store(true);
   const int64_t before_ms = cluster.serves_until_ms.exchange(until_ms);
   const int64_t now_ms =

@@ -13,7 +13,7 @@ namespace {
 
 int64_t unix_seconds() { return wall_clock_ms() / 1000; }
 
-std::string title_of(const MoveFacts& move) {
+std::string title_of(const MigrationStats& move) {
   constexpr size_t kSlotsShown = 200;  // bytes
   return "Move " + move.name + " of slots " + printable(move.slots, kSlotsShown) +
          (move.is_import ? " from " + move.source : " to " + move.target);
@@ -54,7 +54,7 @@ Status MoveBoard::add(const std::vector<Entry>& entries) {
       active_.resize(before);
       return room;
     }
-    MoveFacts& facts = active_.emplace_back(entry).facts;
+    MigrationStats& facts = active_.emplace_back(entry).facts;
     facts.slots = ranges_text(entry.slots);
     facts.created_s = facts.updated_s = facts.acknowledged_s = unix_seconds();
   }
@@ -74,12 +74,12 @@ void MoveBoard::acknowledge(const std::string& name) {
   if (Entry* const entry = find(name)) entry->facts.acknowledged_s = unix_seconds();
 }
 
-void MoveBoard::end(const std::string& name, MoveFacts::End end, const std::string& message) {
-  using enum MoveFacts::End;
+void MoveBoard::end(const std::string& name, MigrationStats::End end, const std::string& message) {
+  using enum MigrationStats::End;
   MutexLock lock(mutex_);
   Entry* const entry = find(name);
   if (entry == nullptr) return;
-  MoveFacts facts = std::move(entry->facts);
+  MigrationStats facts = std::move(entry->facts);
   active_.erase(active_.begin() + (entry - active_.data()));
   facts.end = end;
   facts.state = end == kSuccess ? "success" : end == kFailed ? "failed" : "cancelled";
@@ -114,15 +114,15 @@ size_t MoveBoard::active() const {
   return active_.size();
 }
 
-std::optional<MoveFacts> MoveBoard::last_export() const {
+std::optional<MigrationStats> MoveBoard::last_export() const {
   const MutexLock lock(mutex_);
-  const auto last = std::ranges::find(ended_, false, &MoveFacts::is_import);
+  const auto last = std::ranges::find(ended_, false, &MigrationStats::is_import);
   return last == ended_.end() ? std::nullopt : std::optional(*last);
 }
 
-std::vector<MoveFacts> MoveBoard::all() const {
+std::vector<MigrationStats> MoveBoard::all() const {
   const MutexLock lock(mutex_);
-  std::vector<MoveFacts> moves;
+  std::vector<MigrationStats> moves;
   moves.reserve(active_.size() + ended_.size());
   for (auto at = active_.rbegin(); at != active_.rend(); ++at) moves.push_back(at->facts);
   moves.insert(moves.end(), ended_.begin(), ended_.end());

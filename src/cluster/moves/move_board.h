@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut::cluster {
 
@@ -17,7 +17,7 @@ class MoveBoard {
   static constexpr size_t kEndedMax = 1000;  // that are remembered
 
   struct Entry {
-    MoveFacts facts;
+    MigrationStats facts;
     SlotSet slots;
     bool is_cancelled = false;  // that was asked for
   };
@@ -26,23 +26,23 @@ class MoveBoard {
   Status has_room_for(const Entry& entry) const;
   // These two do nothing when the move has ended.
   void set_state(const std::string& name, Bytes state);
-  void end(const std::string& name, MoveFacts::End end, const std::string& message);
+  void end(const std::string& name, MigrationStats::End end, const std::string& message);
   void acknowledge(const std::string& name);
 
   bool cancel_exports();  // false: none is active
   bool take_cancel(const std::string& name);
 
   size_t active() const;
-  std::optional<MoveFacts> last_export() const;
-  std::vector<MoveFacts> all() const;
+  std::optional<MigrationStats> last_export() const;
+  std::vector<MigrationStats> all() const;
 
  private:
   Entry* find(const std::string& name) NEEDS(mutex_);
   Status fits(const Entry& entry) const NEEDS(mutex_);
 
   mutable Mutex mutex_;
-  std::vector<Entry> active_ GUARDED_BY(mutex_);    // the newest last
-  std::deque<MoveFacts> ended_ GUARDED_BY(mutex_);  // the newest first
+  std::vector<Entry> active_ GUARDED_BY(mutex_);         // the newest last
+  std::deque<MigrationStats> ended_ GUARDED_BY(mutex_);  // the newest first
 };
 
 }  // namespace cobnut::cluster

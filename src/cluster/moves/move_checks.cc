@@ -55,10 +55,10 @@ Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& rang
 
 }  // namespace
 
-Status check_exports(const ClusterView& view, const std::vector<MoveOrder>& orders) {
+Status check_exports(const ClusterView& view, const std::vector<ExportOrder>& orders) {
   if (Status fit = check_node(view, true); !fit.ok()) return fit;
   SlotSet named;
-  for (const MoveOrder& order : orders) {
+  for (const ExportOrder& order : orders) {
     if (Status fit = check_ranges(view, order.ranges, view.myself(), &named); !fit.ok()) return fit;
     if (!is_node_id(order.target))
       return Error{"Invalid node name: " + printable(order.target, kIdShown)};

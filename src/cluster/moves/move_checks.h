@@ -2,13 +2,13 @@
 // "ERR ". Where Valkey has the same case, they have its words.
 #pragma once
 
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut::cluster {
 
 constexpr size_t kMoveRangesMax = 1024;  // of one move, so that its record stays small
 
-Status check_exports(const ClusterView& view, const std::vector<MoveOrder>& orders);
+Status check_exports(const ClusterView& view, const std::vector<ExportOrder>& orders);
 Status check_import(const ClusterView& view, const ImportOrder& order);
 
 }  // namespace cobnut::cluster

@@ -53,7 +53,7 @@ void Mover::follow_options(const Options& options) {
   });
 }
 
-Status Mover::start(const std::vector<MoveOrder>& orders) {
+Status Mover::start(const std::vector<ExportOrder>& orders) {
   if (host_.stops()) return Error{"The server stops"};
   std::vector<std::string> names(orders.size());
   for (std::string& name : names) name = random_hex(kNameDigits);

@@ -11,7 +11,7 @@
 
 namespace cobnut::cluster {
 
-class Mover final : public SlotMover, private LoopPort, private Loop::Hooks {
+class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks {
  public:
   // -- the main thread, in this order
   Mover(Server& server, Cluster& cluster, ServerHost::Orders orders, const Options& options);
@@ -26,12 +26,14 @@ class Mover final : public SlotMover, private LoopPort, private Loop::Hooks {
   void amend(std::vector<action::SetSlot>& changes) const { moves_.amend(changes); }
   void amend(input::Start& start) const { moves_.amend(start); }
 
-  // -- SlotMover
-  Status start(const std::vector<MoveOrder>& orders) override;
+  // -- SlotMigrations
+  Status start(const std::vector<ExportOrder>& orders) override;
   bool cancel() override { return moves_.board().cancel_exports(); }
   size_t active() const override { return moves_.board().active(); }
-  std::optional<MoveFacts> last_export() const override { return moves_.board().last_export(); }
-  std::vector<MoveFacts> moves() const override { return moves_.board().all(); }
+  std::optional<MigrationStats> last_export() const override {
+    return moves_.board().last_export();
+  }
+  std::vector<MigrationStats> moves() const override { return moves_.board().all(); }
   Status check(const ImportOrder& order) const override;
   void adopt(ConnectedSocket socket, ImportOrder order) override;
   bool is_closed(uint32_t slot) const override { return host_.is_closed(slot); }

@@ -27,14 +27,14 @@ MoveBoard::Entry Moves::entry_of(const MoveRecord& record, bool is_import) const
           .slots = record.slots};
 }
 
-Result<std::vector<MoveRecord>> Moves::admit_exports(const std::vector<MoveOrder>& orders,
+Result<std::vector<MoveRecord>> Moves::admit_exports(const std::vector<ExportOrder>& orders,
                                                      const std::vector<std::string>& names) {
   const std::shared_ptr<const ClusterView> view = context_.host.view();
   if (Status fit = check_exports(*view, orders); !fit.ok()) return Error{fit.error()};
   if (!context_.host.leads(context_.host.role())) return Error{kMayLackKeys};
   std::vector<MoveRecord> records;
   std::vector<MoveBoard::Entry> entries;
-  for (const MoveOrder& order : orders) {
+  for (const ExportOrder& order : orders) {
     records.push_back({names[records.size()], MoveRecord::Kind::kGiven, order.target,
                        group_of(*view->find(order.target)), slots_in(order.ranges)});
     entries.push_back(entry_of(records.back(), false));
@@ -99,7 +99,7 @@ void Moves::begin_import(std::unique_ptr<MoveLink> link, const ImportOrder& orde
   const auto older = std::ranges::find_if(moves_, is_same);
   if (older != moves_.end() && order.resumes && (*older)->is_import()) {
     moves_.erase(older);
-    context_.board.end(order.name, MoveFacts::End::kFailed, "The source has connected anew");
+    context_.board.end(order.name, MigrationStats::End::kFailed, "The source has connected anew");
   }
   const MoveRecord record = record_of(order);
   // Another move may have begun since check().

@@ -19,7 +19,7 @@ class Moves {
   const MoveBoard& board() const { return context_.board; }
   // Puts all of these moves on the board, or none. `names` has one for each. Pass the result on to
   // begin_exports().
-  Result<std::vector<MoveRecord>> admit_exports(const std::vector<MoveOrder>& orders,
+  Result<std::vector<MoveRecord>> admit_exports(const std::vector<ExportOrder>& orders,
                                                 const std::vector<std::string>& names);
   Status check(const ImportOrder& order) const;
   // Amends what the bus tells the shards, by the records of moves. Slots that are given away are

@@ -10,7 +10,7 @@
 namespace cobnut::cluster {
 namespace {
 
-using End = MoveFacts::End;
+using End = MigrationStats::End;
 using SlotStep = cluster_order::MoveSlots::Step;
 
 constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests

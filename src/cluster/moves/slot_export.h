@@ -31,7 +31,7 @@ class SlotExport final : public Move {
   };
 
   void enter(Phase phase, Bytes state);
-  int64_t end(MoveFacts::End how, const std::string& message = {});
+  int64_t end(MigrationStats::End how, const std::string& message = {});
 
   // -- the link
   void connect(const NodeView& target, int64_t now_ms);

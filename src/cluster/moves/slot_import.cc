@@ -59,7 +59,7 @@ int64_t SlotImport::advance(int64_t now_ms) {
 int64_t SlotImport::fail(const std::string& message) {
   if (phase_ == Phase::kClearing) link_->reply("-ERR " + message);
   if (is_cobnut_) link_->say("FAILED", message);
-  context_.board.end(name(), MoveFacts::End::kFailed, message);
+  context_.board.end(name(), MigrationStats::End::kFailed, message);
   return kOver;
 }
 
@@ -255,7 +255,7 @@ int64_t SlotImport::claim() {
   has_claimed_ = true;
   is_granted_ = false;
   keys_.reset();
-  context_.board.end(name(), MoveFacts::End::kSuccess, {});
+  context_.board.end(name(), MigrationStats::End::kSuccess, {});
   return is_cobnut_ ? kAtOnce : kOver;
 }
 

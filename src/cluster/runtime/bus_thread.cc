@@ -183,7 +183,7 @@ void BusThread::change_faults(const std::function<void(BusFaults&)>& change) {
   nudge();
 }
 
-void BusThread::close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) {
+void BusThread::close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) {
   state_.close_links(is_chosen);
   nudge();
 }

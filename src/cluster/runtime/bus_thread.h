@@ -53,14 +53,14 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // -- Cluster
   std::shared_ptr<const ClusterView> view() override { return state_.view(); }
   std::shared_ptr<const ClusterView> newest_view() override { return state_.newest_view(); }
-  BusFacts bus_facts() override { return state_.bus_facts(); }
+  BusStats bus_stats() override { return state_.bus_stats(); }
   bool refuses_replicas() const override { return refuses_replicas_.load(); }
-  SlotMover* mover() override { return &mover_; }
+  SlotMigrations* mover() override { return &mover_; }
   void submit(ClusterOrder order, Done done) override;
   Answer carry_out(ClusterOrder order, Effects* effects) override;
   void publish(bool is_sharded, Bytes channel, Bytes message) override;
   void change_faults(const std::function<void(BusFaults&)>& change) override;
-  void close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) override;
+  void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) override;
 
  private:
   BusThread(Server& server, replication::Replicator& replicator, const Options& options,

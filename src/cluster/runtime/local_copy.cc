@@ -30,12 +30,12 @@ void LocalCopy::follow_options(const Options& options) {
 
 // A log that began beside the keys of a full sync does not count before its first cycle has ended.
 Place LocalCopy::on_disk() const {
-  const DataLogState& data_log = server_.data_log;
+  const AppendOnlyLogState& data_log = server_.data_log;
   return data_log.on.load() && data_log.log->is_whole() ? data_log.durable.load() : 0;
 }
 
 Trust LocalCopy::trust_to_keep() const {
-  return server_.data_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
+  return server_.append_only_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
 }
 
 // True: there is a roster.
@@ -167,7 +167,7 @@ void LocalCopy::close_gate() {
 }
 
 CopyFacts LocalCopy::facts(int64_t now_ms) {
-  const DataLogState& data_log = server_.data_log;
+  const AppendOnlyLogState& data_log = server_.data_log;
   const MutexLock lock(mutex_);
   const uint64_t loads = server_.group_records.clears();  // first: the records are no older
   read_records();
@@ -181,7 +181,7 @@ CopyFacts LocalCopy::facts(int64_t now_ms) {
       .gate = gate_.number,
       .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
   if (data_log.on.load() && data_log.log->is_whole()) {
-    facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
+    facts.offered = append_only_log.holds.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;
   }
   facts.secured = secured_;

@@ -109,7 +109,7 @@ void LocalNode::pause_writes(bool pauses) {
 
 input::Tick LocalNode::facts(int64_t now_ms) {
   const uint64_t epoch = server_.replication.epoch.load();
-  const ReplicationFacts now = server_.replication.replication->facts();
+  const ReplicationStats now = server_.replication.replication->facts();
   const bool replaces_keys = server_.lifecycle.is_replacing();
   if (std::exchange(role_epoch_, epoch) != epoch || replaces_keys) link_was_up_ms_.reset();
   if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;

@@ -114,7 +114,7 @@ void SharedState::step_settings() {
   view_is_old_ = true;
 }
 
-void SharedState::close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen) {
+void SharedState::close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) {
   const MutexLock lock(mutex_);
   for (const OpenLink& link : links_) {
     if (!is_chosen(facts_of(link))) continue;
@@ -246,15 +246,15 @@ std::shared_ptr<const ClusterView> SharedState::newest_view() {
   return view_;
 }
 
-BusFacts::Link SharedState::facts_of(const OpenLink& link) const {
-  BusFacts::Link facts = link.facts;
+BusStats::Link SharedState::facts_of(const OpenLink& link) const {
+  BusStats::Link facts = link.facts;
   facts.node = state_.node_of(link.id);
   return facts;
 }
 
-BusFacts SharedState::bus_facts() {
+BusStats SharedState::bus_stats() {
   const MutexLock lock(mutex_);
-  BusFacts facts{.queued_bytes = published_bytes_, .overflows = overflows_};
+  BusStats facts{.queued_bytes = published_bytes_, .overflows = overflows_};
   for (const OpenLink& link : links_) {
     facts.links.push_back(facts_of(link));
     facts.queued_bytes += link.facts.queued_bytes;

@@ -37,7 +37,7 @@ struct BusWork {
 
 struct OpenLink {
   LinkId id;
-  BusFacts::Link facts;  // without the node
+  BusStats::Link facts;  // without the node
 };
 
 class SharedState {
@@ -57,7 +57,7 @@ class SharedState {
   bool publish(const input::Publish& publish, size_t bytes);  // false: the bus does not run
   void set_settings(const BusSettings& settings);
   void change_faults(const std::function<void(BusFaults&)>& change);
-  void close_links(const std::function<bool(const BusFacts::Link&)>& is_chosen);
+  void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen);
 
   // -- for the thread that holds all shards, which applies the change between the two calls
   LocalChange begin_change();
@@ -78,7 +78,7 @@ class SharedState {
   // -- as in Cluster
   std::shared_ptr<const ClusterView> view();
   std::shared_ptr<const ClusterView> newest_view();
-  BusFacts bus_facts();
+  BusStats bus_stats();
 
  private:
   void step_locked(const Input& input) NEEDS(mutex_);
@@ -86,7 +86,7 @@ class SharedState {
   bool awaits_shards() const NEEDS(mutex_);
   void limit_waiting_sends() NEEDS(mutex_);
   void renew_view() NEEDS(mutex_);
-  BusFacts::Link facts_of(const OpenLink& link) const NEEDS(mutex_);
+  BusStats::Link facts_of(const OpenLink& link) const NEEDS(mutex_);
 
   Mutex mutex_;
   BusState state_ GUARDED_BY(mutex_);

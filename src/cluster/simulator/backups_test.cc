@@ -81,7 +81,7 @@ class BackedCluster : public SimulatedCluster {
           !contains(roster->lists[0].copies, NodeId(machine.id)) ||
           roster->lists[0].backup_count != static_cast<size_t>(machine.settings.backup_count))
         return false;
-      const BackupFacts& facts = machine.process.backups;
+      const BackupStats& facts = machine.process.backups;
       if (!facts.is_whole || (machine.process.role.is_master && !facts.is_settled)) return false;
     }
     return serves_all();

@@ -165,7 +165,7 @@ void SimulatedMover::wake_at(int64_t due_ms) {
   });
 }
 
-bool SimulatedMover::start(const MoveOrder& order) {
+bool SimulatedMover::start(const ExportOrder& order) {
   std::string name;
   while (name.size() < kNodeIdBytes) name += static_cast<char>('0' + network_.random_below(10));
   Result<std::vector<MoveRecord>> records = moves_.admit_exports({order}, {name});

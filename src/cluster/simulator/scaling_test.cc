@@ -104,7 +104,7 @@ class SeededCluster : public Network {
 
   void move_slots() {
     for (size_t source = 0; source < size(); source++) {
-      const std::optional<MoveOrder>& gift = (*this)[source].process.gift;
+      const std::optional<ExportOrder>& gift = (*this)[source].process.gift;
       if (!gift || (move_ && move_->source == source)) continue;
       REQUIRE_MESSAGE(!move_, "two moves run at once");
       size_t target = 0;
@@ -116,7 +116,7 @@ class SeededCluster : public Network {
   }
 
   void end_move(Move& move) {
-    std::optional<MoveOrder>& gift = (*this)[move.source].process.gift;
+    std::optional<ExportOrder>& gift = (*this)[move.source].process.gift;
     const bool works = gift && (*this)[move.target].process.moves_active > 0 && !moves_fail;
     if (works && !std::exchange(move.has_arrived, true)) {
       using cluster_order::MoveSlots;

@@ -16,7 +16,7 @@ class SimulatedMover final : private MoveHost {
   ~SimulatedMover() override { moves_.end_all(); }
 
   Moves& moves() { return moves_; }
-  bool start(const MoveOrder& order);  // false: it was refused
+  bool start(const ExportOrder& order);  // false: it was refused
   bool is_closed(uint16_t slot) const { return closed_[slot]; }
 
  private:

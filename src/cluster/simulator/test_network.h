@@ -40,14 +40,14 @@ struct Machine {
     std::unordered_map<LinkId, LinkEnd> links;
     std::vector<SlotState> slots = std::vector<SlotState>(kSlots);
     std::optional<uint16_t> first_slot;  // of those that it owns
-    BackupFacts backups;
+    BackupStats backups;
     action::SetRole role = {.is_master = true};
     action::Serve serve;
     int64_t tick_ms = kForever, disk_busy_until_ms = 0, writes_paused_until_ms = 0;
     int64_t synced_ms = 0;  // 0: never, with this master
     int64_t paused_until_ms = 0;
     std::vector<std::function<void()>> held;  // the events that came during the pause
-    std::optional<MoveOrder> gift;            // without a mover, the test carries it out
+    std::optional<ExportOrder> gift;          // without a mover, the test carries it out
     size_t moves_active = 0;
     uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;

@@ -94,7 +94,7 @@ void begin_gift(BusContext& bus, const Gift& gift) {
   }
   if (ranges.empty()) return;
   bus.note("Giving " + to_text(count) + " slots to " + gift.taker->label());
-  bus.actions->gift = MoveOrder{std::move(ranges), gift.taker->id.text()};
+  bus.actions->gift = ExportOrder{std::move(ranges), gift.taker->id.text()};
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ void debug_clusterlink(Context& cx, Args args) {
   const bool both = equal_ignore_case(way, "all"), outgoing = equal_ignore_case(way, "to");
   if (!both && !outgoing && !equal_ignore_case(way, "from"))
     return cx.reply.error_format(err::kUnknownDirection, shown_size(way), way.data());
-  cluster.close_links([&](const BusFacts::Link& link) {
+  cluster.close_links([&](const BusStats::Link& link) {
     return link.node == node && (both || link.is_outgoing == outgoing);
   });
   cx.reply.ok();

@@ -8,12 +8,12 @@
 #include "executor/executor.h"
 #include "process/cluster.h"
 #include "process/cluster_errors.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut {
 namespace {
 
-SlotMover& mover_of(const Context& cx) { return *cx.server.cluster.cluster->mover(); }
+SlotMigrations& mover_of(const Context& cx) { return *cx.server.cluster.cluster->mover(); }
 
 // valkey-cli sends the zero that ends a C string along with the keyword.
 bool is_keyword(Bytes word, Bytes keyword) {
@@ -58,10 +58,10 @@ Status read_import(Args args, ImportOrder* order) {
 }  // namespace
 
 void cmd_cluster_migrateslots(Context& cx, Args args) {
-  std::vector<MoveOrder> orders;
+  std::vector<ExportOrder> orders;
   for (size_t at = 2; at < args.size(); at += 2) {
     if (!is_keyword(args[at++], "slotsrange")) return cx.reply.error(err::kSyntax);
-    MoveOrder& order = orders.emplace_back();
+    ExportOrder& order = orders.emplace_back();
     if (const Status read = read_ranges(args, &at, &order.ranges); !read.ok())
       return cx.reply.error("ERR " + read.error());
     if (at + 1 >= args.size() || !is_keyword(args[at], "node")) return cx.reply.error(err::kSyntax);
@@ -76,7 +76,7 @@ void cmd_cluster_cancelslotmigrations(Context& cx, Args) {
 }
 
 void cmd_cluster_getslotmigrations(Context& cx, Args) {
-  const std::vector<MoveFacts> moves = mover_of(cx).moves();
+  const std::vector<MigrationStats> moves = mover_of(cx).moves();
   const auto text = [&](Bytes name, Bytes value) {
     cx.reply.bulk(name);
     cx.reply.bulk(value);
@@ -86,7 +86,7 @@ void cmd_cluster_getslotmigrations(Context& cx, Args) {
     cx.reply.integer(value);
   };
   cx.reply.array(moves.size());
-  for (const MoveFacts& move : moves) {
+  for (const MigrationStats& move : moves) {
     cx.reply.map(11);
     text("name", move.name);
     text("operation", move.is_import ? "IMPORT" : "EXPORT");
@@ -108,7 +108,7 @@ void cmd_cluster_syncslots(Context& cx, Args args) {
   ImportOrder order{.resumes = equal_ignore_case(args[2], "resume")};
   if (!order.resumes && !equal_ignore_case(args[2], "establish"))
     return cx.reply.error(err::kSyncslotsOutsideMove);
-  SlotMover* const mover = &mover_of(cx);
+  SlotMigrations* const mover = &mover_of(cx);
   Status fit = read_import(args, &order);
   if (fit.ok()) fit = mover->check(order);
   if (!fit.ok()) return cx.reply.error("ERR " + fit.error());

@@ -173,20 +173,20 @@ std::string cluster_info_text(const Server& server) {
   add_line(text, "cluster_my_epoch", view->myself().config_epoch);
   add_message_counts(text, view->sent, "sent");
   add_message_counts(text, view->received, "received");
-  add_line(text, "total_cluster_links_buffer_limit_exceeded", cluster.bus_facts().overflows);
+  add_line(text, "total_cluster_links_buffer_limit_exceeded", cluster.bus_stats().overflows);
   return text;
 }
 
 void cmd_cluster_info(Context& cx, Args) { cx.reply.verbatim(cluster_info_text(cx.server), "txt"); }
 
 void cmd_cluster_links(Context& cx, Args) {
-  std::vector<BusFacts::Link> links = cluster_of(cx).bus_facts().links;
-  std::erase_if(links, [](const BusFacts::Link& link) { return link.node.empty(); });
-  std::ranges::stable_sort(links, {}, [](const BusFacts::Link& link) {
+  std::vector<BusStats::Link> links = cluster_of(cx).bus_stats().links;
+  std::erase_if(links, [](const BusStats::Link& link) { return link.node.empty(); });
+  std::ranges::stable_sort(links, {}, [](const BusStats::Link& link) {
     return std::pair(Bytes(link.node), !link.is_outgoing);
   });
   cx.reply.array(links.size());
-  for (const BusFacts::Link& link : links) {
+  for (const BusStats::Link& link : links) {
     cx.reply.map(6);
     reply_text_field(cx.reply, "direction", link.is_outgoing ? "to" : "from");
     reply_text_field(cx.reply, "node", link.node);

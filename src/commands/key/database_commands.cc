@@ -5,7 +5,7 @@
 #include "commands/families.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut {
 namespace {

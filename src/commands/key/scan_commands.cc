@@ -11,7 +11,7 @@
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 #include "process/server.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut {
 namespace {

@@ -169,7 +169,7 @@ void debug_reload(Context& cx, Args args) {
 // What has changed so far goes to the log before that is read. Nobody records what the log repeats.
 // EXEC is refused: the log would get one half of it before the other.
 void debug_loadaof(Context& cx, Args) {
-  DataLog* const log = cx.server.data_log.log;
+  AppendOnlyLog* const log = cx.server.data_log.log;
   if (log == nullptr) return cx.reply.error(err::kNoLog);
   if (cx.client.never_waits) return cx.reply.error(err::kNotInMulti);
   if (cx.server.saving.running.load()) return cx.reply.error(err::kSaveRuns);

@@ -19,7 +19,7 @@
 #include "memory/large.h"
 #include "memory/process_memory.h"
 #include "process/cluster.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 #include "script/script_running.h"
 
 namespace cobnut {
@@ -82,7 +82,7 @@ void gather_saving(const Saving& saving, MetricFacts& facts) {
   facts.changes_since_save = facts.changes - std::min(facts.changes, saving.changes_saved.load());
 }
 
-void gather_log(const DataLogState& data_log, MetricFacts& facts) {
+void gather_log(const AppendOnlyLogState& data_log, MetricFacts& facts) {
   facts.log_on = data_log.on.load();
   facts.log_write_ok = data_log.write_ok.load();
   facts.log_bytes = data_log.bytes.load();
@@ -106,7 +106,7 @@ void gather_log(const DataLogState& data_log, MetricFacts& facts) {
 
 void gather_replication(const Server& server, MetricFacts& facts) {
   if (server.replication.replication == nullptr) return;
-  const ReplicationFacts now = server.replication.replication->facts();
+  const ReplicationStats now = server.replication.replication->facts();
   const Options& options = server.options.current();
   facts.replication_id = now.id;
   facts.second_replication_id = now.second_id;
@@ -116,7 +116,7 @@ void gather_replication(const Server& server, MetricFacts& facts) {
   facts.master_commands_failed = now.failed_commands;
   // In the order of ReplicaState.
   constexpr const char* kStates[] = {"wait_bgsave", "send_bulk", "online"};
-  for (const ReplicaFacts& replica : now.replicas) {
+  for (const ReplicaStats& replica : now.replicas) {
     facts.replicas.push_back({.address = replica.address,
                               .state = kStates[static_cast<size_t>(replica.state)],
                               .port = replica.port,
@@ -162,8 +162,8 @@ void gather_backups(const Server& server, MetricFacts::Cluster& node) {
   const auto add = [](std::string& list, const std::string& item) {
     list += (list.empty() ? "" : ",") + item;
   };
-  const BackupFacts backups = server.backups.facts();
-  for (const BackupFacts::Copy& copy : backups.copies)
+  const BackupStats backups = server.backups.facts();
+  for (const BackupStats::Copy& copy : backups.copies)
     add(node.copies_behind, copy.id + "=" + std::to_string(copy.behind_bytes));
   for (const std::string& id : backups.waits_for) add(node.waits_for, id);
   node.roster = backups.roster;
@@ -178,13 +178,13 @@ void gather_cluster(const Server& server, MetricFacts& facts) {
   if (server.cluster.migrator != nullptr) facts.migrate_links = server.cluster.migrator->links();
   facts.cluster_enabled = server.cluster.enabled();
   if (!facts.cluster_enabled) return;
-  const BusFacts bus = server.cluster.cluster->bus_facts();
+  const BusStats bus = server.cluster.cluster->bus_stats();
   facts.cluster_links = bus.links.size();
   facts.cluster_link_bytes = bus.queued_bytes;
   facts.cluster.serves = !server.cluster.is_down.load() &&
                          monotonic_clock_ms() < server.cluster.serves_until_ms.load();
   gather_backups(server, facts.cluster);
-  if (const SlotMover* mover = server.cluster.cluster->mover())
+  if (const SlotMigrations* mover = server.cluster.cluster->mover())
     facts.cluster.moves = mover->active();
 }
 

@@ -21,7 +21,7 @@ constexpr Bytes kLinkStates[] = {"none", "connect", "connecting", "handshake", "
 
 void cmd_role(Context& cx, Args) {
   const Replication* const replication = cx.server.replication.replication;
-  const ReplicationFacts facts = replication == nullptr ? ReplicationFacts() : replication->facts();
+  const ReplicationStats facts = replication == nullptr ? ReplicationStats() : replication->facts();
   if (facts.link != LinkState::kNone) {
     cx.reply.array(5);
     cx.reply.bulk("slave");
@@ -33,10 +33,10 @@ void cmd_role(Context& cx, Args) {
   cx.reply.array(3);
   cx.reply.bulk("master");
   cx.reply.integer(facts.offset);
-  std::vector<ReplicaFacts> online = facts.replicas;
+  std::vector<ReplicaStats> online = facts.replicas;
   std::erase_if(online, [](const auto& each) { return each.state != ReplicaState::kOnline; });
   cx.reply.array(online.size());
-  for (const ReplicaFacts& replica : online) {
+  for (const ReplicaStats& replica : online) {
     cx.reply.array(3);
     cx.reply.bulk(replica.address);
     cx.reply.bulk(std::to_string(replica.port));
@@ -113,7 +113,7 @@ void cmd_waitaof(Context& cx, Args args) {
   if (*replicas < 0) return cx.reply.error(err::kNotPositive);
   const std::optional<int64_t> timeout_ms = timeout_argument(cx, args[3]);
   if (!timeout_ms) return;
-  const DataLogState& data_log = cx.server.data_log;
+  const AppendOnlyLogState& data_log = cx.server.data_log;
   const bool has_log = data_log.on.load();
   if (*local > 0 && !has_log) return cx.reply.error(err::kNoLocalToWaitFor);
   const uint64_t log_position = has_log ? data_log.log->appended() : UINT64_MAX;
@@ -185,7 +185,7 @@ void cmd_psync(Context& cx, Args args) {
                         "Replica %s asks for synchronization but with a wrong offset",
                         cx.session->info().address.c_str());
   }
-  const ReplicationFacts facts = replication->facts();
+  const ReplicationStats facts = replication->facts();
   const bool is_replica = cx.server.replication.is_replica.load();
   if (takes_over(args)) {
     if (!is_replica) return cx.reply.error(err::kPsyncToMaster);
@@ -239,7 +239,7 @@ void cmd_failover(Context& cx, Args args) {
     const Bytes refused = replication->abort_handover();
     return refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
   }
-  HandoverOrder order;
+  FailoverOrder order;
   for (size_t i = 1; i < args.size(); i++) {
     const size_t more = args.size() - i - 1;
     if (equal_ignore_case(args[i], "timeout") && more >= 1 && order.timeout_ms == 0) {

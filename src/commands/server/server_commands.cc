@@ -219,7 +219,7 @@ std::optional<ShutdownOptions> shutdown_options(Args args) {
 
 // Whether a start would find all keys in the data log, if that is on.
 bool data_log_is_whole(const Server& server) {
-  const DataLogState& data_log = server.data_log;
+  const AppendOnlyLogState& data_log = server.data_log;
   if (!server.lifecycle.has_data() || !data_log.on.load() || data_log.log->is_whole()) return true;
   log::warning("server",
                "SHUTDOWN is refused, since the data log does not hold all keys yet: try again when "

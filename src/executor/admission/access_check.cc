@@ -77,7 +77,7 @@ std::string changed_before_exec(Reason reason) {
                                      : "access one of the channels used as arguments");
 }
 
-[[gnu::cold]] std::string refuse_access(Way way, const Question& q, const acl::User& user,
+[[gnu::cold]] std::string refuse_access(Way way, const AdmissionRequest& q, const acl::User& user,
                                         const Denial& denial) {
   const CommandSpec& spec = *q.request.spec;
   const std::span<const Bytes> words = q.request.args.words();
@@ -120,7 +120,7 @@ std::string denial_text(const Denial& denial, const acl::User& user, const Comma
   return subject + "access the '" + std::string(words[denial.word]) + "' " + kind;
 }
 
-std::string access_error(Way way, const Question& question) {
+std::string access_error(Way way, const AdmissionRequest& question) {
   return with_user_of(question.client, question.server, [&](const acl::User& user) {
     const std::optional<Denial> denial =
         denial_of(user, *question.request.spec, question.request.args.words());

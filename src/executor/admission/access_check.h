@@ -28,7 +28,7 @@ std::string denial_text(const Denial& denial, const acl::User& user, const Comma
 
 // The error reply for a request that its client's user may not run; empty: it may. ACL LOG gets an
 // entry. REQUIRES: routable().
-std::string access_error(Way way, const Question& question);
+std::string access_error(Way way, const AdmissionRequest& question);
 
 // Whether the client's user may run the request, and also read every key. The patterns of SORT
 // name keys that no request shows.
@@ -36,7 +36,7 @@ bool may_read_any_key(Context& cx, Args args);
 
 // The usual case, in a few instructions: a command whose only key the user may read and write.
 // False: access_error() has to tell.
-inline bool is_surely_allowed(const Question& q) {
+inline bool is_surely_allowed(const AdmissionRequest& q) {
   const CommandSpec* const spec = q.request.spec;
   const ClientInfo& info = *q.client.info;
   if (q.request.args.key_count() != 1 || !q.client.authenticated || info.user == nullptr ||

@@ -50,7 +50,7 @@ constexpr size_t kNameShown = 128;  // bytes of client input that an error repea
   return say("ERR wrong number of arguments for '" + std::string(full_name(spec)) + "' command");
 }
 
-[[gnu::always_inline]] inline Bytes is_known(const Question& q) {
+[[gnu::always_inline]] inline Bytes is_known(const AdmissionRequest& q) {
   const CommandSpec* const spec = q.request.spec;
   if (spec == nullptr) return unknown_command(q.request.args);
   if (unknown_subcommand(*spec, q.request.args.size()))
@@ -58,13 +58,13 @@ constexpr size_t kNameShown = 128;  // bytes of client input that an error repea
   return {};
 }
 
-[[gnu::always_inline]] inline Bytes has_arity(const Question& q) {
+[[gnu::always_inline]] inline Bytes has_arity(const AdmissionRequest& q) {
   const CommandSpec& spec = *q.request.spec;
   const bool fits = spec.run != nullptr && arity_matches(spec, q.request.args.size());
   return fits ? Bytes() : wrong_arity(spec);
 }
 
-Bytes script_may_call(const Question& q) {
+Bytes script_may_call(const AdmissionRequest& q) {
   const CommandSpec* const spec = q.request.spec;
   if (spec == nullptr) return err::kScriptUnknownCommand;
   if (!routable(spec, q.request.args.words())) return err::kScriptArity;
@@ -75,7 +75,7 @@ Bytes script_may_call(const Question& q) {
 }
 
 // With script-keys declared, only the shards of KEYS are held.
-Bytes script_declared_keys(const Question& q) {
+Bytes script_declared_keys(const AdmissionRequest& q) {
   if (!q.script->declared_keys_only) return {};
   if (q.request.spec->route > Route::kKeys) return err::kScriptUndeclaredKey;
   for (size_t i = 0; i < q.request.args.key_count(); i++) {
@@ -86,64 +86,64 @@ Bytes script_declared_keys(const Question& q) {
 }
 
 // After CONFIG SET requirepass "" nobody needs a password, not even clients that connected before.
-[[gnu::always_inline]] inline Bytes is_authenticated(const Question& q) {
+[[gnu::always_inline]] inline Bytes is_authenticated(const AdmissionRequest& q) {
   if (q.client.authenticated || (q.flags() & kNoAuth)) [[likely]]
     return {};
   return q.server.users.default_is_open() ? Bytes() : err::kNoAuth;
 }
 
-[[gnu::noinline]] Bytes user_error(Way way, const Question& q) {
+[[gnu::noinline]] Bytes user_error(Way way, const AdmissionRequest& q) {
   if (const Bytes error = is_authenticated(q); !error.empty()) return error;
   std::string error = access_error(way, q);
   return error.empty() ? Bytes() : say(std::move(error));
 }
 
 template <Way way>
-[[gnu::always_inline]] inline Bytes user_may_run(const Question& q) {
+[[gnu::always_inline]] inline Bytes user_may_run(const AdmissionRequest& q) {
   return q.client.judged ? user_error(way, q) : Bytes();
 }
 
-Bytes may_be_queued(const Question& q) {
+Bytes may_be_queued(const AdmissionRequest& q) {
   return (q.flags() & kNoMulti) ? err::kNotInMulti : Bytes();
 }
 
-[[gnu::noinline]] Bytes redirect_error(const Question& q) {
+[[gnu::noinline]] Bytes redirect_error(const AdmissionRequest& q) {
   std::string error = redirect(q);
   return error.empty() ? Bytes() : say(std::move(error));
 }
 
-[[gnu::always_inline]] inline Bytes belongs_here(const Question& q) {
+[[gnu::always_inline]] inline Bytes belongs_here(const AdmissionRequest& q) {
   return q.client.routed ? redirect_error(q) : Bytes();
 }
 
 // Only the script's flags tell that it writes, which a replica leaves to its master.
-Bytes script_writes_here(const Question& q) {
+Bytes script_writes_here(const AdmissionRequest& q) {
   return (q.flags() & kWrite) ? belongs_here(q) : Bytes();
 }
 
 // The next two are the halves of belongs_here(), for the commands of a script.
-Bytes cluster_is_up(const Question& q) {
+Bytes cluster_is_up(const AdmissionRequest& q) {
   return q.server.cluster.enabled() && q.server.cluster.is_down.load() ? belongs_here(q) : Bytes();
 }
 
-Bytes slots_are_here(const Question& q) {
+Bytes slots_are_here(const AdmissionRequest& q) {
   if (!q.client.routed) return {};
   std::string error = redirect_while_up(q);
   return error.empty() ? Bytes() : say(std::move(error));
 }
 
-[[gnu::always_inline]] inline Bytes has_memory(const Question& q) {
+[[gnu::always_inline]] inline Bytes has_memory(const AdmissionRequest& q) {
   if (!(q.flags() & kDenyOom) || q.client.over_limit) return {};
   if (q.server.options.current().maxmemory == 0) return {};
   return memory_admits(q.request, q.keys, q.server) ? Bytes() : err::kOutOfMemory;
 }
 
 // The queue itself takes memory, whatever is in it.
-Bytes queue_has_memory(const Question& q) {
+Bytes queue_has_memory(const AdmissionRequest& q) {
   return memory_admits(q.request, nullptr, q.server) ? Bytes() : err::kOutOfMemory;
 }
 
-[[gnu::cold]] Bytes write_error(const Question& q) {
+[[gnu::cold]] Bytes write_error(const AdmissionRequest& q) {
   const uint32_t watchers = q.server.saving.watches_writes.load();
   if (watchers & Saving::kLogWatches) {
     std::string refused = q.server.data_log.log->refusal(q.flags());
@@ -156,14 +156,14 @@ Bytes queue_has_memory(const Question& q) {
 }
 
 // The disk may be full or have failed, or this server may be a replica.
-[[gnu::always_inline]] inline Bytes takes_writes(const Question& q) {
+[[gnu::always_inline]] inline Bytes takes_writes(const AdmissionRequest& q) {
   if (!(q.flags() & kWrite)) return {};
   const bool is_watched = q.server.saving.watches_writes.load(std::memory_order_relaxed) != 0;
   return is_watched ? write_error(q) : Bytes();
 }
 
 // In RESP2, messages can't be told from replies.
-Bytes is_free_of_messages(const Question& q) {
+Bytes is_free_of_messages(const AdmissionRequest& q) {
   const Session& session = *q.request.session;
   if (!session.subscribed() || session.client.resp > 2 || (q.flags() & kWhileSubscribed)) return {};
   return say("ERR Can't execute '" + std::string(full_name(*q.request.spec)) +
@@ -173,7 +173,7 @@ Bytes is_free_of_messages(const Question& q) {
 
 // A replica without its master may have old data (replica-serve-stale-data). A read-only replica
 // answers a write with READONLY instead.
-Bytes data_are_fresh(const Question& q) {
+Bytes data_are_fresh(const AdmissionRequest& q) {
   const bool may_be_old = q.script != nullptr || q.request.session->may_be_refused();
   const ReplicationState& replication = q.server.replication;
   if (!may_be_old || (q.flags() & kStale) || !replication.refuses_stale.load()) return {};
@@ -182,7 +182,7 @@ Bytes data_are_fresh(const Question& q) {
 }
 
 // The link may have broken since the commands were queued.
-Bytes queue_gets_fresh_data(const Question& q) {
+Bytes queue_gets_fresh_data(const AdmissionRequest& q) {
   if (!q.server.replication.refuses_stale.load()) return {};
   bool accepts_stale = true;
   for_each_command(q.request, [&](const CommandSpec& spec, const Args&) {
@@ -192,23 +192,23 @@ Bytes queue_gets_fresh_data(const Question& q) {
 }
 
 // EVAL and FCALL have kStale, since the flags of their script decide.
-Bytes script_gets_fresh_data(const Question& q) {
+Bytes script_gets_fresh_data(const AdmissionRequest& q) {
   const bool is_refused = !(q.queued & kStale) && q.server.replication.refuses_stale.load();
   return is_refused ? err::kMasterDown : Bytes();
 }
 
-Bytes data_are_loaded(const Question& q) {
+Bytes data_are_loaded(const AdmissionRequest& q) {
   if (!q.request.session->may_be_refused()) return {};
   const bool waits = q.server.lifecycle.fate_of(*q.request.spec) == Lifecycle::Fate::kRefused;
   return waits ? err::kLoadingData : Bytes();
 }
 
-Bytes no_script_is_slow(const Question& q) {
+Bytes no_script_is_slow(const AdmissionRequest& q) {
   if (!q.request.session->may_be_refused()) return {};
   return !(q.flags() & kAllowBusy) && q.server.pause.is_busy() ? busy_error(q.server) : Bytes();
 }
 
-[[gnu::always_inline]] inline Bytes monitors_no_keys(const Question& q) {
+[[gnu::always_inline]] inline Bytes monitors_no_keys(const AdmissionRequest& q) {
   return q.client.monitor && (q.flags() & (kWrite | kReadonly)) ? err::kMonitorNoKeys : Bytes();
 }
 
@@ -238,7 +238,7 @@ using enum Judges;
 struct Check {
   Judges judges;
   uint32_t ways;
-  Bytes (*error)(const Question&);
+  Bytes (*error)(const AdmissionRequest&);
   bool passes_plain = false;  // a plain client always passes it: see is_plain()
 };
 constexpr Check kChecks[] = {
@@ -277,7 +277,7 @@ static_assert(std::ranges::none_of(kChecks,
 // ---- judging a transaction once
 
 // Whether the check would let the request run if it needed no more memory or disk space.
-[[gnu::cold]] bool passes_without_growth(const Check& check, const Question& q) {
+[[gnu::cold]] bool passes_without_growth(const Check& check, const AdmissionRequest& q) {
   CommandSpec spec = *q.request.spec;
   spec.flags &= ~uint32_t{kDenyOom};
   const Request request{q.request.session, &spec, q.request.args};
@@ -285,7 +285,7 @@ static_assert(std::ranges::none_of(kChecks,
 }
 
 // A script may catch the refusal of its first write. Its later writes must not run without it.
-Bytes judge_once(const Check& check, const Question& q, Admission& admission) {
+Bytes judge_once(const Check& check, const AdmissionRequest& q, Admission& admission) {
   if (admission.is_granted) return {};
   const uint32_t refused = admission.refuses_only_growth ? kDenyOom : kWrite;
   if (!admission.refusal.empty() && (q.flags() & refused)) return admission.refusal;
@@ -298,7 +298,7 @@ Bytes judge_once(const Check& check, const Question& q, Admission& admission) {
 
 // Whether a request that has passed all checks admits the rest of its transaction. A write without
 // keys, such as FLUSHALL, passes while the cluster is down. It must not admit writes with keys.
-bool grants_admission(const Question& q) {
+bool grants_admission(const AdmissionRequest& q) {
   if (!(q.flags() & kWrite)) return false;
   if (!q.server.cluster.enabled() || !q.server.cluster.is_down.load()) return true;
   bool has_keys = false;
@@ -312,8 +312,8 @@ bool grants_admission(const Question& q) {
 
 // The checks of one way, one after the other and without a loop or a call.
 template <Way way, bool kPlain, size_t... I>
-[[gnu::always_inline]] inline Bytes first_error(const Question& question, Admission* admission,
-                                                std::index_sequence<I...>) {
+[[gnu::always_inline]] inline Bytes first_error(const AdmissionRequest& question,
+                                                Admission* admission, std::index_sequence<I...>) {
   Bytes error;
   const auto passes = [&]<size_t i>(std::integral_constant<size_t, i>)
       __attribute__((always_inline)) {
@@ -329,7 +329,7 @@ template <Way way, bool kPlain, size_t... I>
 }
 
 template <Way way, bool kPlain = false>
-[[gnu::always_inline]] inline Bytes first_error(const Question& question,
+[[gnu::always_inline]] inline Bytes first_error(const AdmissionRequest& question,
                                                 Admission* admission = nullptr) {
   return first_error<way, kPlain>(question, admission,
                                   std::make_index_sequence<std::size(kChecks)>());
@@ -337,7 +337,7 @@ template <Way way, bool kPlain = false>
 
 // For the ways by which a transaction comes to its first write.
 template <Way way>
-Bytes admit(const Question& question, Admission* admission) {
+Bytes admit(const AdmissionRequest& question, Admission* admission) {
   const Bytes error = first_error<way>(question, admission);
   if (error.empty() && admission != nullptr && !admission->is_granted)
     admission->is_granted = grants_admission(question);
@@ -353,7 +353,7 @@ Bytes admit(const Question& question, Admission* admission) {
 }
 
 // A function of its own, so that plain clients pay nothing for it.
-[[gnu::noinline]] Bytes refusal_of_judged(const Question& question) {
+[[gnu::noinline]] Bytes refusal_of_judged(const AdmissionRequest& question) {
   if (!is_surely_allowed(question) || (question.client.routed && !is_surely_served(question)))
     return refusal(kRun, question);
   return first_error<kRun, true>(question);
@@ -361,7 +361,7 @@ Bytes admit(const Question& question, Admission* admission) {
 
 }  // namespace
 
-Bytes refusal(Way way, const Question& question, Admission* admission) {
+Bytes refusal(Way way, const AdmissionRequest& question, Admission* admission) {
   switch (way) {
     case kRead:
       return first_error<kRead>(question);
@@ -386,7 +386,7 @@ Bytes refusal(Way way, const Question& question, Admission* admission) {
   return {};
 }
 
-Bytes refusal_to_run(const Question& question) {
+Bytes refusal_to_run(const AdmissionRequest& question) {
   if (!is_plain(question.client)) [[unlikely]] {
     if (question.client.judged) return refusal_of_judged(question);
     if (!is_surely_served(question)) return refusal(kRun, question);
@@ -422,7 +422,7 @@ uint32_t all_flags(const Request& request) {
 }
 
 // During FAILOVER both servers are replicas for a moment, and would send a client to and fro.
-bool awaits_new_master(const Question& q) {
+bool awaits_new_master(const AdmissionRequest& q) {
   return q.client.routed && !q.client.reads_replica && (q.flags() & kReadonly) &&
          q.server.pause.is_behind(Pause::Behind::kHandover) &&
          q.server.replication.is_replica.load();
@@ -433,7 +433,7 @@ bool awaits_new_master(const Question& q) {
 // A request that will be refused does not wait.
 bool is_paused(const Request& request, int64_t now_ms, Server& server) {
   const uint32_t flags = all_flags(request);
-  const Question question{request, request.session->client, server, nullptr, flags};
+  const AdmissionRequest question{request, request.session->client, server, nullptr, flags};
   if (!is_authenticated(question).empty()) return false;
   return server.pause.stops(flags, now_ms) || awaits_new_master(question) ||
          must_wait_for_slots(request, server, now_ms);

@@ -52,7 +52,7 @@ struct ScriptRights {
 };
 
 // A request, and what the checks look at.
-struct Question {
+struct AdmissionRequest {
   const Request& request;
   const Client& client;
   Server& server;
@@ -67,10 +67,10 @@ struct Question {
 // The error of the first check that the request fails; empty: it may run. The text is good until
 // this thread asks again. REQUIRES: for kRun, kScript and kServe, the shards of its keys are held.
 // `admission`: of the transaction that the request begins or belongs to; nullptr: there is none.
-Bytes refusal(Way way, const Question& question, Admission* admission = nullptr);
+Bytes refusal(Way way, const AdmissionRequest& question, Admission* admission = nullptr);
 
 // The same for Way::kRun, which every GET and SET asks.
-Bytes refusal_to_run(const Question& question);
+Bytes refusal_to_run(const AdmissionRequest& question);
 // The same for Way::kRead, if the client's state may forbid something.
 inline Bytes refusal_of_state(const Request& request, Server& server) {
   const Session& session = *request.session;

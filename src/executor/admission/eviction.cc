@@ -147,11 +147,11 @@ bool Relief::look_at_clock(uint64_t victims) {
 }
 
 void Relief::count_duel(size_t index, uint64_t victims) {
-  const auto side = [&](size_t at) -> Duel::Side {
+  const auto side = [&](size_t at) -> SetDueling::Side {
     const Shard& shard = *server_.shards[at];
     return {candidates_of(shard), shard.keyspace.stats().misses.get()};
   };
-  server_.duel.count(index, victims, {side(0), side(server_.shards.size() / 2)});
+  server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
 }
 
 bool Relief::relieve(Shard& shard) {
@@ -162,7 +162,7 @@ bool Relief::relieve(Shard& shard) {
   }
   const size_t index = shard.lock.id(), count = server_.shards.size();
   if (keyspace.eviction().order == EvictionOrder::kLru)
-    keyspace.set_favour(server_.duel.favour_of(index, count));
+    keyspace.set_favour(server_.dueling.favour_of(index, count));
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
   int64_t target = used() - excess();
   keyspace.expire_due(budget_us_ / 4);
@@ -179,7 +179,7 @@ bool Relief::relieve(Shard& shard) {
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.free_piece();) pieces++;
   shard.publish_all_memory();
-  if (victims > 0 && Duel::takes_part(index, count)) count_duel(index, victims);
+  if (victims > 0 && SetDueling::takes_part(index, count)) count_duel(index, victims);
   return evicted == Keyspace::Evicted::kYes;
 }
 

@@ -19,7 +19,7 @@ struct Needs {
   bool writes = false;
 };
 
-Needs needs_of(const Question& q) {
+Needs needs_of(const AdmissionRequest& q) {
   Needs needs{.writes = ((q.flags() | queued_flags(q.request)) & kWrite) != 0};
   for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
     for_each_key(spec, args, [&](const Key& key) {
@@ -37,7 +37,7 @@ struct Presence {
   bool names_several = false;
 };
 
-Presence presence_of(const Question& q) {
+Presence presence_of(const AdmissionRequest& q) {
   Presence presence;
   if (q.keys == nullptr) return presence;
   std::optional<Bytes> first;
@@ -62,7 +62,7 @@ Fate fate_while_down(const Options& options, const Needs& needs) {
   return needs.writes ? Fate::kOnlyReads : Fate::kRuns;
 }
 
-Fate fate_while_moving(const Question& q, SlotState state) {
+Fate fate_while_moving(const AdmissionRequest& q, SlotState state) {
   if (q.request.spec->name == "migrate") return Fate::kRuns;
   const bool imports = state == SlotState::kImporting;
   if (imports && !q.client.asking && !(q.flags() & kAsking)) return Fate::kMoved;
@@ -72,7 +72,7 @@ Fate fate_while_moving(const Question& q, SlotState state) {
   return presence.has_some ? Fate::kTryAgain : Fate::kAsk;
 }
 
-Fate fate_of(const Question& q, const Needs& needs, bool is_down) {
+Fate fate_of(const AdmissionRequest& q, const Needs& needs, bool is_down) {
   if (needs.crosses_slots) return Fate::kCrossSlot;
   if (is_down) {
     const Fate fate = fate_while_down(q.server.options.current(), needs);
@@ -126,7 +126,7 @@ Bytes keep_to_one_slot(const ScriptRights& script, uint32_t slot) {
   return *script.slot == slot ? Bytes() : err::kScriptCrossSlot;
 }
 
-std::string redirect_by_slot(const Question& q, bool is_down) {
+std::string redirect_by_slot(const AdmissionRequest& q, bool is_down) {
   const Needs needs = needs_of(q);
   if (needs.slot == kNoSlot) return {};
   const bool in_script = q.script != nullptr;
@@ -144,24 +144,24 @@ std::string redirect_by_slot(const Question& q, bool is_down) {
                       has_tls(q.client.info));
 }
 
-std::string redirect_to_master(const Question& q) {
+std::string redirect_to_master(const AdmissionRequest& q) {
   const ReplicationState& state = q.server.replication;
   if (q.script != nullptr || !state.is_replica.load()) return {};
   const uint32_t for_master = q.client.reads_replica ? kWrite : kWrite | kReadonly;
   if (((q.flags() | queued_flags(q.request)) & for_master) == 0) return {};
-  const ReplicationFacts facts = state.replication->facts();
+  const ReplicationStats facts = state.replication->facts();
   return "REDIRECT " + facts.master_host + ":" + std::to_string(facts.master_port);
 }
 
 }  // namespace
 
-std::string redirect(const Question& question) {
+std::string redirect(const AdmissionRequest& question) {
   const ClusterState& cluster = question.server.cluster;
   return cluster.enabled() ? redirect_by_slot(question, cluster.is_down.load())
                            : redirect_to_master(question);
 }
 
-std::string redirect_while_up(const Question& question) {
+std::string redirect_while_up(const AdmissionRequest& question) {
   return question.server.cluster.enabled() ? redirect_by_slot(question, false) : std::string();
 }
 

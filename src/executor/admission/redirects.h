@@ -24,13 +24,13 @@
 namespace cobnut {
 
 // The error reply; empty: the request runs here. EXEC is judged by all that is queued.
-std::string redirect(const Question& question);
+std::string redirect(const AdmissionRequest& question);
 // The same as if the cluster were up. For the commands of a script that may run to its end (I36).
-std::string redirect_while_up(const Question& question);
+std::string redirect_while_up(const AdmissionRequest& question);
 
 // The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
 // REQUIRES: its Args show all of its keys or none, as those of a batch do.
-inline bool is_surely_served(const Question& q) {
+inline bool is_surely_served(const AdmissionRequest& q) {
   const ClusterState& cluster = q.server.cluster;
   return q.request.args.key_count() == 1 &&
          cluster.slots.state(slot_of(q.request.args.key().position)) == SlotState::kServed &&

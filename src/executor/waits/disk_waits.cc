@@ -63,12 +63,12 @@ bool DiskWaits::hold(Session& session) {
 
 void DiskWaits::await_all_changes(Session& session) const {
   if (!server_.backups.replies_wait()) return;
-  const DataLog* const log = server_.data_log.log;
+  const AppendOnlyLog* const log = server_.data_log.log;
   if (log != nullptr) session.need_log(log->appended());
 }
 
 void DiskWaits::await(Session& session) {
-  const DataLogState& data_log = server_.data_log;
+  const AppendOnlyLogState& data_log = server_.data_log;
   waiters_.push_back(session.info().shared_from_this());
   waits_.store(true);
   if (data_log.durable.load() >= session.blocked->log_position || !data_log.on.load()) tell();

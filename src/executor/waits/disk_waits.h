@@ -1,9 +1,9 @@
 // The clients of one loop whose replies wait until the disk (appendfsync always) and the backups
 // have what they show, and those that wait for the disk by WAITAOF.
 //
-// The thread that writes the log publishes how far the disk is (DataLogState::durable), and then
-// looks whether this loop waits. The loop says that it waits, and then looks at the position once
-// more. So both can't miss each other. The same holds for BackupState::answered.
+// The thread that writes the log publishes how far the disk is (AppendOnlyLogState::durable), and
+// then looks whether this loop waits. The loop says that it waits, and then looks at the position
+// once more. So both can't miss each other. The same holds for BackupState::answered.
 //
 // Owner: the loop's thread; any thread may call tell().
 #pragma once

@@ -72,7 +72,7 @@ class Served final : public Message {
   explicit Served(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
   // REQUIRES: the client is claimed.
   void take(Server& server, const Call::Held& held, size_t key) {
-    if (server.cluster.enabled()) forfeits_ = server.cluster.forfeits.load();
+    if (server.cluster.enabled()) lease_losses_ = server.cluster.lease_losses.load();
     output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->words.args()};
@@ -92,7 +92,7 @@ class Served final : public Message {
     output_.close();
   }
   void deliver() override {
-    if (forfeits_) wait_->home->lease_waits().check(*wait_->info->session, *forfeits_);
+    if (lease_losses_) wait_->home->lease_waits().check(*wait_->info->session, *lease_losses_);
     wait_->home->waiting().served(*wait_, output_, took_ns_, error_code_);
     delete this;
   }
@@ -102,7 +102,7 @@ class Served final : public Message {
   Output output_;
   uint64_t took_ns_ = 0;
   std::string error_code_;
-  std::optional<uint32_t> forfeits_;  // if the reply depends on the lease (lease_waits.h)
+  std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (lease_waits.h)
 };
 
 // False: the key has nothing for this client, or its wait has ended otherwise. Then its own loop

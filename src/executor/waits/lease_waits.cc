@@ -19,7 +19,7 @@ bool has_lapsed(const ClusterState& cluster) {
 
 void LeaseWaits::begin_turn(int64_t now_ms) {
   const ClusterState& cluster = server_.cluster;
-  forfeits_ = cluster.forfeits.load();
+  lease_losses_ = cluster.lease_losses.load();
   until_ms_ = cluster.serves_until_ms.load();
   if (now_ms < until_ms_) [[likely]]
     return;
@@ -33,25 +33,25 @@ void LeaseWaits::check_turn(std::span<Session* const> sessions) {
   if (until_ms_ == INT64_MAX || sessions.empty() || monotonic_clock_ms() < until_ms_) [[likely]]
     return;
   for (Session* session : sessions) {
-    if (!session->output.empty()) add(*session, forfeits_);
+    if (!session->output.empty()) add(*session, lease_losses_);
   }
 }
 
-void LeaseWaits::check(Session& session, uint32_t forfeits) {
-  if (has_lapsed(server_.cluster) || server_.cluster.forfeits.load() != forfeits)
-    add(session, forfeits);
+void LeaseWaits::check(Session& session, uint32_t lease_losses) {
+  if (has_lapsed(server_.cluster) || server_.cluster.lease_losses.load() != lease_losses)
+    add(session, lease_losses);
 }
 
-void LeaseWaits::add(Session& session, uint32_t forfeits) {
-  held_.emplace(&session, forfeits);
+void LeaseWaits::add(Session& session, uint32_t lease_losses) {
+  held_.emplace(&session, lease_losses);
   session.need_log(kOnlyLease);
 }
 
 bool LeaseWaits::hold(Session& session) {
   const auto held = held_.find(&session);
   if (held == held_.end()) return false;
-  const bool lapsed = has_lapsed(server_.cluster);  // first: a forfeit comes before the new lease
-  if (server_.cluster.forfeits.load() != held->second) {
+  const bool lapsed = has_lapsed(server_.cluster);  // first: a loss is counted before the new lease
+  if (server_.cluster.lease_losses.load() != held->second) {
     log::verbose("cluster",
                  "client %s is closed without its replies: this node may have lost its slots "
                  "before they were made",
@@ -69,7 +69,7 @@ bool LeaseWaits::hold(Session& session) {
 void LeaseWaits::look() {
   // Commands that have waited run in this turn, under the new lease.
   if (until_ms_ == INT64_MAX) begin_turn(monotonic_clock_ms());
-  for (const auto& [session, forfeits] : held_) executor_.touch(*session);
+  for (const auto& [session, lease_losses] : held_) executor_.touch(*session);
 }
 
 }  // namespace cobnut

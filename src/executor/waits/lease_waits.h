@@ -26,8 +26,8 @@ class LeaseWaits {
   void begin_turn(int64_t now_ms);
   // Holds the replies of these sessions, if the lease has run out since begin_turn().
   void check_turn(std::span<Session* const> sessions);
-  // The same for a command that ran elsewhere. `forfeits`: as they were before it ran.
-  void check(Session& session, uint32_t forfeits);
+  // The same for a command that ran elsewhere. `lease_losses`: as they were before it ran.
+  void check(Session& session, uint32_t lease_losses);
 
   // Whether the output of the session has to stay here for now. It is asked only while
   // Session::log_needs is not 0.
@@ -36,13 +36,13 @@ class LeaseWaits {
   void forget(Session& session) { held_.erase(&session); }
 
  private:
-  void add(Session& session, uint32_t forfeits);
+  void add(Session& session, uint32_t lease_losses);
 
   Server& server_;
   Executor& executor_;
   int64_t until_ms_ = INT64_MAX;  // the lease under which this turn runs; INT64_MAX: none to check
-  uint32_t forfeits_ = 0;         // when the turn began
-  std::map<Session*, uint32_t> held_;  // with the forfeits before their commands
+  uint32_t lease_losses_ = 0;     // when the turn began
+  std::map<Session*, uint32_t> held_;  // with the lease_losses before their commands
 };
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// Which replies wait until the disk (data_log.h) and the backups (I28) have what they show.
+// Which replies wait until the disk (append_only_log.h) and the backups (I28) have what they show.
 #pragma once
 
 #include "command/command.h"

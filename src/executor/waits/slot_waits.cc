@@ -3,7 +3,7 @@
 #include "executor/admission/request_keys.h"
 #include "process/cluster.h"
 #include "process/server.h"
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut {
 namespace {
@@ -22,7 +22,8 @@ bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Ser
 }
 
 bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server& server) {
-  const SlotMover* mover = server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  const SlotMigrations* mover =
+      server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
   if (mover == nullptr || !mover->has_closed() || (spec.flags & kPubsub)) return false;
   if (spec.flags & kRests) return true;  // a script: any key
   bool may = false;

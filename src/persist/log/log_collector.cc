@@ -131,7 +131,7 @@ void LogCollector::swap_databases(int a, int b) {
 // ---- the thread
 
 void LogCollector::run() {
-  DataLogState& data_log = server_.data_log;
+  AppendOnlyLogState& data_log = server_.data_log;
   for (;;) {
     {
       MutexLock lock(mutex_);

@@ -81,7 +81,7 @@ class LogCollector {
   std::string records_;
   Mutex mutex_;
   std::condition_variable_any changed_;
-  bool wanted_ GUARDED_BY(mutex_) = false;  // a cycle; DataLogState::cycle_scheduled shows it
+  bool wanted_ GUARDED_BY(mutex_) = false;  // a cycle; AppendOnlyLogState::cycle_scheduled shows it
   Thread thread_;
 };
 

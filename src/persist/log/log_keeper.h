@@ -15,12 +15,12 @@
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_collector.h"
 #include "persist/log/log_writer.h"
-#include "process/data_log.h"
+#include "process/append_only_log.h"
 #include "process/server.h"
 
 namespace cobnut::data_log {
 
-class LogKeeper final : public DataLog, private ChangeFeed::Follower {
+class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
  public:
   LogKeeper(Server& server, ChangeFeed& feed);
   ~LogKeeper() override;
@@ -40,7 +40,7 @@ class LogKeeper final : public DataLog, private ChangeFeed::Follower {
   void begin_stop();  // while the loops still run, and no command any more
   void end();         // after the loops have ended
 
-  // -- DataLog
+  // -- AppendOnlyLog
   uint64_t appended() const override { return feed_.appended(); }
   uint64_t waiting() const override { return writer_.waiting(); }
   void sync_soon() override { writer_.sync_soon(); }

@@ -380,7 +380,7 @@ void LogWriter::finish_cycle() {
   remove_off_mark(*folder_);
   drop_files_before(ended.from);
   folder_->remove_kept();
-  DataLogState& data_log = server_.data_log;
+  AppendOnlyLogState& data_log = server_.data_log;
   data_log.base_bytes.store(ended.copied);
   const uint64_t bytes = data_log.bytes.load();
   bytes_before_cycle_.store(bytes - std::min(bytes, ended.position - ended.began));

@@ -81,12 +81,12 @@ class LogWriter final : public LoopPort {
   // Bytes written since the last finished cycle began. Older bytes in the file where it began are
   // not counted.
   uint64_t bytes_since_cycle() const;
-  std::string refusal(uint32_t flags) const;          // as DataLog::refusal()
-  bool is_whole() const { return is_whole_.load(); }  // as DataLog::is_whole()
+  std::string refusal(uint32_t flags) const;          // as AppendOnlyLog::refusal()
+  bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
   // until it returns. An error of the disk means that it was not called.
   Status while_still(const std::function<Status()>& f);
-  void back_up(const std::string& name, DataLog::Done done);  // as DataLog::back_up()
+  void back_up(const std::string& name, AppendOnlyLog::Done done);  // as AppendOnlyLog::back_up()
 
   // -- for the collector, any thread
   struct Cycle {

@@ -196,7 +196,7 @@ Status LogWriter::while_still(const std::function<Status()>& f) {
 
 // ---- backups
 
-void LogWriter::back_up(const std::string& name, DataLog::Done done) {
+void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
   ask([this, name, done = std::move(done)] { done(link_all(name)); });
 }
 

@@ -1,4 +1,4 @@
-#include "process/slot_mover.h"
+#include "process/slot_migrations.h"
 
 #include <algorithm>
 
@@ -8,7 +8,8 @@
 namespace cobnut {
 
 HiddenSlots::HiddenSlots(const Server& server) {
-  const SlotMover* mover = server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  const SlotMigrations* mover =
+      server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
   if (mover != nullptr) slots_ = mover->hidden_slots();
 }
 

@@ -18,7 +18,7 @@ namespace cobnut {
 class Keyspace;
 struct Server;
 
-struct MoveOrder {
+struct ExportOrder {
   std::vector<SlotRange> ranges;  // REQUIRES: first <= last < kSlots
   std::string target;             // the id of a master
 };
@@ -30,7 +30,7 @@ struct ImportOrder {
   bool resumes = false;  // the source has given the slots away already, and has lost its connection
 };
 
-struct MoveFacts {
+struct MigrationStats {
   enum class End : uint8_t { kNotYet, kSuccess, kFailed, kCancelled };
 
   std::string name;  // 40 hex digits
@@ -43,20 +43,20 @@ struct MoveFacts {
   std::string message;  // why it has failed
 };
 
-class SlotMover {
+class SlotMigrations {
  public:
-  virtual ~SlotMover() = default;
+  virtual ~SlotMigrations() = default;
 
   // Begins all of these moves, or none. They count as active when it returns. The error is a reply
   // without "ERR ". It reads Cluster::view(), so the caller must not hold the mutex of the bus.
-  virtual Status start(const std::vector<MoveOrder>& orders) = 0;
+  virtual Status start(const std::vector<ExportOrder>& orders) = 0;
   // Ends the moves from this node that have not given their slots away. False: none is active.
   virtual bool cancel() = 0;
 
   virtual size_t active() const = 0;  // moves from and to this node
   // The move from this node that has ended last.
-  virtual std::optional<MoveFacts> last_export() const = 0;
-  virtual std::vector<MoveFacts> moves() const = 0;  // active and ended ones, the newest first
+  virtual std::optional<MigrationStats> last_export() const = 0;
+  virtual std::vector<MigrationStats> moves() const = 0;  // active and ended ones, the newest first
 
   // -- as a target
   virtual Status check(const ImportOrder& order) const = 0;
@@ -71,8 +71,8 @@ class SlotMover {
   virtual std::optional<SlotSet> hidden_slots() const = 0;
 };
 
-// SlotMover::hidden_slots() of the server, also outside of cluster mode. KEYS, SCAN, RANDOMKEY and
-// DBSIZE pass over these slots.
+// SlotMigrations::hidden_slots() of the server, also outside of cluster mode. KEYS, SCAN, RANDOMKEY
+// and DBSIZE pass over these slots.
 class HiddenSlots {
  public:
   explicit HiddenSlots(const Server& server);

@@ -16,9 +16,9 @@ namespace cobnut {
 
 struct Options;
 
-class DataLog {
+class AppendOnlyLog {
  public:
-  virtual ~DataLog() = default;
+  virtual ~AppendOnlyLog() = default;
 
   // -- any thread
   virtual uint64_t appended() const = 0;  // the position after the last change
@@ -48,8 +48,8 @@ class DataLog {
 };
 
 // What INFO tells of it, and what the hot path looks at. Any thread.
-struct DataLogState {
-  DataLog* log = nullptr;            // fixed before the loops start; nullptr in tests
+struct AppendOnlyLogState {
+  AppendOnlyLog* log = nullptr;      // fixed before the loops start; nullptr in tests
   std::atomic<bool> on{false};       // appendonly
   std::atomic<bool> holds{false};    // replies wait for the disk: appendfsync always
   std::atomic<uint64_t> durable{0};  // the position up to which all is on disk

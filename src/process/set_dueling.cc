@@ -1,16 +1,16 @@
-#include "process/duel.h"
+#include "process/set_dueling.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace cobnut {
 
-Favour Duel::favour_of(size_t index, size_t count) const {
+Favour SetDueling::favour_of(size_t index, size_t count) const {
   if (!takes_part(index, count)) return winner_.load(std::memory_order_relaxed);
   return index == 0 ? Favour::kRecency : Favour::kFrequency;
 }
 
-void Duel::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
+void SetDueling::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
   MutexLock guard(mutex_);
   Favour winner = winner_.load(std::memory_order_relaxed);
   victims_[index == 0 ? 0 : 1] += victims;

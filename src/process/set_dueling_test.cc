@@ -1,4 +1,4 @@
-#include "process/duel.h"
+#include "process/set_dueling.h"
 
 #include <doctest/doctest.h>
 
@@ -24,13 +24,13 @@ class DuelInTest {
     return after({by_recency, by_frequency}, {by_recency, by_frequency});
   }
   void reset_statistics() {
-    for (Duel::Side& side : sides_) side.misses = 0;
+    for (SetDueling::Side& side : sides_) side.misses = 0;
     for (int i = 0; i < 3; i++) duel_.count(0, 5000, sides_);
   }
 
  private:
-  Duel duel_;
-  Duel::Side sides_[2] = {{10'000, 0}, {10'000, 0}};
+  SetDueling duel_;
+  SetDueling::Side sides_[2] = {{10'000, 0}, {10'000, 0}};
 };
 
 TEST_CASE("duel: frequency wins while it evicts and misses less, and else recency") {

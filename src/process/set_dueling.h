@@ -15,7 +15,7 @@
 
 namespace cobnut {
 
-class Duel {
+class SetDueling {
  public:
   // What shard `index` of `count` is to favour.
   Favour favour_of(size_t index, size_t count) const;
