@@ -215,8 +215,7 @@ void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
 }
 
 void Replicator::disk_moved() {
-  const bool sends =
-      server_.append_only_log.holds.load() && server_.replication.has_replicas.load();
+  const bool sends = server_.data_log.holds.load() && server_.replication.has_replicas.load();
   if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) sender_.nudge();
 }
 

@@ -35,7 +35,7 @@ Place LocalCopy::on_disk() const {
 }
 
 Trust LocalCopy::trust_to_keep() const {
-  return server_.append_only_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
+  return server_.data_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
 }
 
 // True: there is a roster.
@@ -181,7 +181,7 @@ CopyFacts LocalCopy::facts(int64_t now_ms) {
       .gate = gate_.number,
       .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
   if (data_log.on.load() && data_log.log->is_whole()) {
-    facts.offered = append_only_log.holds.load() ? Trust::kAll : Trust::kBeginning;
+    facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;
   }
   facts.secured = secured_;

@@ -78,7 +78,7 @@ const Stay kStays[] = {
      ":1500001"},
     {"the disk", State::kAwaitsDisk,
      [](Scene& s) {
-       s.party.server.append_only_log.holds = true;
+       s.party.server.data_log.holds = true;
        s.session.need_log(kPosition);
        CHECK(s.party.executor.disk_waits().hold(s.session));
      },

@@ -172,7 +172,7 @@ Status LogKeeper::write_from(const FileHeader& first, std::unique_ptr<LogFolder>
   set_path(folder->path());
   if (Status begun = begin_writer(std::move(folder), first, has_damage); !begun.ok()) return begun;
   server_.data_log.on.store(true);
-  server_.append_only_log.holds.store(always_.load());
+  server_.data_log.holds.store(always_.load());
   feed_.add_reader(writer_.reader(), this);
   return Ok{};
 }
@@ -278,7 +278,7 @@ Status LogKeeper::follow(const Options& before, const Options& after) {
     status = change_folder(after);
   if (!after.appendonly && before.appendonly) turn_off(before);
   if (!status.ok()) return copy_options(before), status;
-  server_.append_only_log.holds.store(after.appendonly && always_.load());
+  server_.data_log.holds.store(after.appendonly && always_.load());
   release_all();
   return Ok{};
 }
