@@ -1,0 +1,50 @@
+if(NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE Release)
+endif()
+# Without DEBUG_ASSERT, with ASSERT. GET, SET, SADD, ZADD take 5 to 7 % fewer instructions than at -O2 with frame
+# pointers.
+set(CMAKE_CXX_FLAGS_RELEASE "-O3 -g1 -DNDEBUG")
+# For sanitizer runs, with DEBUG_ASSERT: they compile in less than half the time that -O2 -g takes.
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
+set(SANITIZE "" CACHE STRING "address | undefined | address,undefined | thread | empty")
+option(COBNUT_LIBFUZZER "build the fuzz targets with clang's libFuzzer instead of the smoke driver" OFF)
+set(QUICK_BUILD "$ENV{COBNUT_QUICK_BUILD}")  # .ci/run asks for it: it builds everything from nothing
+
+
+find_program(CCACHE ccache)
+if(CCACHE)
+  # Without the first setting ccache takes no file that uses precompiled headers. With the others, all clones of the
+  # project share its results.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=..)
+endif()
+add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
+                    -fno-exceptions -fno-rtti)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_compile_options(-Wthread-safety)
+else()
+  set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
+  add_compile_options(${FALSE_ALARMS})
+endif()
+if(WERROR)
+  add_compile_options(-Werror)
+endif()
+if(SANITIZE)
+  # vptr needs RTTI, which only the tests are compiled with
+  add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr -fno-omit-frame-pointer)
+  add_link_options(-fsanitize=${SANITIZE})
+  if(QUICK_BUILD AND SANITIZE STREQUAL "address,undefined")
+    # These check each use of a pointer, which takes a large part of the build. `address` finds most of their faults too.
+    add_compile_options(-fno-sanitize=null,object-size,alignment,pointer-overflow)
+  endif()
+endif()
+# The program is linked with link-time optimisation (14 % fewer instructions per pipelined GET); the tests, which are
+# many, are not: objects of the program carry both forms.
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SANITIZE)
+  set(LTO ON)
+  set(CMAKE_AR gcc-ar)
+  set(CMAKE_RANLIB gcc-ranlib)
+  add_compile_options(-flto -ffat-lto-objects)
+  set(NO_LTO -fno-lto)
+endif()
