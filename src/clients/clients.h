@@ -21,7 +21,7 @@ namespace cobnut {
 namespace acl {
 class User;
 }
-class Executor;
+struct HomeLoop;
 struct CommandSpec;
 class Session;
 
@@ -41,7 +41,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   bool local = true;           // of this machine
   bool needs_no_login = true;  // `default` was open when it came
   LoopPort* loop = nullptr;
-  Executor* executor = nullptr;  // of its loop; nullptr: it has none (tests)
+  HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 
   Session* session = nullptr;  // for its loop; nullptr: the connection has ended
 

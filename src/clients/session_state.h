@@ -15,12 +15,12 @@
 //   kAwaitsDisk    await_disk(): its replies may not   disk_caught_up(): they may leave
 //                  leave yet, and nothing is to run
 //
-// A connection may end in any state. Executor::forget() undoes what the state has registered
+// A connection may end in any state. HomeLoop::forget() undoes what the state has registered
 // elsewhere. A session in kAwaitsLetter or kBlocked is destroyed only when no letter to it is on
 // its way (net/connection.h).
 //
 // To add a state: a value of State with a comment, a line in the table above, and a function for
-// each way in and out. Then decide what Executor::forget() and the functions of net/connection.cc
+// each way in and out. Then decide what HomeLoop::forget() and the functions of net/connection.cc
 // that ask for the state do in it, and add a row to tests/states_test.cc.
 #pragma once
 
@@ -36,6 +36,23 @@ namespace cobnut {
 
 class Session;
 
+// What must hold before the output of a session may leave (executor/waits/reply_gate.h).
+struct ReplyNeeds {
+  uint64_t position = 0;      // the disk and the backups have the changes up to here; 0: none
+  uint32_t lease_losses = 0;  // with `lease`: as they were before the commands ran
+  bool lease = false;         // this master has a lease again
+  bool any = false;           // one of the above is needed
+
+  void add_position(uint64_t more) {
+    position = std::max(position, more);
+    any |= more != 0;
+  }
+  void add_lease(uint32_t losses_before) {
+    if (!lease) lease_losses = losses_before;
+    any = lease = true;
+  }
+};
+
 class SessionState {
  public:
   enum class State : uint8_t {
@@ -43,9 +60,9 @@ class SessionState {
     kReady,         // has something to run, and is in the executor's list
     kAwaitsLetter,  // a letter to its loop will bring the reply to its only command (I6)
     kBlocked,       // its command waits for an event, a key or a time: blocking.h
-    kHeldBack,      // its next command waits in the input: pause.h, and C3 in channels.h
+    kHeldBack,      // its next command waits in the input: executor/waits/wait_reason.h
     kStalled,       // the client does not read: no command runs until half of the replies are gone
-    kAwaitsDisk,    // its replies wait until what they show is on disk: disk_waits.h
+    kAwaitsDisk,    // its replies wait for the disk or the backups: reply_gate.h
   };
   State state() const { return state_; }
 
@@ -59,7 +76,7 @@ class SessionState {
     state_ = State::kIdle;
   }
 
-  // For commands too: a letter to this loop will call Executor::complete().
+  // For commands too: a letter to this loop will call HomeLoop::complete().
   void await_letter() { change(State::kIdle, State::kAwaitsLetter); }
   void letter_came() { change(State::kAwaitsLetter, State::kIdle); }
 
@@ -84,9 +101,7 @@ class SessionState {
   Session* next_ready = nullptr;   // kReady: the next one in the executor's list
 
   // -- what may hold in any state
-  // The position in the data log that has to be on disk before the output may leave; 0: none.
-  uint64_t log_needs = 0;
-  void need_log(uint64_t position) { log_needs = std::max(log_needs, position); }
+  ReplyNeeds reply_needs;
   // Nothing more of it runs, and the connection is closed when its output is written.
   bool closing = false;
   void close_after_reply() { closing = true; }  // QUIT, protocol errors
@@ -95,7 +110,7 @@ class SessionState {
   // The replies went above kOutputStall in its last batch: it runs one request a batch.
   bool large_replies = false;
   bool in_turn = false;      // at the end of the turn the executor writes its output
-  bool output_held = false;  // DiskWaits holds its output, although a command may run or wait
+  bool output_held = false;  // ReplyGate holds its output, although a command may run or wait
 
  private:
   void change(State from, State to) {

@@ -35,15 +35,13 @@ Outcome Call::perform_recorded(Function function) {
 
 // BGSAVE saves a key before it changes.
 [[gnu::cold, gnu::noinline]] Outcome Call::perform_watched() {
-  if ((request_.spec->flags & kWrite) &&
-      (server_.saving.watches_writes.load() & Saving::kSaverWatches))
+  if ((request_.spec->flags & kWrite) && server_.write_guards.has(WriteGuard::kSaver))
     server_.saving.saver->before_write(request_, keys);
   return perform_recorded([this](Context& cx) { cx.spec.run(cx, request_.args); });
 }
 
 [[gnu::always_inline]] inline Outcome Call::perform() {
-  if (keys.effects() != nullptr || (server_.saving.watches_writes.load(std::memory_order_relaxed) &
-                                    Saving::kSaverWatches)) [[unlikely]]
+  if (keys.effects() != nullptr || server_.write_guards.has(WriteGuard::kSaver)) [[unlikely]]
     return perform_watched();
   Context cx = context();
   cx.spec.run(cx, request_.args);
@@ -100,7 +98,7 @@ Outcome Call::serve(const KeyTaker& taker, size_t key) {
   if (!error.empty()) {
     refuse(Way::kServe, error);
   } else {
-    if (server_.saving.watches_writes.load() & Saving::kSaverWatches) save_served_keys(taker, key);
+    if (server_.write_guards.has(WriteGuard::kSaver)) save_served_keys(taker, key);
     perform_recorded([&](Context& cx) { taker.take(cx, request_.args, key); });
   }
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());

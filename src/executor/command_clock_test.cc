@@ -50,7 +50,7 @@ TEST_CASE("commands are counted: run, failed, rejected, and how long they took")
   CHECK(stats_of(h.server, "get").calls.get() == 3);
   CHECK(stats_of(h.server, "count").calls.get() == 1);
   CHECK(stats_of(h.server, "count").histogram.load() == nullptr);
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("commands of a pipeline are timed together, but for those that are slow") {
@@ -71,7 +71,7 @@ TEST_CASE("commands of a pipeline are timed together, but for those that are slo
       std::ranges::find(slow, std::vector<std::string>{"nap", "30"}, &LoggedCommand::words);
   REQUIRE(found != slow.end());
   CHECK(found->amount >= 29'000);  // the others count with up to 1 us each
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("commands that ran elsewhere are counted at home") {
@@ -89,7 +89,7 @@ TEST_CASE("commands that ran elsewhere are counted at home") {
   const std::vector<LoggedCommand> slow = h.server.command_logs.slow.latest(10);
   REQUIRE(slow.size() == 1);
   CHECK(slow[0].words == std::vector<std::string>{"put", "a", "1"});
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("the slow log keeps the beginning of a request, and says what is missing") {
@@ -117,7 +117,7 @@ TEST_CASE("the slow log keeps the beginning of a request, and says what is missi
   set_options(h.server, [](Options& o) { o.slowlog_log_slower_than = INT64_MAX; });
   h.run(*session, "echo one\r\n");
   CHECK(h.server.command_logs.slow.size() == 0);
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("a monitor sees what its loop runs, in order, from when it asked until it leaves") {
@@ -127,14 +127,14 @@ TEST_CASE("a monitor sees what its loop runs, in order, from when it asked until
   session->info().address = "127.0.0.1:1";
   for (Session* s : {session.get(), monitor.get()}) {
     s->info().loop = &h.port;
-    s->info().executor = &h.executor;
+    s->info().home = &h.executor.home();
   }
   h.run(*session, "echo before\r\n");
   h.server.monitors.add(*monitor);
   monitor->client.monitor = true;
   CHECK(h.run(*session, "put a 1\r\nget\r\nget \"x\\n\"\r\n").size() > 0);
   const auto owed = [&] {
-    h.executor.touch(*monitor);
+    h.executor.home().sessions.touch(*monitor);
     return h.run(*session, "");
   };
   const std::string lines = owed();
@@ -147,10 +147,10 @@ TEST_CASE("a monitor sees what its loop runs, in order, from when it asked until
   CHECK(lines[0] == '+');
   h.run(*session, "count\r\n");
   CHECK(owed().find("\"count\"") != std::string::npos);
-  h.executor.forget(*monitor);
+  h.executor.home().forget(*monitor);
   CHECK_FALSE(h.server.monitors.any());
   CHECK(h.run(*session, "get a\r\n") == "$1\r\n1\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 }  // namespace cobnut

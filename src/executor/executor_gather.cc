@@ -1,5 +1,6 @@
-// The first half of a batch: chooses its requests, and fetches what they will read into the cache.
+// The first half of a batch: chooses its requests, and enters their shards.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/log.h"
@@ -9,8 +10,9 @@
 #include "executor/admission/admission.h"
 #include "executor/executor.h"
 #include "executor/multi.h"
-#include "executor/note_command.h"
-#include "keyspace/collection.h"
+#include "executor/session_steps.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/wait_reason.h"
 
 namespace cobnut {
 namespace {
@@ -37,7 +39,7 @@ size_t long_request_bytes(const Session& session) {
 // the commands of other sessions never cause a cut in a short pipeline. False: the batch ends here,
 // because the session has reached a limit or its next command must run alone.
 bool Executor::gather_session(Session& session) {
-  if (server_.pause.any() && server_.pause.refuses()) session.set_may_be_refused(true);
+  if (server_.holds.any() && server_.holds.refuse_requests()) session.set_may_be_refused(true);
   struct Guard {
     ~Guard() { self.write_owed(session); }
     Executor& self;
@@ -47,7 +49,7 @@ bool Executor::gather_session(Session& session) {
   const size_t keys_end = batch_keys_ + kBatchKeys;
   for (size_t taken = 0;;) {
     if (taken == kBatchCommands || batch_keys_ >= keys_end) {
-      ready(session);  // at the end: the others' turn
+      home_.sessions.ready(session);  // at the end: the others' turn
       return false;
     }
     switch (gather_one(session, taken == 0)) {
@@ -65,7 +67,7 @@ bool Executor::gather_session(Session& session) {
         later_.push_back(&session);
         return true;
       case Gathered::kAlone:
-        ready_first(session);
+        home_.sessions.ready_first(session);
         return false;
     }
     // If this request is a successful AUTH, the next one is parsed by other limits. And while
@@ -80,9 +82,8 @@ bool Executor::gather_session(Session& session) {
 
 namespace {
 
-bool names_member(const Request& request) {
-  return request.spec != nullptr && request.spec->member != 0 &&
-         request.args.size() > request.spec->member && request.args.key_count() == 1;
+bool needs_solo(const CommandSpec& spec) {
+  return (spec.flags & (kSolo | kAtHome | kBlocking)) || spec.route > Route::kKeys;
 }
 
 constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
@@ -129,7 +130,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       return Gathered::kNothing;
     case RequestParser::Outcome::kError:
       if (!first) return Gathered::kLater;  // after the replies of what came before
-      if (batch_size_ > 0 || !entered_.empty())
+      if (batch_size_ > 0 || !home_.entered.empty())
         return Gathered::kAlone;  // it logs, which I2 forbids
       fail_protocol(session);
       return Gathered::kNothing;
@@ -137,8 +138,9 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   Request& request = batch_[batch_size_];  // in its place in the batch, if it gets there
   request = {&session, find_row(session.parser.words(), request_before()), session.parsed_words()};
   if (is_web_request(request)) [[unlikely]] {
-    if (!first) return Gathered::kLater;                                // after earlier replies
-    if (batch_size_ > 0 || !entered_.empty()) return Gathered::kAlone;  // it logs, which I2 forbids
+    if (!first) return Gathered::kLater;  // after earlier replies
+    if (batch_size_ > 0 || !home_.entered.empty())
+      return Gathered::kAlone;  // it logs, which I2 forbids
     refuse_web_request(session);
     return Gathered::kNothing;
   }
@@ -156,10 +158,9 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   if (session.has_modes && queues(session, request.spec)) [[unlikely]] {
     if (first && answers_at_once(session)) return queue_at_once(request), Gathered::kAnswered;
     // Without its keys: their shards are entered by EXEC, if at all.
-    if (request.spec != nullptr && server_.pause.any() && is_paused(request, active_ms_, server_)) {
-      if (!first) return Gathered::kLater;
-      waiting_.pause(session);
-      return Gathered::kNothing;
+    if (request.spec != nullptr) {
+      if (const auto reason = wait_reason(WaitWay::kQueue, request, server_, active_ms_))
+        return hold_back(session, *reason, first);
     }
   } else if (routable(request.spec, request.args.words())) {
     if (needs_solo(*request.spec) && !waits_never(request))
@@ -168,14 +169,16 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     if (request.spec->route == Route::kKeys) {
       fill_keys(request);
       entered = request.same_key || enter_keys(request);
-      if (clients_wait_ && entered) [[unlikely]]
+      if (home_.entered.have_waiters() && entered) [[unlikely]]
         entered = enter_targets(request);
       batch_shares_value_ |= request.same_key && request.spec->member != 0;
     }
-    const bool waits = server_.pause.any() && is_paused(request, active_ms_, server_);
-    if (!entered || waits) {
+    if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
+      return hold_back(session, *reason, first);
+    if (!entered) {
       if (!first) return Gathered::kLater;
-      waits ? waiting_.pause(session) : wait_for_keys(session, request);
+      session.consume_request();
+      travelling_.send(request);
       return Gathered::kNothing;
     }
   }
@@ -183,6 +186,12 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   batch_size_++;
   batch_keys_ += request.args.key_count();
   return Gathered::kTaken;
+}
+
+Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first) {
+  if (!first) return Gathered::kLater;
+  home_.held.hold(session, reason);
+  return Gathered::kNothing;
 }
 
 // A command that can't run as one of many.
@@ -211,7 +220,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
 bool Executor::answers_at_once(Session& session) const {
   return !session.closing && session.replies() == Session::Replies::kOn &&
          !session.may_be_refused() && !session.subscribed() && !session.client.judged &&
-         !server_.pause.any() && !server_.monitors.any() &&
+         !server_.holds.any() && !server_.monitors.any() &&
          session.info().alerts.load(std::memory_order_relaxed) == 0;
 }
 
@@ -225,8 +234,8 @@ void Executor::note_answered(const Request& request) {
 void Executor::begin_transaction(const Request& multi) {
   note_answered(multi);
   begin_multi(*multi.session);
-  clock_.account(multi, {});
-  if (clock_.weighs()) clock_.weigh(multi, kOk.size());
+  home_.clock.account(multi, {});
+  if (home_.clock.weighs()) home_.clock.weigh(multi, kOk.size());
   owes_ok_ = true;
 }
 
@@ -234,7 +243,7 @@ void Executor::begin_transaction(const Request& multi) {
 // those to a whole transaction are written in one piece.
 void Executor::queue_at_once(const Request& request) {
   note_answered(request);
-  const Bytes error = queue_request(request, *this);
+  const Bytes error = queue_request(request, home_);
   if (error.empty()) {
     owes_queued_++;
     return;
@@ -242,7 +251,7 @@ void Executor::queue_at_once(const Request& request) {
   Session& session = *request.session;
   write_owed(session);
   open_output(session);
-  refuse_to_queue(request, error, session.output, *this);
+  refuse_to_queue(request, error, session.output, home_);
   close_output();
 }
 
@@ -259,21 +268,19 @@ void Executor::write_owed(Session& session) {
 // it has to run alone.
 bool Executor::join_batch(const Request& exec) {
   Session& session = *exec.session;
-  if (server_.pause.any() || must_publish_later(exec, server_)) return false;
-  const size_t before = queued_keys_.size();
+  const size_t before = prefetcher_.inner_count();
   bool entered = true;
   for (const Transaction::Queued& queued : session.transaction->queued()) {
     for (size_t i = 0; entered && i < queued.args.key_count(); i++) {
       const Position position = queued.args.key(i).position;
-      const Keyspace& keyspace = keyspace_of(position);
-      entered = enter(server_.shards.index_of(position));
-      if (entered) keyspace.prefetch_root(session.client.db, position);
-      queued_keys_.push_back(
-          {&keyspace, session.client.db, position, (queued.spec->flags & kWrite) != 0});
+      entered = home_.entered.enter(server_.shards.index_of(position));
+      if (entered)
+        prefetcher_.add_inner(session.client.db, position, (queued.spec->flags & kWrite) != 0);
     }
   }
-  if (!entered || clients_wait_ || server_.pause.any()) {  // a pause may have begun meanwhile
-    queued_keys_.resize(before);
+  if (!entered || home_.entered.have_waiters() ||
+      wait_reason(WaitWay::kAlone, exec, server_, active_ms_)) {
+    prefetcher_.drop_inner_after(before);
     return false;
   }
   session.consume_request();
@@ -291,7 +298,7 @@ bool Executor::join_batch(const Request& exec) {
     const Bytes unread = session.input.unread();
     if (unread.empty()) return RequestParser::Outcome::kIncomplete;
     const auto outcome =
-        session.parser.next(unread, limits_for(session, server_.options.current()), arena_);
+        session.parser.next(unread, limits_for(session, server_.options.current()), home_.arena);
     if (outcome != RequestParser::Outcome::kRequest) return outcome;
     if (!session.parser.words().empty()) {
       // A request that is too long stays in the input, and end_of_turn() closes the connection. So
@@ -315,8 +322,8 @@ bool Executor::repeats_key(const Request& request, size_t key_at) const {
 void Executor::fill_keys(Request& request) {
   const KeyRange range = key_range(*request.spec, request.args.words());
   if (range.count == 0) return;
-  Position* positions =
-      range.count == 1 ? &positions_[batch_size_] : arena_.allocate_array<Position>(range.count);
+  Position* positions = range.count == 1 ? &positions_[batch_size_]
+                                         : home_.arena.allocate_array<Position>(range.count);
   request.same_key = range.count == 1 && repeats_key(request, range.first);
   if (request.same_key) {
     positions[0] = request_before()->args.key().position;
@@ -327,17 +334,6 @@ void Executor::fill_keys(Request& request) {
   request.args.set_keys(positions, range.count, range.first, range.step);
 }
 
-bool Executor::enter(size_t index) {
-  if (entered_mark_.has(index)) return true;
-  Shard& shard = *server_.shards[index];
-  if (!shard.lock.try_enter()) return false;
-  entered_mark_.add_shard(index);
-  entered_.push_back(static_cast<uint32_t>(index));
-  clock_ms_ = std::max(clock_ms_, shard.keyspace.clock_ms());
-  clients_wait_ |= !shard.waits.empty();
-  return true;
-}
-
 // Enters the shards of all keys of the request, and fetches the keys' places in the roots into the
 // cache. False: one is busy; the batch keeps those that were entered, and leaves them at its end.
 bool Executor::enter_keys(const Request& request) {
@@ -345,88 +341,21 @@ bool Executor::enter_keys(const Request& request) {
   for (size_t i = 0; i < request.args.key_count(); i++) {
     const Position position = request.args.key(i).position;
     const size_t index = server_.shards.index_of(position);
-    if (!holds(index) && !enter(index)) return false;  // mostly without a call
+    if (!home_.entered.has(index) && !home_.entered.enter(index))
+      return false;  // mostly without a call
     server_.shards[index]->keyspace.prefetch_root(db, position);
   }
   return true;
 }
 
-// Calls f(keyspace, database, position) for each key. REQUIRES: their shards are entered.
-template <typename F>
-[[gnu::always_inline]] inline void Executor::for_keys(const Request& request, F f) {
-  for (size_t i = 0; i < request.args.key_count(); i++) {
-    const Position position = request.args.key(i).position;
-    f(keyspace_of(position), request.session->client.db, position);
-  }
-}
-
-void Executor::prefetch_lines(const Request& request) {
-  for_keys(request, [](const Keyspace& keyspace, int db, Position position) {
-    keyspace.prefetch_line(db, position);
-  });
-}
-
-void Executor::prefetch_likely(size_t count) {
-  for (size_t i = 0; i < count; i++) {
-    likely_[i].keyspace->prefetch_entry(likely_[i].entry, likely_[i].write);
-  }
-}
-
-// The steps of warm() for the keys of transactions.
-[[gnu::noinline]] void Executor::warm_queued() {
-  for (const QueuedKey& key : queued_keys_) key.keyspace->prefetch_line(key.db, key.position);
-  size_t count = 0;
-  for (const QueuedKey& key : queued_keys_) {
-    const Handle entry = key.keyspace->likely_entry(key.db, key.position);
-    if (entry == kNoHandle) continue;
-    likely_[count++] = {key.keyspace, entry, key.write};
-    if (count == kBatchKeys) prefetch_likely(std::exchange(count, 0));
-  }
-  prefetch_likely(count);
-  queued_keys_.clear();
-}
-
-// Each step for all keys in a row; see keyspace.h. The steps are built in, since a call of each for
-// each key would take longer than they do.
-[[gnu::flatten]] void Executor::warm() {
-  if (!queued_keys_.empty()) [[unlikely]]
-    warm_queued();
-  for (size_t r = 0; r < batch_size_; r++) {
-    if (!batch_[r].same_key) prefetch_lines(batch_[r]);
-  }
-  if (batch_keys_ <= 1) return;  // for one key, a prefetch comes no earlier than the lookup itself
-  size_t count = 0;
-  for (size_t r = 0; r < batch_size_; r++) {
-    const Request& request = batch_[r];
-    if (request.same_key) continue;
-    for_keys(request, [&](const Keyspace& keyspace, int db, Position position) {
-      const Handle entry = keyspace.likely_entry(db, position);
-      if (entry == kNoHandle) return;
-      likely_[count++] = {&keyspace, entry, (request.spec->flags & kWrite) != 0};
-      if (count == kBatchKeys) prefetch_likely(std::exchange(count, 0));
-    });
-  }
-  prefetch_likely(count);
-  if (batch_shares_value_) prefetch_members();
-}
-
-[[gnu::noinline]] void Executor::prefetch_members() {
-  static_assert(kBatchCommands <= Collection::kPrefetchMost);
-  Bytes members[kBatchCommands];
-  for (size_t begin = 0, end = 0; begin < batch_size_; begin = end) {
-    const Request& first = batch_[begin];
-    const size_t end_max = std::min(batch_size_, begin + kBatchCommands);
-    while (end < end_max && names_member(batch_[end]) && (end == begin || batch_[end].same_key)) {
-      members[end - begin] = batch_[end].args[batch_[end].spec->member];
-      end++;
-    }
-    if (end - begin < 2) {  // for one member, a prefetch comes no earlier than the lookup itself
-      end = begin + 1;
-      continue;
-    }
-    const Key key = first.args.key(0);
-    keyspace_of(key.position)
-        .prefetch_members(first.session->client.db, key, {members, end - begin});
+// Enters the shards to which this command may move elements of waiting clients. False: one is busy.
+bool Executor::enter_targets(const Request& request) {
+  EnteredShards& entered = home_.entered;
+  for (;;) {
+    const std::vector<uint32_t> missing = missing_shards(server_, request, entered.set());
+    if (missing.empty()) return true;
+    if (!std::ranges::all_of(missing, [&](uint32_t index) { return entered.enter(index); }))
+      return false;
   }
 }
 
@@ -440,8 +369,8 @@ void Executor::fail_protocol(Session& session) {
   }
   log::verbose("net", "protocol error from client %s: %s", session.info().address.c_str(),
                text.c_str());
-  counters_.errors.add();
-  server_.stats[loop_index_].errors.add("ERR");  // "ERR Protocol error: ..."
+  home_.counters.errors.add();
+  server_.stats[home_.index].errors.add("ERR");  // "ERR Protocol error: ..."
   session.close_after_reply();
 }
 

@@ -17,7 +17,7 @@ TEST_CASE("a pipeline is answered in order, errors in their places") {
   CHECK(h.run(*session, "put a 1\r\nget a\r\nnosuch x\r\nget\r\necho z\r\ncount\r\nget b\r\n") ==
         "+OK\r\n$1\r\n1\r\n-ERR unknown command 'nosuch', with args beginning with: 'x' \r\n"
         "-ERR wrong number of arguments for 'get' command\r\n$1\r\nz\r\n:1\r\n$-1\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("any split of the bytes gives the same replies") {
@@ -29,7 +29,7 @@ TEST_CASE("any split of the bytes gives the same replies") {
     std::string replies = h.run(*session, sent.substr(0, cut));
     replies += h.run(*session, sent.substr(cut));
     CHECK(replies == "+OK\r\n$3\r\nxyz\r\n");
-    h.executor.forget(*session);
+    h.executor.home().forget(*session);
   }
 }
 
@@ -37,7 +37,7 @@ TEST_CASE("only commands without a shard get their session, at home too") {
   Harness h;
   auto session = make_session();
   CHECK(h.run(*session, "own\r\nownkey a\r\n") == ":1\r\n:0\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("more commands than a batch holds") {
@@ -50,7 +50,7 @@ TEST_CASE("more commands than a batch holds") {
     expected += "+OK\r\n$" + std::to_string(n.size()) + "\r\n" + n + "\r\n";
   }
   CHECK(h.run(*session, sent) == expected);
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE(
@@ -67,8 +67,8 @@ TEST_CASE(
   CHECK(h.run(*first, "get a\r\n") == "");
   intruder.leave();  // drains the queue
   CHECK(h.run(*second, "") == "+OK\r\n$5\r\nafter\r\n$1\r\n1\r\n");
-  h.executor.forget(*first);
-  h.executor.forget(*second);
+  h.executor.home().forget(*first);
+  h.executor.home().forget(*second);
 }
 
 TEST_CASE("a command over several shards, one of them busy, goes through the sequencer") {
@@ -80,7 +80,7 @@ TEST_CASE("a command over several shards, one of them busy, goes through the seq
   intruder.leave();
   CHECK(h.run(*session, "get e\r\n") == "+OK\r\n:5\r\n$1\r\n5\r\n");
   for (Shard* shard : h.server.shards) CHECK(!shard->lock.held());
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("a client that does not read runs nothing more until half of what it is owed is gone") {
@@ -98,11 +98,11 @@ TEST_CASE("a client that does not read runs nothing more until half of what it i
   std::string all;
   for (int i = 0; i < 1000 && !(session->output.empty() && session->input.unread().empty()); i++) {
     h.room = 200'000;
-    h.executor.touch(*session);
+    h.executor.home().sessions.touch(*session);
     all += h.run(*session, "");
   }
   CHECK(all.size() == 5 + 100 * (9 + 100'000 + 2));
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("a protocol error is the last reply") {
@@ -111,7 +111,7 @@ TEST_CASE("a protocol error is the last reply") {
   CHECK(h.run(*session, "echo a\r\n*x\r\necho b\r\n") ==
         "$1\r\na\r\n-ERR Protocol error: invalid multibulk length\r\n");
   CHECK(session->closing);
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE(
@@ -122,30 +122,30 @@ TEST_CASE(
   h.server.users.begin_as_default(*session, false);
   CHECK(h.run(*session, "echo a\r\nend\r\necho b\r\n") ==
         "-NOAUTH Authentication required.\r\n+OK\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("a blocked session runs nothing until its time, then what is behind, in order") {
   Harness h;
   auto session = make_session();
   auto other = make_session();
-  CHECK(h.executor.waiting().next_wake_ms() == INT64_MAX);
+  CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
   CHECK(h.run(*session, "echo before\r\nblock 100\r\necho after\r\n") == "$6\r\nbefore\r\n");
   CHECK(session->state() == Session::State::kBlocked);
   CHECK(session->info().blocked.blocked());
   CHECK(h.server.clients.blocked() == 1);
-  CHECK(h.executor.waiting().next_wake_ms() == 100);
+  CHECK(h.executor.home().next_wake_ms() == 100);
   CHECK(h.run(*session, "get a\r\n") == "");
   CHECK(h.run(*other, "echo other\r\n") == "$5\r\nother\r\n");
-  h.executor.waiting().wake_due(99);
+  h.executor.home().wake_due(99);
   CHECK(h.run(*session, "") == "");
-  h.executor.waiting().wake_due(100);
+  h.executor.home().wake_due(100);
   CHECK(h.run(*session, "") == ":7\r\n$5\r\nafter\r\n$-1\r\n");
   CHECK(!session->info().blocked.blocked());
   CHECK(h.server.clients.blocked() == 0);
-  CHECK(h.executor.waiting().next_wake_ms() == INT64_MAX);
-  h.executor.forget(*session);
-  h.executor.forget(*other);
+  CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
+  h.executor.home().forget(*session);
+  h.executor.home().forget(*other);
 }
 
 TEST_CASE("a block is claimed once, and a claim is for one block") {
@@ -158,44 +158,44 @@ TEST_CASE("a block is claimed once, and a claim is for one block") {
   CHECK(word.claim(first));
   CHECK(!word.claim(first));
   CHECK(word.current() == 0);
-  h.executor.waiting().wake_due(150);  // the time comes too late: a letter is on its way
+  h.executor.home().wake_due(150);  // the time comes too late: a letter is on its way
   CHECK(session->state() == Session::State::kBlocked);
-  CHECK(h.executor.waiting().next_wake_ms() == INT64_MAX);
-  h.executor.waiting().post_wake(7, Wake::kError);
+  CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
+  h.executor.home().blocked.post_wake(7, Wake::kError);
   CHECK(h.run(*session, "") == "-" + std::string(err::kUnblocked) + "\r\n");
   CHECK(session->state() == Session::State::kBlocked);  // the second one
   CHECK(!word.claim(first));
   CHECK(word.current() != 0);
-  h.executor.waiting().wake_due(200);
+  h.executor.home().wake_due(200);
   CHECK(h.run(*session, "") == ":7\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("a session that ends while it is blocked is free at once, or when a letter has come") {
   Harness h;
   auto session = make_session();
   h.run(*session, "block 100\r\n");
-  CHECK(h.executor.waiting().end_block(*session));
+  CHECK(h.executor.home().blocked.end_block(*session));
   CHECK(h.server.clients.blocked() == 0);
-  CHECK(h.executor.waiting().next_wake_ms() == INT64_MAX);
-  h.executor.forget(*session);
+  CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
+  h.executor.home().forget(*session);
 
   auto late = make_session();
   h.run(*late, "block 100\r\n");
   BlockedWord& word = late->info().blocked;
   CHECK(word.claim(word.current()));
-  CHECK(!h.executor.waiting().end_block(*late));
-  h.executor.waiting().wake(7, Wake::kTimeout);
+  CHECK(!h.executor.home().blocked.end_block(*late));
+  h.executor.home().blocked.wake(7, Wake::kTimeout);
   CHECK(late->state() == Session::State::kReady);
-  h.executor.forget(*late);
+  h.executor.home().forget(*late);
 }
 
 TEST_CASE("a pause stops writes or all, before they wait for a shard, and keeps the order") {
   Harness h;
   auto session = make_session();
   const int64_t now_ms = monotonic_clock_ms();
-  h.server.pause.begin(Pause::Kind::kWrites, now_ms + 100'000, now_ms);
-  h.server.pause.begin(Pause::Kind::kWrites, now_ms + 10, now_ms);  // no shorter
+  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 100'000, now_ms);
+  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no shorter
   CHECK(h.server.pause.until_ms() == now_ms + 100'000);
   Shard& busy = h.shard_of("a");
   Intruder intruder(busy);
@@ -203,29 +203,29 @@ TEST_CASE("a pause stops writes or all, before they wait for a shard, and keeps 
         "-ERR wrong number of arguments for 'put' command\r\n$1\r\na\r\n");
   CHECK(session->state() == Session::State::kHeldBack);
   CHECK(h.server.clients.blocked() == 1);
-  CHECK(h.executor.waiting().next_wake_ms() == now_ms + 100'000);
+  CHECK(h.executor.home().next_wake_ms() == now_ms + 100'000);
   intruder.leave();
-  h.executor.waiting().resume_paused();  // it tries, and waits again
+  h.executor.home().held.resume();  // it tries, and waits again
   CHECK(h.run(*session, "") == "");
   CHECK(session->state() == Session::State::kHeldBack);
   h.server.pause.end();
-  h.executor.waiting().post_resume();
+  h.server.resume_clients();
   CHECK(h.run(*session, "") == "+OK\r\n$1\r\n1\r\n");
   CHECK(h.server.clients.blocked() == 0);
 
-  h.server.pause.begin(Pause::Kind::kAll, now_ms + 100'000, now_ms);
-  h.server.pause.begin(Pause::Kind::kWrites, now_ms + 10, now_ms);  // no narrower
+  h.server.pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
+  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no narrower
   CHECK(h.run(*session, "echo b\r\n") == "");
-  CHECK(h.server.pause.stops(kReadonly, now_ms + 99'999));
-  CHECK(!h.server.pause.stops(kWrite, now_ms + 100'000));
-  CHECK(!h.server.pause.any());
-  h.executor.waiting().wake_due(now_ms + 100'000);
+  CHECK(h.server.pause.kind_at(now_ms + 99'999) == ClientPause::Kind::kAll);
+  CHECK(!h.server.holds_writes(now_ms + 100'000));
+  CHECK(!h.server.holds.any());
+  h.executor.home().wake_due(now_ms + 100'000);
   CHECK(h.run(*session, "") == "$1\r\nb\r\n");
-  h.server.pause.begin(Pause::Kind::kAll, now_ms + 100'000, now_ms);
+  h.server.pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
   h.run(*session, "echo c\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
   CHECK(h.server.clients.blocked() == 0);
-  CHECK(h.executor.waiting().next_wake_ms() == INT64_MAX);
+  CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
 }
 
 TEST_CASE("when a script is slow, commands that wait for a shard are refused and never run") {
@@ -236,18 +236,18 @@ TEST_CASE("when a script is slow, commands that wait for a shard are refused and
   CHECK(h.run(*several, "mput a 2 b 2 c 2 d 2 e 2\r\n") == "");
   refuse_queued_everywhere(h.server);  // but the script has ended
   CHECK(h.run(*one, "") == "");
-  h.server.pause.begin_busy(false);
+  h.server.slow_scripts.begin(false);
   refuse_queued_everywhere(h.server);
   const std::string busy = "-" + std::string(err::kBusyScript) + "\r\n";
   CHECK(h.run(*one, "") == busy + busy + busy);
   CHECK(h.run(*one, "get b\r\n") == busy);
-  h.server.pause.end_busy(false);
-  h.executor.forget(*several);
+  h.server.slow_scripts.end(false);
+  h.executor.home().forget(*several);
   several.reset();  // its command is still in the queues
   intruder.leave();
   CHECK(h.run(*one, "get a\r\nget e\r\n") == "$-1\r\n$-1\r\n");
   CHECK(h.executor.queued().empty());
-  h.executor.forget(*one);
+  h.executor.home().forget(*one);
 }
 
 TEST_CASE("replies that are not wanted are dropped, of commands that waited elsewhere too") {
@@ -262,16 +262,16 @@ TEST_CASE("replies that are not wanted are dropped, of commands that waited else
   CHECK(h.run(*session, "") == "$1\r\n2\r\n");
   session->set_replies(Session::Replies::kSkipNext);
   h.run(*session, "block 100\r\necho b\r\n");
-  h.executor.waiting().wake_due(100);
+  h.executor.home().wake_due(100);
   CHECK(h.run(*session, "") == "$1\r\nb\r\n");
-  session->info().executor = &h.executor;
+  session->info().home = &h.executor.home();
   session->set_replies(Session::Replies::kSkipNext);
   CHECK(h.run(*session, "later\r\nlater\r\n") == "+OK\r\n");
   session->set_replies(Session::Replies::kOff);
   CHECK(h.run(*session, "put a 3\r\nnosuch\r\ncount\r\n") == "");
   session->set_replies(Session::Replies::kOn);
   CHECK(h.run(*session, "get a\r\n") == "$1\r\n3\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("CLIENT NO-TOUCH leaves the idle time of keys as it is") {
@@ -296,7 +296,7 @@ TEST_CASE("CLIENT NO-TOUCH leaves the idle time of keys as it is") {
   session->set_no_touch(false);
   get();
   CHECK(idle_seconds() == 0);
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("maxmemory is judged when the command runs") {
@@ -311,14 +311,14 @@ TEST_CASE("maxmemory is judged when the command runs") {
               .ok());
   CHECK(h.run(*session, "put b 1\r\nget a\r\n") ==
         "-" + std::string(err::kOutOfMemory) + "\r\n$1\r\n1\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("what a command frees makes room for the next ones of its batch") {
   Harness h;
   auto session = make_session();
   session->info().loop = &h.port;
-  session->info().executor = &h.executor;
+  session->info().home = &h.executor.home();
   REQUIRE(&h.shard_of("a") != &h.shard_of("b"));
   CHECK(h.run(*session, "put a " + std::string(50'000, 'x') + "\r\n") == "+OK\r\n");
   REQUIRE(h.server.options
@@ -330,7 +330,7 @@ TEST_CASE("what a command frees makes room for the next ones of its batch") {
   const std::string refused = "-" + std::string(err::kOutOfMemory) + "\r\n";
   CHECK(h.run(*session, "put b 1\r\n") == refused);
   CHECK(h.run(*session, "drop a\r\nput b 1\r\n") == "+OK\r\n+OK\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 }  // namespace cobnut

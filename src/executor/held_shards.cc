@@ -1,20 +1,10 @@
 #include "executor/held_shards.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
-#include "executor/waits/key_waits.h"
+#include "executor/key_serving.h"
 
 namespace cobnut {
-
-int64_t advance_clocks(std::span<Shard* const> shards) {
-  int64_t clock_ms = monotonic_clock_ms();
-  for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
-  const Moment now = moment_at(clock_ms);
-  for (Shard* shard : shards) shard->keyspace.set_time(now);
-  return now.unix_ms;
-}
 
 HeldShards::HeldShards(Server& server, std::span<Shard* const> shards, LoopPort* loop)
     : server_(server), shards_(shards), loop_(loop), entered_(try_enter_shards(server, shards)) {
@@ -68,29 +58,6 @@ std::future<void> run_with_all_shards(Server& server, std::function<void()> f) {
   std::future<void> end = job->end();
   server.loops[0]->post(job);
   return end;
-}
-
-// ---- threads that load data
-
-bool try_enter_shards(const Server& server, std::span<Shard* const> shards) {
-  for (size_t i = 0; i < shards.size(); i++) {
-    if (shards[i]->lock.try_enter()) continue;
-    leave_shards(server, shards.first(i));
-    return false;
-  }
-  advance_clocks(shards);
-  return true;
-}
-
-void enter_shards(const Server& server, std::span<Shard* const> shards) {
-  while (!try_enter_shards(server, shards)) std::this_thread::yield();
-}
-
-void leave_shards(const Server& server, std::span<Shard* const> shards) {
-  for (Shard* shard : shards) {
-    shard->publish_all_memory();
-    shard->lock.leave_to(*server.loops[shard->lock.id() % server.loops.size()]);
-  }
 }
 
 }  // namespace cobnut

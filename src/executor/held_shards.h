@@ -15,15 +15,11 @@
 //
 // Commands keep the same order without this object:
 //
-//   - A batch (executor.cc) enters the shards one by one as it finds their keys, and serves clients
-//     after each command. It uses one Effects over and over, and only while somebody reads changes:
-//     making one for each batch would cost every GET.
+//   - A batch (entered_shards.h) enters the shards one by one as it finds their keys, and serves
+//     clients after each command.
 //   - A command that found its shard busy (travelling_command.cc) gets shards that the lock has
-//   entered
-//     and will leave. It posts its reply between the two halves of 5.
-//
-// Threads that load data use the functions at the end. What they store is no change, so nobody
-// records it.
+//     entered and will leave. It posts its reply between the two halves of 5.
+//   - A command that evicts from other shards (admission/eviction.cc) leaves 4 to a loop.
 #pragma once
 
 #include <chrono>
@@ -35,6 +31,7 @@
 #include <type_traits>
 
 #include "command/effects.h"
+#include "executor/shard_entry.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -60,10 +57,6 @@ class HeldShards {
   Effects effects_;
 };
 
-// Sets the time of these shards, and returns it. It is never before the time of any of them, so
-// that time never runs backwards for a key. REQUIRES: they are held.
-int64_t advance_clocks(std::span<Shard* const> shards);
-
 // Runs f() or f(Effects*) as soon as the shard is free. REQUIRES: the thread is no loop, and holds
 // no shard.
 template <typename F>
@@ -83,15 +76,5 @@ void with_shard(Server& server, size_t index, F f) {
 // Runs `f`, which changes no key, on a loop that holds all shards. The result is ready when they
 // are left. Any thread. REQUIRES: the loops run.
 std::future<void> run_with_all_shards(Server& server, std::function<void()> f);
-
-// ---- for threads that load data, and are no loops
-
-// Enters all of these shards, or none if one is busy, and sets their time.
-bool try_enter_shards(const Server& server, std::span<Shard* const> shards);
-// Waits until all of them are free at once. Meanwhile it holds none: a command over several shards
-// may have got one already, and wait for another one that this thread would hold (I3). REQUIRES:
-// the thread holds no shard.
-void enter_shards(const Server& server, std::span<Shard* const> shards);
-void leave_shards(const Server& server, std::span<Shard* const> shards);
 
 }  // namespace cobnut

@@ -5,9 +5,7 @@
 #include "base/errors.h"
 #include "command/effects.h"
 #include "executor/call.h"
-#include "executor/command_clock.h"
-#include "executor/executor.h"
-#include "executor/route.h"
+#include "executor/home_loop.h"
 
 namespace cobnut {
 namespace {
@@ -36,10 +34,10 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   const size_t written = output.written();
   Call call(cx.server, request, session.client, Call::held_by(cx), output);
   call.run_timed(Way::kInTransaction);
-  Executor* const home = session.info().executor;
+  HomeLoop* const home = session.info().home;
   if (home == nullptr) return;
-  call.account(home->clock());
-  if (home->clock().weighs()) home->clock().weigh(request, output.written() - written);
+  call.account(home->clock);
+  if (home->clock.weighs()) home->clock.weigh(request, output.written() - written);
 }
 
 // The same for a whole queue that joins batches. As there, commands of one row that follow each
@@ -63,24 +61,24 @@ void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, Com
 
 }  // namespace
 
-Bytes queue_request(const Request& request, Executor& home) {
+Bytes queue_request(const Request& request, HomeLoop& home) {
   Session& session = *request.session;
-  const Bytes error = refusal(Way::kQueue, {request, session.client, home.server()});
+  const Bytes error = refusal(Way::kQueue, {request, session.client, home.server});
   if (!error.empty()) return error;
-  session.transaction->queue(request, home.arena());  // it counts when EXEC runs it
+  session.transaction->queue(request, home.arena);  // it counts when EXEC runs it
   session.info().queued.store(static_cast<int>(session.transaction->queued().size()),
                               std::memory_order_relaxed);
   return {};
 }
 
-void refuse_to_queue(const Request& request, Bytes error, Output& output, Executor& home) {
+void refuse_to_queue(const Request& request, Bytes error, Output& output, HomeLoop& home) {
   Reply reply(output, request.session->client.resp);
   reply.error(error);
   request.session->transaction->fail();
-  home.clock().account(request, {refused_outcome(request), 0, reply.error_code()});
+  home.clock.account(request, {refused_outcome(request), 0, reply.error_code()});
 }
 
-void queue_or_refuse(const Request& request, Output& output, Executor& home) {
+void queue_or_refuse(const Request& request, Output& output, HomeLoop& home) {
   const Bytes error = queue_request(request, home);
   if (!error.empty()) return refuse_to_queue(request, error, output, home);
   Reply(output, request.session->client.resp).simple("QUEUED");
@@ -90,6 +88,13 @@ void note_refusal(Session& session, const Request& request, Server& server) {
   if (!session.queueing()) return;
   const bool is_exec = request.spec != nullptr && request.spec->route == Route::kQueued;
   is_exec ? discard_transaction(session, server) : session.transaction->fail();
+}
+
+void refuse_request(const Request& request, Bytes error, Output& output, HomeLoop& home) {
+  Reply reply(output, request.session->client.resp);
+  reply_refusal(request, error, reply);
+  home.clock.account(request, {refused_outcome(request), 0, reply.error_code()});
+  note_refusal(*request.session, request, home.server);
 }
 
 void watch(Session& session, Server& server, const Key& key) {
@@ -128,9 +133,9 @@ void run_admitted(Context& cx, Transaction& transaction, Admission& admission) {
   session.client.never_waits = true;
   transaction.admission = &admission;
   if (effects != nullptr) effects->begin_transaction();
-  Executor* const home = session.info().executor;
+  HomeLoop* const home = session.info().home;
   if (home != nullptr && transaction.joins_batch()) {
-    run_quick_ones(cx, transaction.queued(), home->clock());
+    run_quick_ones(cx, transaction.queued(), home->clock);
   } else {
     for (const Transaction::Queued& queued : transaction.queued()) run_one(cx, queued);
   }
@@ -167,17 +172,6 @@ void discard_transaction(Session& session, Server& server) {
   if (session.transaction == nullptr) return;
   unwatch(session, server);
   end_multi(session);
-}
-
-void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted) {
-  if (session.transaction == nullptr) return;
-  for (const Transaction::Queued& queued : session.transaction->queued()) {
-    mark_shards(server, {&session, queued.spec, queued.args}, wanted);
-    // An order to the cluster takes all shards by itself, which it can't do inside EXEC.
-    if ((queued.spec->flags & kAdmin) && queued.spec->group == "cluster") wanted.add_all();
-  }
-  for (const Transaction::Watched& watched : session.transaction->watched())
-    wanted.add(watched.position);
 }
 
 }  // namespace cobnut

@@ -17,7 +17,7 @@ const std::string kQueued = "+QUEUED\r\n";
 std::unique_ptr<Session> make_session_of(Harness& h) {
   auto session = make_session();
   session->info().loop = &h.port;
-  session->info().executor = &h.executor;
+  session->info().home = &h.executor.home();
   return session;
 }
 
@@ -39,7 +39,7 @@ TEST_CASE("transactions of a pipeline are answered in order, wherever its bytes 
     replies += h.run(*session, sent.substr(cut));
     CHECK(replies == expected);
     CHECK(session->input_bytes() == 0);
-    h.executor.forget(*session);
+    h.executor.home().forget(*session);
   }
 }
 
@@ -50,7 +50,7 @@ TEST_CASE("a request that can't be queued is refused in its place, and EXEC with
         "+OK\r\n" + kQueued + "-ERR wrong number of arguments for 'get' command\r\n" + kQueued +
             "-" + std::string(err::kNotInMulti) + "\r\n-" + std::string(err::kExecAbort) +
             "\r\n$-1\r\n");
-  h.executor.forget(*session);
+  h.executor.home().forget(*session);
 }
 
 TEST_CASE("EXEC waits for a busy shard, with the words that it was sent") {
@@ -66,8 +66,8 @@ TEST_CASE("EXEC waits for a busy shard, with the words that it was sent") {
   CHECK(h.run(*second, "") == "*2\r\n+OK\r\n+OK\r\n$1\r\n2\r\n");
   CHECK(h.run(*second, "get a\r\n") == "$1\r\n1\r\n");
   for (Shard* shard : h.server.shards) CHECK(!shard->lock.held());
-  h.executor.forget(*first);
-  h.executor.forget(*second);
+  h.executor.home().forget(*first);
+  h.executor.home().forget(*second);
 }
 
 TEST_CASE("several clients' transactions and commands share a batch") {
@@ -83,7 +83,7 @@ TEST_CASE("several clients' transactions and commands share a batch") {
   h.executor.run_turn(monotonic_clock_ms());
   CHECK(h.server.counters[0].batches.get() == before + 1);
   CHECK(h.run(*sessions[0], "count\r\n").ends_with(":6\r\n"));
-  for (const auto& session : sessions) h.executor.forget(*session);
+  for (const auto& session : sessions) h.executor.home().forget(*session);
 }
 
 }  // namespace cobnut

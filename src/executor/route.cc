@@ -1,9 +1,23 @@
 #include "executor/route.h"
 
 #include "clients/session.h"
-#include "executor/multi.h"
+#include "clients/transaction.h"
 
 namespace cobnut {
+namespace {
+
+void mark_shards(const Server& server, const Request& request, ShardSet& wanted);
+
+void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted) {
+  if (session.transaction == nullptr) return;
+  for (const Transaction::Queued& queued : session.transaction->queued()) {
+    mark_shards(server, {&session, queued.spec, queued.args}, wanted);
+    // An order to the cluster takes all shards by itself, which it can't do inside EXEC.
+    if ((queued.spec->flags & kAdmin) && queued.spec->group == "cluster") wanted.add_all();
+  }
+  for (const Transaction::Watched& watched : session.transaction->watched())
+    wanted.add(watched.position);
+}
 
 void mark_shards(const Server& server, const Request& request, ShardSet& wanted) {
   switch (request.spec->route) {
@@ -23,6 +37,22 @@ void mark_shards(const Server& server, const Request& request, ShardSet& wanted)
       for (size_t i = 0; i < request.args.key_count(); i++)
         wanted.add(request.args.key(i).position);
   }
+}
+
+}  // namespace
+
+WantedShards::WantedShards(const Server& server) : server_(server), set_(server.shards) {
+  shards_.reserve(server.shards.size());
+}
+
+std::span<Shard* const> WantedShards::of(const Request& request) {
+  shards_.clear();
+  set_.clear();
+  mark_shards(server_, request, set_);
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    if (set_.has(i)) shards_.push_back(server_.shards[i]);
+  }
+  return shards_;
 }
 
 }  // namespace cobnut

@@ -103,7 +103,7 @@ inline void cmd_await(Context& cx, Args args) {
 // Another thread could have written its reply.
 inline void cmd_later(Context& cx, Args) {
   cx.session->await_letter();
-  cx.session->info().executor->post_reply(*cx.session, [](Reply& reply) { reply.ok(); });
+  cx.session->info().home->post_reply(*cx.session, [](Reply& reply) { reply.ok(); });
 }
 
 inline void cmd_multi(Context& cx, Args) {
@@ -213,7 +213,7 @@ struct Harness : Flusher {
 
   // Flusher: a socket that takes `room` bytes more.
   void flush(Session& session) override {
-    if (executor.lease_waits().hold(session)) return session.output.detach_from_arena();
+    if (executor.home().gate.holds(session)) return session.output.detach_from_arena();
     while (!session.output.empty() && room > 0) {
       const Output::Segment* first = session.output.segments();
       const size_t n = std::min(first->size, room);
@@ -225,20 +225,20 @@ struct Harness : Flusher {
     if (session.state() == Session::State::kStalled &&
         session.output.bytes() <= Executor::kOutputResume) {
       session.unstall();
-      executor.ready(session);
+      executor.home().sessions.ready(session);
     }
   }
   void close(Session& session) override { session.closing = closed = true; }
 
   void receive(Session& session, Bytes bytes) {
     while (!bytes.empty()) {
-      const Arena::Window window = session.input.window(executor.arena(), 1);
+      const Arena::Window window = session.input.window(executor.home().arena, 1);
       const size_t n = std::min(bytes.size(), static_cast<size_t>(window.end - window.begin));
       memcpy(window.begin, bytes.data(), n);
-      session.input.received(executor.arena(), n);
+      session.input.received(executor.home().arena, n);
       bytes.remove_prefix(n);
     }
-    executor.ready(session);
+    executor.home().sessions.ready(session);
   }
   // Everything that the session's bytes lead to.
   std::string run(Session& session, Bytes bytes) {

@@ -1,18 +1,23 @@
 #include "executor/travelling_command.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/clock.h"
+#include "base/errors.h"
 #include "clients/transaction.h"
 #include "command/effects.h"
 #include "command/table.h"
 #include "executor/admission/client_memory.h"
 #include "executor/call.h"
-#include "executor/held_shards.h"
+#include "executor/key_serving.h"
 #include "executor/multi.h"
+#include "executor/session_steps.h"
+#include "executor/shard_entry.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/log_needs.h"
 #include "executor/waits/slot_waits.h"
+#include "executor/waits/wait_reason.h"
 
 namespace cobnut {
 namespace {
@@ -34,13 +39,65 @@ void count_lease_loss(ClusterState& cluster) {
 
 }  // namespace
 
-Completion::Completion(Executor& home, const Request& request)
-    : home_(home),
+// The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
+// cannot be a deadlock.
+void TravellingCommands::send(const Request& request) {
+  Session& session = *request.session;
+  const std::span<Shard* const> shards = wanted_.of(request);
+  session.await_letter();
+  session.keep_pushes();
+  note_command(session, request.spec);
+  if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
+    home_.counters.commands_queued.add();
+    shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0]), home_.port);
+  } else {
+    home_.counters.transactions_queued.add();
+    submit(new SequencedCommand(*this, request, shards), home_.port);
+  }
+}
+
+void TravellingCommands::resume_parked() {
+  for (Completion* const command : std::exchange(parked_, {})) command->try_again();
+}
+
+void TravellingCommands::refuse_queued() {
+  const Server& server = home_.server;
+  const bool loads = !server.lifecycle.has_data();
+  if (!loads && !server.slow_scripts.any()) return;  // it has ended meanwhile
+  // Clients that wait for eviction are refused too: the script may hold the keys that may go.
+  if (server.holds.has(Hold::kEvictionBehind)) home_.held.resume();
+  const Bytes error = loads ? err::kLoadingData : busy_error(server);
+  const uint32_t runs_now = loads ? kLoading : kAllowBusy;
+  for (Completion* const command : all_) {
+    const Request request = command->request();
+    if ((request.spec->flags & runs_now) || !command->withdraw()) continue;
+    Output reply;
+    reply.open(nullptr);
+    refuse_request(request, error, reply, home_);
+    reply.close();
+    home_.complete(*request.session, reply);
+  }
+}
+
+void TravellingCommands::drop_queued() {
+  for (Completion* const command : all_) {
+    if (!command->withdraw()) continue;
+    Output nothing;
+    home_.complete(*command->request().session, nothing);
+  }
+  resume_parked();
+}
+
+// ---- one command
+
+Completion::Completion(TravellingCommands& owner, const Request& request)
+    : owner_(owner),
+      home_(owner.home_),
       session_(*request.session),
       spec_(request.spec),
       words_(request.args),
-      place_(home.queued().insert(home.queued().end(), this)) {
-  output_.set_limit(reply_bytes_max(session_, home.server().options.current()));
+      place_(owner.all_.insert(owner.all_.end(), this)) {
+  output_.set_limit(reply_bytes_max(session_, home_.server.options.current()));
 }
 
 std::vector<uint32_t> Completion::missing(const Server& server,
@@ -51,14 +108,14 @@ std::vector<uint32_t> Completion::missing(const Server& server,
 
 void Completion::run(Server& server, Client& client, std::span<Shard* const> shards) {
   withdrawn_ = taken_.exchange(true);
-  if (withdrawn_) return home_.port().post(this);
+  if (withdrawn_) return home_.port.post(this);
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
   std::optional<ShardSet> held;  // only commands of these routes look at it
   if (spec_->route > Route::kAll) held.emplace(server.shards, shards);
   const uint8_t alerts = client.info->alerts.load();
   if (alerts & ClientInfo::kKilled) {  // CLIENT KILL has answered: nothing may happen after that
     outcome_ = Outcome::kUnknown;
-    return home_.port().post(this);
+    return home_.port.post(this);
   }
   if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
     client.judged = true;
@@ -66,11 +123,10 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   }
   const int64_t now_ms = advance_clocks(shards);
   const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
-  if (server.cluster.enabled() || server.pause.any()) {
-    lease_losses_ = server.cluster.lease_losses.load();
-    waits_for_slots_ = must_wait_for_slots(request(), server, shards.front()->keyspace.clock_ms());
-    if (waits_for_slots_) return home_.port().post(this);
-  }
+  lease_losses_ = server.cluster.lease_losses.load();
+  const int64_t clock_ms = shards.front()->keyspace.clock_ms();
+  must_wait_ = wait_reason(WaitWay::kGranted, request(), server, clock_ms).has_value();
+  if (must_wait_) return home_.port.post(this);
   Effects effects;
   effects.begin(server.change_listeners, shards);
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
@@ -79,7 +135,7 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   Call call(server, request, client, {now_ms, held ? &*held : nullptr, effects.if_begun()},
             output_);
   // The commands that it calls are shown as the options and monitors of now want it.
-  if (session != nullptr) home_.clock().begin_batch();
+  if (session != nullptr) home_.clock.begin_batch();
   outcome_ = call.run_timed(Way::kRun);
   if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
     count_lease_loss(server.cluster);
@@ -89,13 +145,13 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   if (words_.any_taken()) shown_words_ = slow_log_words(*spec_, words_.args());
   output_.close();
   for (Shard* shard : shards) shard->publish_memory();
-  log_needs_ = effects.finish_records();
+  log_position_ = effects.finish_records();
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.
   const bool is_home = session != nullptr;
   if (!is_home) effects.tell();
-  home_.port().post(this);  // before serve_waiting(), since it may bring the news that it waits
+  home_.port.post(this);  // before serve_waiting(), since it may bring the news that it waits
   if (is_home) effects.tell();
   if (nobody_waits(shards)) return;
   advance_clocks(shards);  // what EXEC has put there may have expired meanwhile
@@ -110,31 +166,32 @@ void Completion::try_again() {
     Output nothing;
     home_.complete(session_, nothing);
   } else if (is_wanted) {
-    if (must_wait_for_slots(request(), home_.server(), monotonic_clock_ms()))
-      return home_.waiting().park(*this);
-    home_.queue_again(request());
+    if (wait_reason(WaitWay::kGranted, request(), home_.server, monotonic_clock_ms()))
+      return owner_.parked_.push_back(this);
+    session_.letter_came();
+    owner_.send(request());
   }
-  home_.queued().erase(place_);
+  owner_.all_.erase(place_);
   delete this;
 }
 
 void Completion::deliver() {
-  if (waits_for_slots_) {
+  if (must_wait_) {
     taken_.store(false);
     return try_again();
   }
-  home_.queued().erase(place_);
+  owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
   const Request request = this->request();
   const std::vector<std::string>* const words = shown_words_ ? &*shown_words_ : nullptr;
-  home_.clock().account(request, {outcome_, took_ns_, error_code_, words});
-  if (home_.clock().weighs()) home_.clock().weigh(request, output_.bytes(), words);
-  if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server());
-  if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server().backups)
+  home_.clock.account(request, {outcome_, took_ns_, error_code_, words});
+  if (home_.clock.weighs()) home_.clock.weigh(request, output_.bytes(), words);
+  if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
+  if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))
-    session_.need_log(log_needs_);
-  if (home_.server().cluster.enabled() && depends_on_lease(*spec_))
-    home_.lease_waits().check(session_, lease_losses_);
+    session_.reply_needs.add_position(log_position_);
+  if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
+    home_.gate.check(session_, lease_losses_);
   if (session_.info().key_wait != nullptr) {
     home_.begin_wait(session_);
   } else {
@@ -143,11 +200,11 @@ void Completion::deliver() {
   delete this;
 }
 
-QueuedCommand::QueuedCommand(Executor& home, const Request& request, Shard& shard)
-    : server_(home.server()),
+QueuedCommand::QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard)
+    : server_(owner.home_.server),
       shard_(shard),
       client_(request.session->client),
-      completion_(new Completion(home, request)) {}
+      completion_(new Completion(owner, request)) {}
 
 void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
   DEBUG_ASSERT(&lock == &shard_.lock);
@@ -161,15 +218,15 @@ void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
   delete this;
 }
 
-SequencedCommand::SequencedCommand(Executor& home, const Request& request,
+SequencedCommand::SequencedCommand(TravellingCommands& owner, const Request& request,
                                    std::span<Shard* const> shards)
-    : server_(home.server()),
+    : server_(owner.home_.server),
       shards_(shards.begin(), shards.end()),
       client_(request.session->client),
-      completion_(new Completion(home, request)) {
+      completion_(new Completion(owner, request)) {
   locks.reserve(shards_.size());
   for (Shard* shard : shards_) locks.push_back(&shard->lock);
-  if (request.spec->flags & kAtHome) runs_on = &home.port();
+  if (request.spec->flags & kAtHome) runs_on = &owner.home_.port;
   if (request.session->queueing()) request.session->transaction->keep_words();
   if (may_rest(request)) fiber_.emplace([this] { completion_->run(server_, client_, shards_); });
 }

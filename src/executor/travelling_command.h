@@ -3,7 +3,7 @@
 // connection before the shards are left (I16).
 //
 // When a script is slow, the loop of the connection answers -BUSY to what still waits
-// (Executor::refuse_queued). At the end of the process it drops what still waits (drop_queued).
+// (refuse_queued). At the end of the process it drops what still waits (drop_queued).
 // Such a command keeps its place in the queues, and does nothing when its turn comes.
 #pragma once
 
@@ -17,16 +17,46 @@
 #include "base/fiber.h"
 #include "clients/owned_words.h"
 #include "command/request.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
+#include "executor/route.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
+
+class Completion;
+
+// Those of one loop's clients. Owner: the loop's thread.
+class TravellingCommands {
+ public:
+  explicit TravellingCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
+
+  bool empty() const { return all_.empty(); }
+  // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
+  // session sent before has run.
+  void send(const Request& request);
+  void resume_parked();
+  // A script is slow, or all keys are being replaced. Those that still wait get an error.
+  void refuse_queued();
+  // The process ends. Those that still wait never run, and get no reply. REQUIRES: the connections
+  // are closing.
+  void drop_queued();
+
+ private:
+  friend class Completion;
+  friend class QueuedCommand;
+  friend class SequencedCommand;
+
+  HomeLoop& home_;
+  WantedShards wanted_;
+  std::list<Completion*> all_;
+  std::vector<Completion*> parked_;  // they have got their shards, and found a reason to wait
+};
 
 // Carries the reply to the connection's loop. It carries the request too, since that loop counts
 // and times its clients' commands.
 class Completion final : public Message {
  public:
-  Completion(Executor& home, const Request& request);
+  Completion(TravellingCommands& owner, const Request& request);
   Request request() const { return {&session_, spec_, words_.args()}; }
   // For the connection's loop, which then answers the client itself. False: the command runs
   // already.
@@ -36,32 +66,33 @@ class Completion final : public Message {
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
   void run(Server& server, Client& client, std::span<Shard* const> shards);
   void deliver() override;
-  // It has not run, since it has to wait for its slots. Queues it anew if that is over, else parks
-  // it.
+  // It has not run, since it found a reason to wait (wait_reason.h). Queues it anew if that is
+  // over, else parks it.
   void try_again();
 
  private:
-  Executor& home_;
+  TravellingCommands& owner_;
+  HomeLoop& home_;
   Session& session_;  // gone if the command was withdrawn
   const CommandSpec* spec_;
   OwnedWords words_;
   const std::list<Completion*>::iterator place_;  // among those of its loop
   std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
   bool withdrawn_ = false;
-  bool waits_for_slots_ = false;
-  uint32_t lease_losses_ = 0;                            // before it ran (lease_waits.h)
+  bool must_wait_ = false;
+  uint32_t lease_losses_ = 0;                            // before it ran (reply_gate.h)
   std::optional<std::vector<std::string>> shown_words_;  // for SLOWLOG, if words_ may not be read
   Output output_;
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
-  uint64_t log_needs_ = 0;  // what the reply depends on
+  uint64_t log_position_ = 0;  // what the reply depends on
   std::string error_code_;
 };
 
 // For one shard that was busy.
 class QueuedCommand final : public Job {
  public:
-  QueuedCommand(Executor& home, const Request& request, Shard& shard);
+  QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard);
   void run_held(ShardLock& lock, LoopPort& me) override;
 
  private:
@@ -75,7 +106,8 @@ class QueuedCommand final : public Job {
 // For several shards, one of which was busy, and for a command that may rest.
 class SequencedCommand final : public MultiShardJob {
  public:
-  SequencedCommand(Executor& home, const Request& request, std::span<Shard* const> shards);
+  SequencedCommand(TravellingCommands& owner, const Request& request,
+                   std::span<Shard* const> shards);
   // Goes on with a command that needs more than its one shard.
   SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more);
   void execute(LoopPort& me) override;

@@ -29,7 +29,7 @@ Connection::Connection(LoopThread& loop, std::shared_ptr<ClientInfo> info)
 Connection::~Connection() = default;
 
 bool Connection::open(Loop& loop) {
-  Server& server = loop_.executor().server();
+  Server& server = loop_.home().server;
   const std::shared_ptr<const TlsContext> tls = info().tls ? server.tls.get().clients : nullptr;
   if (info().tls && tls == nullptr) {  // tls-port was turned off a moment ago
     ::close(info().fd);
@@ -46,7 +46,7 @@ void Connection::refuse(Bytes reply) {
   output.open(nullptr);
   output.append(reply);
   output.close();
-  loop_.executor().touch(*this);
+  loop_.home().sessions.touch(*this);
 }
 
 Stream::Owner::Room Connection::on_room() {
@@ -54,19 +54,19 @@ Stream::Owner::Room Connection::on_room() {
   const size_t wanted = parser.wanted();
   const size_t missing = std::max(input.long_word_missing(), wanted > have ? wanted - have : 0);
   const Arena::Window window =
-      input.window(loop_.executor().arena(), std::clamp(missing, kReadLeast, kRoomMost));
+      input.window(loop_.home().arena, std::clamp(missing, kReadLeast, kRoomMost));
   const auto room = static_cast<size_t>(window.end - window.begin);
   return {window.begin, std::min(room, kReadMost)};
 }
 
 void Connection::on_read(size_t bytes) {
-  Executor& executor = loop_.executor();
-  input.received(executor.arena(), bytes);
-  executor.counters().net_input_bytes.add(bytes);
-  executor.counters().reads.add();
+  HomeLoop& home = loop_.home();
+  input.received(home.arena, bytes);
+  home.counters.net_input_bytes.add(bytes);
+  home.counters.reads.add();
   info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
-  executor.ready(*this);
-  if (executor.arena().used() > Executor::kTurnBytes) loop_.run_early_turn();
+  home.sessions.ready(*this);
+  if (home.arena.used() > Executor::kTurnBytes) loop_.run_early_turn();
 }
 
 void Connection::on_end(int error) {
@@ -106,8 +106,8 @@ bool Connection::write_some() {
       close();
       return false;
     }
-    loop_.executor().counters().net_output_bytes.add(static_cast<uint64_t>(written));
-    loop_.executor().counters().writes.add();
+    loop_.home().counters.net_output_bytes.add(static_cast<uint64_t>(written));
+    loop_.home().counters.writes.add();
     if (written > 0) info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
     output.consume(static_cast<size_t>(written));
     if (static_cast<size_t>(written) < total) return false;
@@ -118,8 +118,7 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
-  if (log_needs != 0 && (loop_.executor().lease_waits().hold(*this) ||
-                         loop_.executor().disk_waits().hold(*this))) [[unlikely]]
+  if (loop_.home().gate.holds(*this)) [[unlikely]]
     return keep_unwritten();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
   if (stream_.closing()) return output.clear();  // writing failed; what is left lies in the arena
@@ -143,25 +142,25 @@ void Connection::finish() {
   const auto heir = std::move(info().heir);
   if (heir == nullptr) return close();
   closing = true;
-  loop_.executor().server().clients.remove(info().id);
+  loop_.home().server.clients.remove(info().id);
   (*heir)(stream_.release());
 }
 
 void Connection::on_writable() {
-  Executor& executor = loop_.executor();
-  executor.server().options.announce(executor.loop_index());  // the poll was quiet
+  HomeLoop& home = loop_.home();
+  home.server.options.announce(home.index);  // the poll was quiet
   flush();
 }
 
 void Connection::resume_if_drained() {
   if (state() != State::kStalled || output.bytes() > Executor::kOutputResume) return;
   unstall();
-  loop_.executor().ready(*this);
+  loop_.home().sessions.ready(*this);
 }
 
 void Connection::check_output_limits() {
   resume_if_drained();
-  const OutputLimit& limit = output_limit_of(*this, loop_.executor().server().options.current());
+  const OutputLimit& limit = output_limit_of(*this, loop_.home().server.options.current());
   const auto owed = static_cast<int64_t>(output.held_bytes());
   const bool over_hard = limit.hard > 0 && owed > limit.hard;
   bool over_soft = limit.soft > 0 && owed > limit.soft;
@@ -179,7 +178,7 @@ void Connection::close_over_limit() {
   log::warning("net", "client %s is closed: its replies %s owed_bytes=%zu", info().address.c_str(),
                lacks_memory ? "get no more memory" : "exceed client-output-buffer-limit",
                output.held_bytes());
-  loop_.executor().counters().output_buffer_limit_disconnections.add();
+  loop_.home().counters.output_buffer_limit_disconnections.add();
   close();
   output.clear();
 }
@@ -188,19 +187,19 @@ void Connection::close() {
   if (stream_.closing()) return;
   closing = true;
   stream_.close();
-  loop_.executor().server().clients.remove(info().id);
+  loop_.home().server.clients.remove(info().id);
 }
 
 void Connection::on_handshake(const TlsSession& tls) {
   if (const std::vector<std::string> names = tls.peer_names(); !names.empty() && !closing)
-    loop_.executor().server().users.log_in_by_certificate(*this, names);
+    loop_.home().server.users.log_in_by_certificate(*this, names);
 }
 
 void Connection::on_closed() {
   handle_closed_ = true;
   output.clear();
   if (state() == State::kAwaitsLetter) return;
-  if (state() == State::kBlocked && !loop_.executor().waiting().end_block(*this)) return;
+  if (state() == State::kBlocked && !loop_.home().blocked.end_block(*this)) return;
   loop_.destroy(*this);
 }
 
@@ -216,9 +215,9 @@ void Connection::on_waiting() {
 
 // What is pushed may tell of a change that is not on disk yet, or not on the backups.
 void Connection::on_pushed() {
-  output.set_limit(output_bytes_max(*this, loop_.executor().server().options.current()));
-  loop_.executor().disk_waits().await_all_changes(*this);
-  loop_.executor().touch(*this);
+  output.set_limit(output_bytes_max(*this, loop_.home().server.options.current()));
+  need_all_changes(*this, loop_.home().server);
+  loop_.home().sessions.touch(*this);
 }
 
 bool Connection::idle_since(int64_t monotonic_ms) {

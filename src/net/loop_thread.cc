@@ -8,7 +8,7 @@
 #include "base/ticks.h"
 #include "cluster/migrate/slot_control.h"
 #include "executor/admission/client_memory.h"
-#include "executor/admission/eviction.h"
+#include "executor/background_eviction.h"
 #include "executor/held_shards.h"
 #include "memory/discarded.h"
 
@@ -61,7 +61,7 @@ void LoopThread::join() { thread_.join(); }
 void LoopThread::adopt(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   connections_.fetch_add(1, std::memory_order_relaxed);
   client->loop = this;
-  client->executor = &executor_;
+  client->home = &executor_.home();
   post_call(
       [this, client = std::move(client), refusal]() mutable { add(std::move(client), refusal); });
 }
@@ -80,7 +80,7 @@ void LoopThread::kick() {
 
 bool LoopThread::before_poll() {
   if (ends_) finish_stop();
-  loop_.set_alarm(executor_.waiting().next_wake_ms());
+  loop_.set_alarm(executor_.home().next_wake_ms());
   if (executor_.has_work()) return false;
   const int64_t busy_poll_us = server_.options.current().busy_poll_us;
   if (busy_poll_us > 0 && monotonic_clock_us() - last_work_us_ < busy_poll_us) return false;
@@ -108,7 +108,8 @@ void LoopThread::run_early_turn() {
 // each turn evicts.
 void LoopThread::relieve_memory() {
   const bool is_far_over = is_far_over_limit(server_);
-  const bool is_due = (is_far_over && !was_far_over_limit_) || server_.pause.is_full();
+  const bool is_due =
+      (is_far_over && !was_far_over_limit_) || server_.holds.has(Hold::kEvictionBehind);
   if (is_due && evict_in_background(server_, *this, kSliceUs)) loop_.set_timer(kTickOverdueMs);
   was_far_over_limit_ = is_far_over;
 }
@@ -166,7 +167,8 @@ void LoopThread::run_background() {
   }
   compaction_.end();
   if (free_discarded()) period_ms = kTickOverdueMs;
-  const int64_t eviction_us = server_.pause.is_full() ? kSliceForWritersUs : kSliceUs;
+  const int64_t eviction_us =
+      server_.holds.has(Hold::kEvictionBehind) ? kSliceForWritersUs : kSliceUs;
   if (evict_in_background(server_, *this, eviction_us)) period_ms = kTickOverdueMs;
   loop_.set_timer(period_ms);
 }
@@ -189,7 +191,7 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
 }
 
 void LoopThread::destroy(Connection& connection) {
-  executor_.forget(connection);
+  executor_.home().forget(connection);
   (connection.previous == nullptr ? first_ : connection.previous->next) = connection.next;
   (connection.next == nullptr ? last_ : connection.next->previous) = connection.previous;
   delete &connection;
@@ -228,14 +230,14 @@ void LoopThread::stop_now() {
     connection->flush();
     connection->close();
   }
-  executor_.drop_queued();
+  executor_.travelling().drop_queued();
   stopped_.store(true);
 }
 
 // The loop's own handles go last: completions may still be on their way to connections that are
 // closing, and commands that were dropped still stand in the queues of shards.
 void LoopThread::finish_stop() {
-  if (first_ == nullptr && connections() == 0 && executor_.queued().empty() &&
+  if (first_ == nullptr && connections() == 0 && executor_.travelling().empty() &&
       !executor_.has_work())
     loop_.stop();
 }

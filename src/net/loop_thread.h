@@ -50,7 +50,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
 
   // -- this loop
   Loop& loop() { return loop_; }
-  Executor& executor() { return executor_; }
+  HomeLoop& home() { return executor_.home(); }
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
   void run_early_turn();  // in the midst of the poll, which has read much already
@@ -64,7 +64,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   bool before_poll() override;
   void after_poll() override;
   void on_timer() override;
-  void on_alarm() override { executor_.waiting().wake_due(now_ms()); }
+  void on_alarm() override { executor_.home().wake_due(now_ms()); }
   void flush(Session& session) override { static_cast<Connection&>(session).flush(); }
   void close(Session& session) override { static_cast<Connection&>(session).close(); }
 

@@ -30,8 +30,8 @@ void ChangeFeed::remove_reader(StreamReader& reader) {
     followed_ = nullptr;
   }
   if (stream_.readers().empty()) server_.change_listeners.remove(*this);
-  if (!server_.pause.is_behind(reader.who())) return;
-  server_.pause.end_behind(reader.who());
+  if (!server_.holds.has(reader.hold())) return;
+  server_.holds.end(reader.hold());
   server_.resume_clients();
 }
 
@@ -115,16 +115,16 @@ bool ChangeFeed::append_bookmark(const std::string& bookmark, uint64_t since) {
 
 // While the log refuses commands that write, they don't pause for it: they get an error.
 void ChangeFeed::pause_writes() {
-  const bool refuses = (server_.saving.watches_writes.load() & Saving::kLogWatches) != 0;
+  const bool refuses = server_.write_guards.has(WriteGuard::kLog);
   for (const StreamReader* reader : stream_.readers()) {
-    const bool waits = reader->who() != Pause::Behind::kLog || !refuses;
-    if (waits && reader->is_behind()) server_.pause.begin_behind(reader->who());
+    const bool waits = reader->hold() != Hold::kLogBehind || !refuses;
+    if (waits && reader->is_behind()) server_.holds.begin(reader->hold());
   }
 }
 
 void ChangeFeed::end_pause(const StreamReader& reader) {
-  if (!server_.pause.is_behind(reader.who()) || !reader.has_caught_up()) return;
-  server_.pause.end_behind(reader.who());
+  if (!server_.holds.has(reader.hold()) || !reader.has_caught_up()) return;
+  server_.holds.end(reader.hold());
   server_.resume_clients();
 }
 

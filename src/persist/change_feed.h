@@ -8,7 +8,7 @@
 //   moment
 //       on, and what is in memory at that moment is all that happened before.
 //   F3  It never waits for a reader. If one is too far behind, commands that write pause
-//       (clients/pause.h) until it has caught up.
+//       (clients/holds.h) until it has caught up.
 //   F4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
 //   counts
 //       as a copy, because nothing has changed.

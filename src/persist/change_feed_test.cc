@@ -44,8 +44,8 @@ struct Setup {
   std::unique_ptr<Session> session = make_session();
   ChangeFeed feed{harness.server};
   TestPort port;
-  StreamReader log{feed.stream(), port, Pause::Behind::kLog};
-  StreamReader replicas{feed.stream(), port, Pause::Behind::kReplicas};
+  StreamReader log{feed.stream(), port, Hold::kLogBehind};
+  StreamReader replicas{feed.stream(), port, Hold::kReplicasBehind};
 
   ~Setup() { harness.port.discard_all(); }  // clients that may write again are told by messages
 
@@ -86,9 +86,9 @@ TEST_CASE("change feed: it records while somebody reads, the log and replicas al
 
 TEST_CASE("change feed: commands that write pause for the reader that is behind") {
   Setup s;
-  const Pause& pause = s.harness.server.pause;
+  const Holds& holds = s.harness.server.holds;
   const auto behind = [&] {
-    return std::pair(pause.is_behind(s.log.who()), pause.is_behind(s.replicas.who()));
+    return std::pair(holds.has(s.log.hold()), holds.has(s.replicas.hold()));
   };
   s.feed.add_reader(s.log);
   s.feed.add_reader(s.replicas);

@@ -2,7 +2,7 @@
 //
 // A position is a number of bytes that went into the log since the process began. With appendfsync
 // always each shard knows the position of its last change. A reply depends on the highest one of
-// the shards that were held for it, and leaves when the disk has all up to there (disk_waits.h).
+// the shards that were held for it, and leaves when the disk has all up to there (reply_gate.h).
 #pragma once
 
 #include <atomic>

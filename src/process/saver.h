@@ -49,16 +49,9 @@ class Saver {
   virtual void before_change(const Key& key) = 0;
 };
 
-// What INFO and LASTSAVE tell of it, and what the hot path looks at. Any thread.
+// What INFO and LASTSAVE tell of it. Any thread.
 struct Saving {
   Saver* saver = nullptr;  // fixed before the loops start; nullptr in tests
-  // Who has to be asked before a command writes (admission.h, call.h); 0: nobody.
-  static constexpr uint32_t kSaverWatches = 1, kLogWatches = 2, kReplicationWatches = 4,
-                            kBackupsWatch = 8;
-  std::atomic<uint32_t> watches_writes{0};
-  void watch_writes(uint32_t watcher, bool watches) {
-    watches ? watches_writes.fetch_or(watcher) : watches_writes.fetch_and(~watcher);
-  }
 
   // Libraries of functions, which live above this layer: their codes, and taking them all from a
   // file. `replaces`: those that are there already. Fixed before the loops start.

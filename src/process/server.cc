@@ -16,6 +16,12 @@ void Server::refuse_queued() {
   for (LoopWaker* waker : wakers) waker->refuse_queued();
 }
 
+bool Server::holds_writes(int64_t now_ms) {
+  return pause.kind_at(now_ms) != ClientPause::Kind::kNone ||
+         holds.now().has_any_of(
+             {Hold::kLogBehind, Hold::kReplicasBehind, Hold::kFailover, Hold::kClusterFailover});
+}
+
 void Server::kill(ClientInfo& client) {
   client.kill();
   clients.remove(client.id);

@@ -10,10 +10,12 @@
 #include <vector>
 
 #include "clients/channels.h"
+#include "clients/client_pause.h"
 #include "clients/clients.h"
+#include "clients/holds.h"
 #include "clients/monitors.h"
 #include "clients/notifications.h"
-#include "clients/pause.h"
+#include "clients/slow_scripts.h"
 #include "clients/tracking.h"
 #include "command/change_listeners.h"
 #include "config/published.h"
@@ -36,6 +38,7 @@
 #include "process/saver.h"
 #include "process/set_dueling.h"
 #include "process/users.h"
+#include "process/write_guards.h"
 #include "shard/shard_map.h"
 
 namespace cobnut {
@@ -61,7 +64,10 @@ struct Server {
   std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
 
   // any thread
-  Pause pause;                       // read by every command, hardly ever written
+  Holds holds;               // read by every command, hardly ever written
+  WriteGuards write_guards;  // the same
+  ClientPause pause{holds};
+  SlowScripts slow_scripts{holds};
   ChangeListeners change_listeners;  // any thread looks whether there are some
   PublishedOptions options;
   Clients clients;
@@ -100,6 +106,8 @@ struct Server {
   void resume_clients();
   void positions_moved();
   void refuse_queued();
+  // Whether every client's write has to wait now. Then nobody else may change a key either.
+  bool holds_writes(int64_t now_ms);
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   uint64_t commands_run() const;  // by all loops

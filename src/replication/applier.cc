@@ -13,7 +13,7 @@
 #include "base/ticks.h"
 #include "command/record_content.h"
 #include "executor/held_shards.h"
-#include "executor/waits/key_waits.h"
+#include "executor/key_serving.h"
 #include "persist/dump/aof_dialect.h"
 #include "replication/converter.h"
 

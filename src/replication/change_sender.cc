@@ -43,7 +43,7 @@ struct ChangeSender::LastFacts {
 ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
     : parts_(parts),
       on_news_(std::move(on_news)),
-      reader_(parts.feed.stream(), parts.port, Pause::Behind::kReplicas),
+      reader_(parts.feed.stream(), parts.port, Hold::kReplicasBehind),
       backlog_(Backlog::Limits(), 0, "."),
       converter_(backlog_, Renames::of(command_table())),
       replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
@@ -289,12 +289,12 @@ void ChangeSender::tick(const Options& options, int64_t now_ms) {
   backlog_.tick(now_ms);
   if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
   // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
-  const bool rests = parts_.server.pause.is_behind(Pause::Behind::kHandover) ||
+  const bool rests = parts_.server.holds.has(Hold::kFailover) ||
                      parts_.server.lifecycle.phase() == Phase::kLastSave;
   if (converts_ && !rests && !replicas_.is_empty() &&
       now_ms - pinged_ms_ >= options.repl_ping_replica_period * 1000) {
     pinged_ms_ = now_ms;
-    if (!parts_.server.pause.is_behind(Pause::Behind::kFailover)) converter_.add_of_link({"PING"});
+    if (!parts_.server.holds.has(Hold::kClusterFailover)) converter_.add_of_link({"PING"});
     replicas_.send();
   }
   close_killed();

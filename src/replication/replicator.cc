@@ -151,7 +151,7 @@ Options Replicator::options() {
 
 bool Replicator::may_apply() {
   if (copy_keeper_ != nullptr && !copy_keeper_->may_follow()) return false;
-  return !server_.pause.any() || !server_.pause.stops(kWrite, monotonic_clock_ms());
+  return !server_.holds.any() || !server_.holds_writes(monotonic_clock_ms());
 }
 
 void Replicator::applied(Bytes bytes, int64_t end) {

@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "executor/executor.h"
 #include "executor/held_shards.h"
+#include "executor/home_loop.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {
@@ -41,11 +41,11 @@ void Replicator::judge() {
     return replica.has_keys() && replica.silent_ms <= rules.lag_most_ms;
   });
   state.lacks_replicas.store(!is_replica && rules.lag_most_ms > 0 && good < rules.replicas_least);
-  server_.saving.watch_writes(Saving::kReplicationWatches,
-                              state.is_read_only.load() || state.lacks_replicas.load());
+  server_.write_guards.set(WriteGuard::kReplication,
+                           state.is_read_only.load() || state.lacks_replicas.load());
   const bool is_stale = is_replica && facts_.link != LinkState::kConnected;
   state.refuses_stale.store(is_stale && !rules.serves_stale);
-  server_.pause.set_stale(state.refuses_stale.load());
+  server_.holds.set(Hold::kStaleData, state.refuses_stale.load());
 }
 
 bool Replicator::follow(const std::string& host, int64_t port) {
@@ -181,7 +181,7 @@ Bytes Replicator::hand_over(const FailoverOrder& order) {
   const Bytes refused = Handover::refusal(order, facts_.replicas);
   if (!refused.empty()) return refused;
   handover_.begin(order, monotonic_clock_ms());
-  server_.pause.begin_behind(Pause::Behind::kHandover);
+  server_.holds.begin(Hold::kFailover);
   for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
   return {};
 }
@@ -207,7 +207,7 @@ void Replicator::end_handover() {
   if (begun) lead();
   const bool is_replica = server_.replication.is_replica.load();
   for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
-  server_.pause.end_behind(Pause::Behind::kHandover);
+  server_.holds.end(Hold::kFailover);
   server_.resume_clients();
 }
 

@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "executor/executor.h"
 #include "executor/held_shards.h"
+#include "executor/home_loop.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {
@@ -110,7 +110,7 @@ bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   awaits_replicas_.store(true);
   const std::future<void> paused = run_with_all_shards(server_, [this] {
     if (!awaits_replicas_.load()) return;
-    server_.pause.begin_behind(Pause::Behind::kHandover);
+    server_.holds.begin(Hold::kFailover);
     for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
   });
   while (paused.wait_for(kPoll) != std::future_status::ready) {

@@ -25,13 +25,13 @@ class Refusing {
  public:
   explicit Refusing(Server& server) : server_(server) {
     server_.lifecycle.set_replacing(true);
-    server_.pause.set_replacing(true);
+    server_.holds.begin(Hold::kReplacingKeys);
     server_.refuse_queued();
   }
   ~Refusing() {
     if (stays_) return;
     server_.lifecycle.set_replacing(false);
-    server_.pause.set_replacing(false);
+    server_.holds.end(Hold::kReplacingKeys);
   }
   Refusing(const Refusing&) = delete;
   Refusing& operator=(const Refusing&) = delete;

@@ -12,7 +12,7 @@
 #include "command/table.h"
 #include "executor/admission/access_check.h"
 #include "executor/call.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "script/interpreter.h"
 
 namespace cobnut {
@@ -44,7 +44,7 @@ CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript&
 CommandHost::~CommandHost() {
   if (!script_replies.taken) script_replies.output.clear();
   if (cx_.keys.effects() != nullptr) cx_.keys.effects()->end_transaction();
-  if (is_busy_) cx_.server.pause.end_busy(is_function());
+  if (is_busy_) cx_.server.slow_scripts.end(is_function());
   if (session_.client.db != db_) session_.select(db_);
 }
 
@@ -55,7 +55,7 @@ bool CommandHost::is_killed() {
   is_slow_ = now_ms - running_.began_ms >= (threshold_ms_ > 0 ? threshold_ms_ : kSlowMs);
   if (is_slow_ && !is_busy_ && threshold_ms_ > 0) {
     is_busy_ = true;
-    cx_.server.pause.begin_busy(is_function());
+    cx_.server.slow_scripts.begin(is_function());
     cx_.server.refuse_queued();
     log::warning("script", "slow script detected: still in execution after %lld ms name=%s",
                  static_cast<long long>(now_ms - running_.began_ms), running_.name.c_str());
@@ -96,10 +96,10 @@ Bytes CommandHost::call(std::span<const Bytes> words, int resp) {
 // A script can make messages and lines for MONITOR without end. Its loop passes them on while it
 // rests, and then client-output-buffer-limit bounds them.
 void CommandHost::let_messages_leave() const {
-  Executor* const home = session_.info().executor;
+  HomeLoop* const home = session_.info().home;
   const bool are_many =
       cx_.server.channels.is_full() ||
-      (home != nullptr && home->clock().unpublished_monitor_bytes() > kMonitorLinesMax);
+      (home != nullptr && home->clock.unpublished_monitor_bytes() > kMonitorLinesMax);
   if (are_many && Fiber::is_on_one()) [[unlikely]]
     Fiber::rest();
 }
@@ -142,8 +142,8 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> words, int re
   const Outcome outcome = call.run_timed(Way::kScript, &rights);
   if (outcome == Outcome::kRan && (spec->flags & kWrite))
     running_.wrote.store(true, std::memory_order_relaxed);
-  if (Executor* const home = session_.info().executor; home != nullptr && spec != nullptr)
-    call.account(home->clock(), true);
+  if (HomeLoop* const home = session_.info().home; home != nullptr && spec != nullptr)
+    call.account(home->clock, true);
 }
 
 int CommandHost::may_run(std::span<const Bytes> words) {

@@ -13,7 +13,7 @@
 #include "command/arguments.h"
 #include "executor/admission/eviction.h"
 #include "executor/admission/request_keys.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/cluster_errors.h"
 #include "script/script_host.h"
 
@@ -283,8 +283,8 @@ void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std
 }  // namespace
 
 void show_script_to_monitors(const Context& cx, Args args) {
-  if (Executor* const home = cx.session->info().executor; home != nullptr)
-    home->clock().show_to_monitors({cx.session, &cx.spec, args});
+  if (HomeLoop* const home = cx.session->info().home; home != nullptr)
+    home->clock.show_to_monitors({cx.session, &cx.spec, args});
 }
 
 void run_script(Context& cx, Args args, const Script& script) {

@@ -2,8 +2,12 @@
 """No header includes itself, neither directly nor through others. Prints each circle that it finds.
 
 `#pragma once` hides a circle: which of its headers sees the others then depends on the one that is included first.
+
+In src/executor the same holds for units. A unit is a header with the sources that implement it, so there a source may
+not include a header whose source leads back to it.
 """
 import os
+import re
 import sys
 from collections.abc import Iterator
 
@@ -21,19 +25,44 @@ def headers_of(path: str) -> list[str]:
     return found
 
 
-def circles(path: str, way: list[str], done: set[str]) -> Iterator[list[str]]:
-    """Follows the includes of `path`, to which `way` has led. Each header is followed once."""
-    if path in way:
-        yield way[way.index(path):] + [path]
-    elif path not in done:
-        for header in headers_of(path):
-            yield from circles(header, way + [path], done)
-        done.add(path)
+def unit_of(path: str) -> str:
+    """The path without its ending. A source x_y.cc that includes x.h beside it belongs to the unit x."""
+    stem = os.path.splitext(path)[0]
+    for header in sorted(headers_of(path), key=len, reverse=True) if path.endswith(".cc") else []:
+        if (stem + "_").startswith(os.path.splitext(header)[0] + "_"):
+            return os.path.splitext(header)[0]
+    return stem
+
+
+def units_of(folder: str) -> dict[str, list[str]]:
+    """For each unit of the folder, the other units of the folder that it includes."""
+    graph: dict[str, list[str]] = {}
+    for path in files.ours(folder + "*.h", folder + "*.cc"):
+        if not re.search(r"_test\.cc$|/testing\.h$", path):
+            unit = unit_of(path)
+            used = {unit_of(header) for header in headers_of(path) if header.startswith(folder)}
+            graph.setdefault(unit, []).extend(sorted(used - {unit}))
+    return graph
+
+
+def circles(graph: dict[str, list[str]]) -> Iterator[list[str]]:
+    done: set[str] = set()
+
+    def follow(node: str, way: list[str]) -> Iterator[list[str]]:
+        if node in way:
+            yield way[way.index(node):] + [node]
+        elif node not in done:
+            for successor in graph.get(node, []):
+                yield from follow(successor, way + [node])
+            done.add(node)
+
+    for start in graph:
+        yield from follow(start, [])
 
 
 def main() -> int:
-    done: set[str] = set()
-    found = [circle for path in files.ours("src/*.h", "tests/*.h", "tools/*.h") for circle in circles(path, [], done)]
+    headers = {path: headers_of(path) for path in files.ours("src/*.h", "tests/*.h", "tools/*.h")}
+    found = [*circles(headers), *circles(units_of("src/executor/"))]
     for circle in found:
         print(f"{circle[0]}: a circle of includes: " + " -> ".join(circle))
     return 1 if found else 0

@@ -176,7 +176,7 @@ class Transfer {
     for (bool waits = true; waits;) {
       with_shard(server_, shard, [&](Effects* effects) {
         const bool may = may_go_on();
-        waits = may && server_.pause.stops(kWrite, monotonic_clock_ms());
+        waits = may && server_.holds_writes(monotonic_clock_ms());
         if (!may || waits) return;
         for (const Key& key : keys) remove_key(server_, order_.db, key, effects, Notifies::kYes);
       });

@@ -71,7 +71,7 @@ bool Migrator::has_strays() {
 void Migrator::count_closed(bool closes) {
   const MutexLock lock(mutex_);
   closings_ += closes ? 1 : -1;
-  server_.pause.set_migrating(closings_ > 0);
+  server_.holds.set(Hold::kClosedSlots, closings_ > 0);
 }
 
 void Migrator::end() {

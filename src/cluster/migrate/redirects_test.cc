@@ -94,10 +94,10 @@ TEST_CASE_FIXTURE(ClusterHarness,
                   "slots: the keys of a lost one are dropped, but not during a pause") {
   ask("put b 1");
   for (int i = 0; i < 600; i++) ask("put {a}" + std::to_string(i) + " 1");
-  server.pause.begin_behind(Pause::Behind::kFailover);
+  server.holds.begin(Hold::kClusterFailover);
   set_slot("a", kElsewhere, true);
   CHECK_EQ(ask("count"), ":601\r\n");
-  server.pause.end_behind(Pause::Behind::kFailover);
+  server.holds.end(Hold::kClusterFailover);
   SUBCASE("in slices") {
     const size_t shard = shard_of("a").lock.id();
     for (bool more = true; more;)

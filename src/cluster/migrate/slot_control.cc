@@ -5,10 +5,9 @@
 
 #include "base/clock.h"
 #include "cluster/migrate/migrator.h"
-#include "executor/executor.h"
+#include "executor/key_serving.h"
 #include "executor/remove_key.h"
 #include "executor/slot_usage.h"
-#include "executor/waits/key_waits.h"
 
 namespace cobnut {
 namespace {
@@ -112,7 +111,7 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   const int64_t now_ms =
       monotonic_clock_ms();  // no loop has compared `before_ms` with a later time
   const bool lapsed = now_ms >= until_ms;
-  if (server.pause.is_lapsed() != lapsed) server.pause.set_lapsed(lapsed);
+  if (server.holds.has(Hold::kLeaseLapsed) != lapsed) server.holds.set(Hold::kLeaseLapsed, lapsed);
   if (!is_down) cluster.is_down.store(false);
   if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
   if (!goes_down) return;
@@ -123,7 +122,7 @@ bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budg
   std::vector<uint16_t>& lost = server.cluster.lost[shard];
   if (server.replication.is_replica.load()) lost.clear();
   // While writes are paused, replicas must get nothing more.
-  if (lost.empty() || server.pause.stops(kWrite, monotonic_clock_ms())) return false;
+  if (lost.empty() || server.holds_writes(monotonic_clock_ms())) return false;
   const int64_t until_us = monotonic_clock_us() + budget_us;
   while (!lost.empty() && monotonic_clock_us() < until_us) {
     if (!drop_some(server, lost.back(), effects)) lost.pop_back();

@@ -19,13 +19,13 @@ struct ClusterHarness : Harness {
     set_slot("b", SlotState::kServed);
     set_serving(server, false, INT64_MAX);
     client->client.routed = true;
-    client->info().executor = &executor;
+    client->info().home = &executor.home();
     client->info().loop = &port;
   }
   ~ClusterHarness() override {
     migrator.end();
     turn();
-    executor.forget(*client);
+    executor.home().forget(*client);
     port.discard_all();
   }
 

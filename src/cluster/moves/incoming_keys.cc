@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "command/request.h"
 #include "command/table.h"
-#include "executor/admission/eviction.h"
+#include "executor/background_eviction.h"
 #include "executor/held_shards.h"
 #include "replication/converter.h"
 #include "resp/parser.h"

@@ -47,9 +47,7 @@ void ServerHost::hold(const Job& job) {
 }
 
 bool ServerHost::write(uint64_t role, const Job& job) {
-  const auto may = [&] {
-    return leads(role) && !server_.pause.stops(kWrite, monotonic_clock_ms());
-  };
+  const auto may = [&] { return leads(role) && !server_.holds_writes(monotonic_clock_ms()); };
   if (!may()) return false;
   bool runs = false;
   hold([&] {

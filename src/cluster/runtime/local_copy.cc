@@ -338,7 +338,7 @@ bool LocalCopy::answer(Place end, int64_t now_ms) {
 bool LocalCopy::set_fate(Fate fate) {
   if (server_.backups.unanswered.load() == fate) return false;
   server_.replication.lacks_backups.store(fate == Fate::kInDoubt);
-  server_.saving.watch_writes(Saving::kBackupsWatch, fate == Fate::kInDoubt);
+  server_.write_guards.set(WriteGuard::kBackups, fate == Fate::kInDoubt);
   server_.backups.unanswered.store(fate);
   if (fate == Fate::kWaits) {
     log::info("cluster", "replies no longer wait in vain for backups");

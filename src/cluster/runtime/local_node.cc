@@ -97,11 +97,11 @@ void LocalNode::drop_all_keys(Effects* effects) {
 
 // No key expires meanwhile, because that would move the offset.
 void LocalNode::pause_writes(bool pauses) {
-  const bool holds_expiry = pauses || server_.replication.is_replica.load() ||
-                            server_.pause.is_behind(Pause::Behind::kHandover);
+  const bool holds_expiry =
+      pauses || server_.replication.is_replica.load() || server_.holds.has(Hold::kFailover);
   for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(holds_expiry);
-  if (pauses) return server_.pause.begin_behind(Pause::Behind::kFailover);
-  server_.pause.end_behind(Pause::Behind::kFailover);
+  if (pauses) return server_.holds.begin(Hold::kClusterFailover);
+  server_.holds.end(Hold::kClusterFailover);
   server_.resume_clients();
 }
 

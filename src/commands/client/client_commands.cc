@@ -14,7 +14,7 @@
 #include "commands/client/client_tracking.h"
 #include "commands/client/client_view.h"
 #include "commands/families.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -139,9 +139,9 @@ void cmd_client_setinfo(Context& cx, Args args) {
 // Runs with every shard held, so that nothing that it stops is under way.
 void cmd_client_pause(Context& cx, Args args) {
   if (args.size() > 4) return reply_subcommand_syntax(cx, args);
-  Pause::Kind kind = Pause::Kind::kAll;
+  ClientPause::Kind kind = ClientPause::Kind::kAll;
   if (args.size() == 4 && equal_ignore_case(args[3], "write")) {
-    kind = Pause::Kind::kWrites;
+    kind = ClientPause::Kind::kWrites;
   } else if (args.size() == 4 && !equal_ignore_case(args[3], "all")) {
     return cx.reply.error(err::kPauseMode);
   }

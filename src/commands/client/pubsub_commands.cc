@@ -4,7 +4,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/cluster.h"
 #include "resp/reply_text.h"
 
@@ -82,10 +82,10 @@ void cmd_unsubscribe(Context& cx, Args args) {
   if (args.size() > 1) names.assign(args.words().begin() + 1, args.words().end());
   std::string confirmations = leave_all(cx, kKind, names);
 
-  Executor* const home = session.info().executor;
+  HomeLoop* const home = session.info().home;
   if (home == nullptr || session.queueing()) return cx.reply.output().append(confirmations);
   session.await_letter();
-  cx.server.channels.fence(home->port(), [home, &session, text = std::move(confirmations)] {
+  cx.server.channels.fence(home->port, [home, &session, text = std::move(confirmations)] {
     session.push(text);
     Output nothing;
     home->complete(session, nothing);

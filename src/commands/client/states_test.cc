@@ -79,12 +79,12 @@ const Stay kStays[] = {
     {"the disk", State::kAwaitsDisk,
      [](Scene& s) {
        s.party.server.data_log.holds = true;
-       s.session.need_log(kPosition);
-       CHECK(s.party.executor.disk_waits().hold(s.session));
+       s.session.reply_needs.add_position(kPosition);
+       CHECK(s.party.executor.home().gate.holds(s.session));
      },
      [](Scene& s) {
        s.party.server.data_log.durable = kPosition;
-       s.party.executor.disk_waits().tell();
+       s.party.executor.home().gate.positions_moved();
        return s.party.pass_time();
      },
      ""},

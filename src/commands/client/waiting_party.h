@@ -37,24 +37,28 @@ class Party final : public Harness {
       for (Shard* shard : server.shards) intruders.push_back(std::make_unique<Intruder>(*shard));
     }
     receive(session, std::string(lines) + "\r\n");
-    settle();
+    run_turns();
     for (const auto& intruder : intruders) intruder->leave();
-    settle();
+    return settle();
+  }
+  // Runs all that can run now, and returns what the clients were answered.
+  std::string settle() {
+    run_turns();
     return take_replies();
   }
   // The connection of a client ends.
   void leave(uint64_t number) {
     const auto at = sessions_.find(number);
-    if (at->second->state() == Session::State::kBlocked) executor.waiting().end_block(*at->second);
-    executor.forget(*at->second);
+    if (at->second->state() == Session::State::kBlocked)
+      executor.home().blocked.end_block(*at->second);
+    executor.home().forget(*at->second);
     server.clients.remove(number);
     sessions_.erase(at);
   }
   // The time of every client that waits with a timeout is over.
   std::string pass_time() {
-    executor.waiting().wake_due(INT64_MAX - 1);
-    settle();
-    return take_replies();
+    executor.home().wake_due(INT64_MAX - 1);
+    return settle();
   }
   bool anybody_registered() const {
     for (const Shard* shard : server.shards) {
@@ -68,7 +72,7 @@ class Party final : public Harness {
       auto info = std::make_shared<ClientInfo>();
       info->id = number;
       info->loop = &port;
-      info->executor = &executor;
+      info->home = &executor.home();
       server.clients.add(info);
       session = std::make_unique<Session>(std::move(info));
     }
@@ -81,11 +85,11 @@ class Party final : public Harness {
   }
 
  private:
-  void settle() {
+  void run_turns() {
     do executor.run_turn(monotonic_clock_ms());
     while (executor.has_work());
     // A connection that was pushed something asks for the end of a turn by itself.
-    for (const auto& [number, session] : sessions_) executor.touch(*session);
+    for (const auto& [number, session] : sessions_) executor.home().sessions.touch(*session);
     executor.run_turn(monotonic_clock_ms());
   }
   std::string take_replies() {

@@ -5,7 +5,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "executor/executor.h"
 #include "process/cluster.h"
 #include "process/cluster_errors.h"
 #include "process/slot_migrations.h"

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "config/option_checks.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/cluster.h"
 #include "process/cluster_errors.h"
 
@@ -34,12 +34,12 @@ void give(Context& cx, ClusterOrder order) {
     return reply_answer(cx.reply, cluster.carry_out(std::move(order), cx.keys.effects()));
   }
   Session& session = *cx.session;
-  Executor* const home = session.info().executor;
+  HomeLoop* const home = session.info().home;
   session.await_letter();
   const bool is_recorded = changes_slot_record(order) && cx.server.backups.holds.load();
   cluster.submit(std::move(order), [home, &session, is_recorded](const Cluster::Answer& answer) {
     home->post_reply(session, [=, &session](Reply& reply) {
-      if (is_recorded && !answer.is_error) home->disk_waits().await_all_changes(session);
+      if (is_recorded && !answer.is_error) need_all_changes(session, home->server);
       reply_answer(reply, answer);
     });
   });

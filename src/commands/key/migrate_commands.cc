@@ -8,7 +8,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/cluster_errors.h"
 
 namespace cobnut {
@@ -93,13 +93,13 @@ void cmd_migrate(Context& cx, Args args) {
   std::optional<Migration> migration = read_migration(cx, args);
   if (!migration) return;
   Session* const session = cx.session;
-  Executor* const home = session == nullptr ? nullptr : session->info().executor;
+  HomeLoop* const home = session == nullptr ? nullptr : session->info().home;
   if (home == nullptr || cx.client.never_waits) return cx.reply.error(err::kMigrateCannotWait);
   session->await_letter();
   cx.server.cluster.migrator->submit(
       std::move(*migration), [home, session](const MigrationEnd& end) {
         home->post_reply(*session, [home, session, end](Reply& reply) {
-          home->disk_waits().await_all_changes(*session);
+          need_all_changes(*session, home->server);
           end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
         });
       });

@@ -14,9 +14,9 @@ class FullDisk final : public Saver {
  public:
   explicit FullDisk(Server& server) : server_(server) {
     server.saving.saver = this;
-    server.saving.watch_writes(Saving::kSaverWatches, true);
+    server.write_guards.set(WriteGuard::kSaver, true);
   }
-  ~FullDisk() override { server_.saving.watch_writes(Saving::kSaverWatches, false); }
+  ~FullDisk() override { server_.write_guards.set(WriteGuard::kSaver, false); }
 
   bool refuses_writes() const override { return passes-- <= 0; }
   void before_write(const Request&, Keys&) override {}

@@ -200,10 +200,10 @@ void gather_channels(Server& server, MetricFacts& facts) {
 }
 
 void gather_pause(const Server& server, MetricFacts& facts) {
-  const Pause::State pause = server.pause.state(monotonic_clock_ms());
-  facts.paused_actions = pause.kind == Pause::Kind::kNone     ? "none"
-                         : pause.kind == Pause::Kind::kWrites ? "write"
-                                                              : "all";
+  const ClientPause::State pause = server.pause.state(monotonic_clock_ms());
+  facts.paused_actions = pause.kind == ClientPause::Kind::kNone     ? "none"
+                         : pause.kind == ClientPause::Kind::kWrites ? "write"
+                                                                    : "all";
   facts.pause_left_ms = pause.left_ms;
 }
 

@@ -6,7 +6,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/cluster.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
@@ -59,12 +59,13 @@ uint64_t position_to_wait_for(const Context& cx) {
   // EXEC and scripts may run on another thread than the session's.
   const bool has_written = cx.client.never_waits || cx.session->has_written;
   // An operator who has paused all writes wants to know whether the replicas have them.
-  const bool is_paused = cx.server.pause.state(monotonic_clock_ms()).kind != Pause::Kind::kNone;
+  const bool is_paused =
+      cx.server.pause.state(monotonic_clock_ms()).kind != ClientPause::Kind::kNone;
   return has_written || is_paused ? replication->position() : 0;
 }
 
 void reply_replicas(Session& session, Reply& reply) {
-  const Server& server = session.info().executor->server();
+  const Server& server = session.info().home->server;
   reply.integer(static_cast<int64_t>(replicas_with(server, session.blocked->position, false)));
 }
 
@@ -98,7 +99,7 @@ void reply_acknowledged(Reply& reply, bool on_disk, size_t replicas) {
   reply.integer(static_cast<int64_t>(replicas));
 }
 void reply_waitaof(Session& session, Reply& reply) {
-  const Server& server = session.info().executor->server();
+  const Server& server = session.info().home->server;
   reply_acknowledged(reply, session.blocked->log_position == 0,
                      replicas_with(server, session.blocked->position, true));
 }
@@ -129,8 +130,8 @@ void cmd_waitaof(Context& cx, Args args) {
                       .needs_log = *local > 0,
                       .position = position,
                       .replicas = wanted});
-  Executor* const home = cx.client.never_waits ? nullptr : cx.session->info().executor;
-  if (home != nullptr) home->disk_waits().await(*cx.session);
+  HomeLoop* const home = cx.client.never_waits ? nullptr : cx.session->info().home;
+  if (home != nullptr) home->blocked.await_fsync(*cx.session);
   await_replicas(cx, position, wanted, true);
   if (has_log && !on_disk) data_log.log->sync_soon();
 }

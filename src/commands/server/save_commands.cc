@@ -11,7 +11,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -73,7 +73,7 @@ void cmd_backup(Context& cx, Args args) {
   if (!is_backup_name(args[1])) return cx.reply.error(err::kBackupName);
   if (!cx.server.data_log.on.load()) return cx.reply.error(err::kNoLog);
   Session& session = *cx.session;
-  Executor& home = *session.info().executor;
+  HomeLoop& home = *session.info().home;
   session.await_letter();
   cx.server.data_log.log->back_up(std::string(args[1]), [&home, &session](const Status& made) {
     home.post_reply(session, [made](Reply& reply) {

@@ -16,7 +16,7 @@
 #include "config/option_table.h"
 #include "executor/admission/admission.h"
 #include "executor/admission/eviction.h"
-#include "executor/executor.h"
+#include "executor/home_loop.h"
 #include "executor/slot_usage.h"
 #include "process/server.h"
 #include "process/user_sources.h"
@@ -234,19 +234,20 @@ void cmd_shutdown(Context& cx, Args args) {
   if (!options) return cx.reply.error(err::kSyntax);
   if (options->abort)
     return cx.server.abort_shutdown() ? cx.reply.ok() : cx.reply.error(err::kNoShutdown);
-  if (!options->nosave && cx.server.pause.is_busy()) return cx.reply.error(busy_error(cx.server));
+  if (!options->nosave && cx.server.slow_scripts.any())
+    return cx.reply.error(busy_error(cx.server));
   if (!options->force && !data_log_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
   Session& session = *cx.session;
   log::warning("server", "client %s asked for a shutdown", session.info().address.c_str());
   session.await_letter();
-  Executor* const home = session.info().executor;
+  HomeLoop* const home = session.info().home;
   cx.server.clients.count_blocked(1);
   cx.server.shutdown({.save = options->save,
                       .nosave = options->nosave,
                       .force = options->force,
                       .now = options->now},
                      [home, &session](bool ends) {
-                       home->server().clients.count_blocked(-1);
+                       home->server.clients.count_blocked(-1);
                        home->post_reply(session, [ends, &session](Reply& reply) {
                          ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
                        });

@@ -104,10 +104,10 @@ TEST_CASE("SHUTDOWN asks for the end as its words say, and waits for the outcome
   for (const char* request : {"shutdown", "shutdown save", "SHUTDOWN NOW FORCE NOSAVE"})
     ask(request);
   CHECK_EQ(asked, "- s nf ");
-  server.server.pause.begin_busy(false);  // a slow script
+  server.server.slow_scripts.begin(false);  // a slow script
   CHECK(server.run("shutdown save").starts_with("-BUSY "));
   ask("shutdown nosave");
-  server.server.pause.end_busy(false);
+  server.server.slow_scripts.end(false);
   CHECK_EQ(asked, "- s nf n ");
 }
 

@@ -8,7 +8,7 @@
 
 #include "access/denial_log.h"
 #include "access/user.h"
-#include "executor/admission/admission.h"
+#include "executor/admission/admission_request.h"
 
 namespace cobnut {
 

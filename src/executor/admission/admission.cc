@@ -14,7 +14,6 @@
 #include "executor/admission/eviction.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
-#include "executor/waits/slot_waits.h"
 
 namespace cobnut {
 namespace {
@@ -85,11 +84,8 @@ Bytes script_declared_keys(const AdmissionRequest& q) {
   return {};
 }
 
-// After CONFIG SET requirepass "" nobody needs a password, not even clients that connected before.
 [[gnu::always_inline]] inline Bytes is_authenticated(const AdmissionRequest& q) {
-  if (q.client.authenticated || (q.flags() & kNoAuth)) [[likely]]
-    return {};
-  return q.server.users.default_is_open() ? Bytes() : err::kNoAuth;
+  return q.is_authenticated() ? Bytes() : err::kNoAuth;
 }
 
 [[gnu::noinline]] Bytes user_error(Way way, const AdmissionRequest& q) {
@@ -144,22 +140,22 @@ Bytes queue_has_memory(const AdmissionRequest& q) {
 }
 
 [[gnu::cold]] Bytes write_error(const AdmissionRequest& q) {
-  const uint32_t watchers = q.server.saving.watches_writes.load();
-  if (watchers & Saving::kLogWatches) {
+  const WriteGuards& guards = q.server.write_guards;
+  if (guards.has(WriteGuard::kLog)) {
     std::string refused = q.server.data_log.log->refusal(q.flags());
     if (!refused.empty()) return say(std::move(refused));
   }
-  if ((watchers & Saving::kSaverWatches) && q.server.saving.saver->refuses_writes())
+  if (guards.has(WriteGuard::kSaver) && q.server.saving.saver->refuses_writes())
     return err::kMisconf;
-  constexpr uint32_t kOfCopies = Saving::kReplicationWatches | Saving::kBackupsWatch;
-  return watchers & kOfCopies ? q.server.replication.write_refusal() : Bytes();
+  const bool minds_copies =
+      guards.has(WriteGuard::kReplication) || guards.has(WriteGuard::kBackups);
+  return minds_copies ? q.server.replication.write_refusal() : Bytes();
 }
 
 // The disk may be full or have failed, or this server may be a replica.
 [[gnu::always_inline]] inline Bytes takes_writes(const AdmissionRequest& q) {
   if (!(q.flags() & kWrite)) return {};
-  const bool is_watched = q.server.saving.watches_writes.load(std::memory_order_relaxed) != 0;
-  return is_watched ? write_error(q) : Bytes();
+  return q.server.write_guards.any() ? write_error(q) : Bytes();
 }
 
 // In RESP2, messages can't be told from replies.
@@ -205,7 +201,7 @@ Bytes data_are_loaded(const AdmissionRequest& q) {
 
 Bytes no_script_is_slow(const AdmissionRequest& q) {
   if (!q.request.session->may_be_refused()) return {};
-  return !(q.flags() & kAllowBusy) && q.server.pause.is_busy() ? busy_error(q.server) : Bytes();
+  return !(q.flags() & kAllowBusy) && q.server.slow_scripts.any() ? busy_error(q.server) : Bytes();
 }
 
 [[gnu::always_inline]] inline Bytes monitors_no_keys(const AdmissionRequest& q) {
@@ -409,42 +405,7 @@ Outcome refused_outcome(const Request& request) {
 }
 
 Bytes busy_error(const Server& server) {
-  return server.pause.busy_with_function() ? err::kBusyFunction : err::kBusyScript;
-}
-
-// ---- what has to wait
-
-namespace {
-
-// The flags of the request, and of all that is queued if it is EXEC.
-uint32_t all_flags(const Request& request) {
-  return flags_of(*request.spec, request.args.words()) | queued_flags(request);
-}
-
-// During FAILOVER both servers are replicas for a moment, and would send a client to and fro.
-bool awaits_new_master(const AdmissionRequest& q) {
-  return q.client.routed && !q.client.reads_replica && (q.flags() & kReadonly) &&
-         q.server.pause.is_behind(Pause::Behind::kHandover) &&
-         q.server.replication.is_replica.load();
-}
-
-}  // namespace
-
-// A request that will be refused does not wait.
-bool is_paused(const Request& request, int64_t now_ms, Server& server) {
-  const uint32_t flags = all_flags(request);
-  const AdmissionRequest question{request, request.session->client, server, nullptr, flags};
-  if (!is_authenticated(question).empty()) return false;
-  return server.pause.stops(flags, now_ms) || awaits_new_master(question) ||
-         must_wait_for_slots(request, server, now_ms);
-}
-
-bool must_publish_later(const Request& request, const Server& server) {
-  constexpr uint32_t kPublishes = kPubsub | kMayReplicate;
-  if (!server.channels.is_full()) return false;
-  const uint32_t flags = all_flags(request);
-  return (flags & kPublishes) == kPublishes ||
-         ((flags & kWrite) && (server.notifications.on() || server.tracking.on()));
+  return server.slow_scripts.any_function() ? err::kBusyFunction : err::kBusyScript;
 }
 
 bool is_web_request(const Request& request) {

@@ -11,7 +11,7 @@
 // A command is refused only if no key may go, or if its own words are larger than maxmemory. It is
 // admitted although more than the limit is used if its time is up, or if other threads hold the
 // shards with the keys that may go. But when the data have grown by 1 % of maxmemory above the
-// limit, all further commands that may need memory wait, and their loops go on evicting (pause.h).
+// limit, all further commands that may need memory wait, and their loops go on evicting (holds.h).
 // So the data never exceed the limit by more than that 1 % and what the commands write that have
 // already begun: at most a batch of each loop, and one command of each client that waits for a
 // shard. After CONFIG SET has lowered maxmemory, clients may write while eviction catches up: only
@@ -23,14 +23,11 @@
 #include <cstdint>
 
 #include "command/request.h"
+#include "executor/admission/eviction_round.h"
 #include "keyspace/eviction.h"
 #include "process/server.h"
-#include "shard/port.h"
 
 namespace cobnut {
-
-struct Options;
-struct Server;
 
 EvictionSettings eviction_settings(const Options& options);
 // Tells every shard what the options say now. REQUIRES: all are held, or no loop runs yet.
@@ -44,19 +41,5 @@ bool memory_admits(const Request& request, Keys* keys, Server& server);
 constexpr size_t overhead_most(size_t maxmemory) {
   return std::max<size_t>(maxmemory / 20, 32 << 20);
 }
-
-// How much of maxmemory may be withheld from the data (memory/budget.h). What is withheld may come
-// from a higher maxmemory, until the next look at the process's memory.
-constexpr size_t withheld_most(size_t maxmemory) { return maxmemory / 12; }
-
-// Whether the data are close to maxmemory. Eviction then frees as much as is written, and what the
-// process has beyond the data counts: it is given back sooner. REQUIRES: the options can't change.
-bool is_nearly_full(const Server& server);
-
-// For a loop that holds no shard: what commands had no time for, and what a lower maxmemory asks
-// for. Then the clients that wait for it go on. True: more is due.
-bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us);
-// Whether so much more than maxmemory is used that this should not wait for the loop's timer.
-bool is_far_over_limit(const Server& server);
 
 }  // namespace cobnut

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/errors.h"
+#include "executor/background_eviction.h"
 #include "executor/testing.h"
 
 namespace cobnut {
@@ -20,7 +21,7 @@ const std::string kRefused = "-" + std::string(err::kOutOfMemory) + "\r\n";
 struct Full : Harness {
   Full() {
     session->info().loop = &port;
-    session->info().executor = &executor;
+    session->info().home = &executor.home();
     for (int i = 0; keys < 4000; i++) {
       const std::string name = "key:" + std::to_string(i);
       if (&shard_of(name) != &shard_of("a")) continue;
@@ -30,7 +31,7 @@ struct Full : Harness {
     for (Shard* shard : server.shards) shard->publish_all_memory();
     limit(server.budget.used());
   }
-  ~Full() override { executor.forget(*session); }
+  ~Full() override { executor.home().forget(*session); }
 
   void limit(size_t maxmemory, int64_t tenacity = 10) {
     REQUIRE(server.options
@@ -90,7 +91,7 @@ TEST_CASE("a write is admitted while another thread holds the keys that may go, 
   CHECK(full.used() <= full.maxmemory());
   CHECK(full.run(*other, "") == "+OK\r\n");
   CHECK(full.session->state() == Session::State::kIdle);
-  full.executor.forget(*other);
+  full.executor.home().forget(*other);
 }
 
 TEST_CASE("a write is refused if all keys stay, and those that wait for room then are too") {
@@ -101,7 +102,7 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
     for (const std::string& name : names)
       shard->keyspace.set_stays(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
   }
-  full.server.pause.begin_full();
+  full.server.holds.begin(Hold::kEvictionBehind);
   CHECK(full.put("b", 10) == "");
   full.limit(full.used() - 10);
   full.evict();

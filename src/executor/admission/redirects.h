@@ -19,7 +19,7 @@
 
 #include <string>
 
-#include "executor/admission/admission.h"
+#include "executor/admission/admission_request.h"
 
 namespace cobnut {
 

@@ -2,18 +2,11 @@
 
 #include <algorithm>
 #include <atomic>
-#include <optional>
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/errors.h"
+#include "clients/session.h"
 #include "command/arguments.h"
-#include "command/effects.h"
-#include "executor/admission/client_memory.h"
-#include "executor/admission/redirects.h"
-#include "executor/call.h"
-#include "executor/executor.h"
 
 namespace cobnut {
 namespace {
@@ -33,7 +26,7 @@ KeyWait::KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until)
       words(without_long_words(args)),
       client(cx.client),
       info(cx.client.info->shared_from_this()),
-      home(info->executor),
+      home(info->home),
       sources(std::min(how.sources, args.key_count())),
       until_ms(until) {}
 
@@ -62,110 +55,12 @@ void take_or_wait(Context& cx, Args args, const KeyTaker& taker, int64_t until_m
   wait_for_keys(cx, args, taker, until_ms);
 }
 
-// ---- serving
-
-namespace {
-
-// Brings a client that was served its reply.
-class Served final : public Message {
- public:
-  explicit Served(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
-  // REQUIRES: the client is claimed.
-  void take(Server& server, const Call::Held& held, size_t key) {
-    if (server.cluster.enabled()) lease_losses_ = server.cluster.lease_losses.load();
-    output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
-    output_.open(nullptr);
-    const Request request{nullptr, &wait_->spec, wait_->words.args()};
-    Client client = wait_->client;
-    client.judged |= wait_->info->has_new_rights();
-    Call call(server, request, client, held, output_);
-    call.serve(wait_->taker, key);
-    took_ns_ = call.took_ns();
-    error_code_ = call.reply.error_code();
-    output_.close();
-  }
-  void refuse(Bytes error) {
-    output_.open(nullptr);
-    Reply reply(output_, wait_->client.resp);
-    reply.error(error);
-    error_code_ = reply.error_code();
-    output_.close();
-  }
-  void deliver() override {
-    if (lease_losses_) wait_->home->lease_waits().check(*wait_->info->session, *lease_losses_);
-    wait_->home->waiting().served(*wait_, output_, took_ns_, error_code_);
-    delete this;
-  }
-
- private:
-  const std::shared_ptr<KeyWait> wait_;
-  Output output_;
-  uint64_t took_ns_ = 0;
-  std::string error_code_;
-  std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (lease_waits.h)
-};
-
-// False: the key has nothing for this client, or its wait has ended otherwise. Then its own loop
-// removes it from the table.
-bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t key, int64_t now_ms,
-                  Effects* effects) {
-  Keys keys(server.shards, wait->client.db, now_ms, nullptr, effects);
-  Output nothing;
-  Reply reply(nothing, wait->client.resp);
-  Context cx{wait->spec, wait->client, keys, reply, server, nullptr};
-  if (!wait->taker.has_some(cx, wait->words.args(), key)) return false;
-  if (wait->info->is_killed() || !wait->info->blocked.claim_registered(wait->block)) return false;
-  auto* const served = new Served(wait);
-  served->take(server, {now_ms, nullptr, effects}, key);
-  LoopPort& home = wait->home->port();
-  effects != nullptr ? effects->post_later(home, served) : home.post(served);
-  return true;
-}
-
-void serve_key(Server& server, Shard& shard, WaitTable::Waited& waited, Effects* effects) {
-  for (auto at = waited.waiters.begin(); at != waited.waiters.end();) {
-    if (waited.minding_absence == 0 && !shard.keyspace.peek(waited.db, waited.key())) break;
-    const std::shared_ptr<KeyWait> wait = at->second.wait;
-    const bool served =
-        serve_client(server, wait, at->first.second, shard.keyspace.now_ms(), effects);
-    at = served ? shard.waits.erase(waited, at) : std::next(at);
-  }
-  shard.waits.settle(waited);
-}
-
-Shard* first_changed(std::span<Shard* const> held) {
-  const auto first = std::ranges::min_element(
-      held, {}, [](const Shard* shard) { return shard->waits.first_change(); });
-  if (first == held.end() || (*first)->waits.first_change() == WaitTable::kNoChange) return nullptr;
-  return *first;
-}
-
-}  // namespace
-
-void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects) {
-  Shard* shard = first_changed(held);
-  if (shard == nullptr) return;
-  // A key that changes meanwhile comes again: moves can form a chain, or a circle.
-  for (; shard != nullptr; shard = first_changed(held))
-    serve_key(server, *shard, shard->waits.take_changed(), effects);
-  for (Shard* each : held) each->publish_memory();
-}
-
-// No key is looked up. So a client goes on waiting while its slot moves, until the slot has left.
-void redirect_waiting(Server& server, Shard& shard) {
-  std::vector<std::shared_ptr<KeyWait>> waits;
-  shard.waits.each([&](const WaitTable::Waited& waited) {
-    for (const auto& [place, waiter] : waited.waiters) waits.push_back(waiter.wait);
-  });
-  for (const std::shared_ptr<KeyWait>& wait : waits) {
-    const Request request{nullptr, &wait->spec, wait->words.args()};
-    const std::string error = redirect({request, wait->client, server});
-    if (error.empty() || !wait->info->blocked.claim_registered(wait->block)) continue;
-    shard.waits.remove(wait->client.db, request.args.key(), {wait->number, 0});
-    auto* const served = new Served(wait);
-    served->refuse(error);
-    wait->home->port().post(served);
-  }
+void take_up_key_wait(Session& session) {
+  std::shared_ptr<KeyWait> keys = std::exchange(session.info().key_wait, nullptr);
+  if (keys == nullptr) return;
+  const auto reply_nothing = [](Session&, Reply& reply) { reply.null_array(); };
+  const int64_t until_ms = keys->until_ms;
+  session.block({until_ms, reply_nothing, std::move(keys)});
 }
 
 // ---- where moves go

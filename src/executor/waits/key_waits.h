@@ -3,12 +3,13 @@
 // The order of events, for a client that waits for one key:
 //   1. take_or_wait() finds nothing in the key.
 //   2. wait_for_keys() registers the client at the key, while the shard is held.
-//   3. The client's loop hears of it, at the latest before the letter of 7: State::kBlocked.
+//   3. The client's loop hears of it, at the latest before the message of 7: State::kBlocked.
 //   4. Somebody writes to the key, on any thread.
-//   5. Before that thread leaves the shard, serve_waiting() claims the client (B2).
+//   5. Before that thread leaves the shard, serve_waiting() of key_serving.h claims the client
+//   (B2).
 //   6. It takes the element for the client.
 //   7. It posts the reply to the client's loop.
-//   8. That loop answers the client: WaitingClients::served().
+//   8. That loop answers the client: BlockedClients::served().
 //
 // A command that finds nothing in its keys registers at each of them, while it still holds their
 // shards. Whoever changes such a key serves the clients that wait for it, in the order in which
@@ -32,7 +33,7 @@
 
 namespace cobnut {
 
-class Executor;
+struct HomeLoop;
 
 // How a command gets something from one of its keys, `key` counting from 0.
 struct KeyTaker {
@@ -56,7 +57,7 @@ struct KeyWait {
   const OwnedWords words;
   const Client client;
   const std::shared_ptr<ClientInfo> info;
-  Executor* const home;  // nullptr: it has none (tests)
+  HomeLoop* const home;  // nullptr: it has none (tests)
   const size_t sources;  // it waits for its first keys, so many of them
   const int64_t until_ms;
   uint64_t number = 0;   // rises with each wait
@@ -69,15 +70,9 @@ void take_or_wait(Context& cx, Args args, const KeyTaker& taker, int64_t until_m
 // The client waits for the keys of `args` until a time (monotonic ms). Inside EXEC its time is over
 // at once. To be called last. REQUIRES: the command is marked kBlocking.
 void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_ms);
-
-// Serves the clients whose keys have changed. REQUIRES: the shards are held by this thread, and
-// those that missing_shards() names for the command that has run. `effects`: of these shards,
-// nullptr: nobody listens.
-void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
-
-// Answers the clients that wait for keys which this node serves no more, with MOVED or CLUSTERDOWN.
-// REQUIRES: the shard is held.
-void redirect_waiting(Server& server, Shard& shard);
+// If the command that has just run began to wait for keys, its session is blocked now. Its own
+// loop.
+void take_up_key_wait(Session& session);
 
 // Shards that are not held, and that may be needed to serve clients after this request. If they are
 // entered too, more may be missing.

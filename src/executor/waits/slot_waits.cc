@@ -31,20 +31,28 @@ bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server
   return may;
 }
 
+template <typename Predicate>
+bool any_command(const Request& request, Predicate is_meant) {
+  bool found = false;
+  if (!routable(request.spec, request.args.words())) return false;
+  for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+    found = found || is_meant(spec, args);
+  });
+  return found;
+}
+
 }  // namespace
 
-bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms) {
-  const bool lapsed =
-      now_ms >= server.cluster.serves_until_ms.load() && !server.cluster.is_down.load();
-  const bool migrates = server.pause.is_migrating();
-  if ((!lapsed && !migrates) || !routable(request.spec, request.args.words())) return false;
-  bool waits = false;
-  for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
-    waits = waits || (lapsed && needs_lease(spec)) ||
-            (migrates && (may_change_closed_slot(spec, args, server) ||
-                          may_use_moving_slot(spec, args, server)));
+bool uses_closed_slot(const Request& request, const Server& server) {
+  return any_command(request, [&](const CommandSpec& spec, const Args& args) {
+    return may_change_closed_slot(spec, args, server) || may_use_moving_slot(spec, args, server);
   });
-  return waits;
+}
+
+bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms) {
+  if (now_ms < server.cluster.serves_until_ms.load() || server.cluster.is_down.load()) return false;
+  return any_command(request,
+                     [](const CommandSpec& spec, const Args&) { return needs_lease(spec); });
 }
 
 }  // namespace cobnut

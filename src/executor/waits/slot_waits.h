@@ -4,8 +4,7 @@
 //   - While a move of whole slots has closed them, all that may use one of their keys (I31).
 //   - While the lease of a master has run out, all that use keys (I24).
 //
-// A command waits in its input, as under CLIENT PAUSE. One that was in the queue of a shard already
-// goes back to its loop, and waits there (WaitingClients::park). Any loop.
+// wait_reason.h asks these functions. Any loop.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +13,8 @@
 
 namespace cobnut {
 
-// `now_ms` is monotonic. "False" lasts only while the shards of the request are held.
-bool must_wait_for_slots(const Request& request, const Server& server, int64_t now_ms);
+bool uses_closed_slot(const Request& request, const Server& server);
+bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms);
 
 // Whether the reply to this command is only right while the lease holds.
 constexpr bool needs_lease(const CommandSpec& spec) {

@@ -323,9 +323,9 @@ bool DumpSaver::refuses_writes() const {
 }
 
 void DumpSaver::watch_writes() {
-  server_.saving.watch_writes(Saving::kSaverWatches, server_.saving.running.load() ||
-                                                         !server_.saving.last_ok.load() ||
-                                                         server_.saving.snapshot_runs.load());
+  server_.write_guards.set(WriteGuard::kSaver, server_.saving.running.load() ||
+                                                   !server_.saving.last_ok.load() ||
+                                                   server_.saving.snapshot_runs.load());
 }
 
 void DumpSaver::before_write(const Request& request, Keys& keys) {

@@ -334,7 +334,7 @@ Status LogKeeper::change_folder(const Options& options) {
 void LogKeeper::turn_off(const Options& before) {
   server_.data_log.on.store(false);
   server_.data_log.failed.store(false);
-  server_.saving.watch_writes(Saving::kLogWatches, false);
+  server_.write_guards.set(WriteGuard::kLog, false);
   collector_.cancel();
   // A BGSAVE that runs writes older keys than the log has, so it begins again.
   if (server_.saving.saver->cancel()) server_.saving.saver->begin(true);

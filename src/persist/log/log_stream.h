@@ -26,7 +26,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
-#include "clients/pause.h"
+#include "clients/holds.h"
 #include "shard/port.h"
 
 namespace cobnut::data_log {
@@ -56,8 +56,8 @@ class StreamReader {
   static constexpr uint64_t kWaitingMax = 64 << 20;
 
   // `port`: of the thread that reads, which is woken when something was appended.
-  StreamReader(LogStream& stream, LoopPort& port, Pause::Behind who)
-      : stream_(stream), port_(port), who_(who) {}
+  StreamReader(LogStream& stream, LoopPort& port, Hold hold)
+      : stream_(stream), port_(port), hold_(hold) {}
   StreamReader(const StreamReader&) = delete;
   StreamReader& operator=(const StreamReader&) = delete;
 
@@ -77,7 +77,7 @@ class StreamReader {
   bool is_behind() const { return waiting() > waiting_max_.load(std::memory_order_relaxed); }
   bool has_caught_up() const { return waiting() <= waiting_max_.load() / 2; }
   void set_waiting_max(uint64_t bytes);
-  Pause::Behind who() const { return who_; }
+  Hold hold() const { return hold_; }
 
  private:
   friend class LogStream;
@@ -90,7 +90,7 @@ class StreamReader {
 
   LogStream& stream_;
   LoopPort& port_;
-  const Pause::Behind who_;
+  const Hold hold_;
   Nudge nudge_;
   std::atomic<bool> attached_{false};  // written under the stream's mutex, as the next two
   std::atomic<uint64_t> released_{0};  // position

@@ -17,7 +17,7 @@ struct Port final : LoopPort {
 };
 
 struct TestReader {
-  explicit TestReader(LogStream& stream) : reader(stream, port, Pause::Behind::kReplicas) {
+  explicit TestReader(LogStream& stream) : reader(stream, port, Hold::kReplicasBehind) {
     stream.add(reader);
   }
   Port port;
@@ -78,7 +78,7 @@ TEST_CASE("log stream: a reader gets what is appended while the stream has it") 
   LogStream stream;
   TestReader log(stream);
   Port port;
-  StreamReader late(stream, port, Pause::Behind::kReplicas);
+  StreamReader late(stream, port, Hold::kReplicasBehind);
   stream.append("before..", 0, 0);
   CHECK(late.take().empty());
   stream.add(late);

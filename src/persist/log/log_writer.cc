@@ -424,10 +424,10 @@ void LogWriter::publish_sizes() {
 
 // Commands that write go on, if only to be refused.
 void LogWriter::end_behind() {
-  const bool refuses = (server_.saving.watches_writes.load() & Saving::kLogWatches) != 0;
-  if (!server_.pause.is_behind(reader_.who())) return;
+  const bool refuses = server_.write_guards.has(WriteGuard::kLog);
+  if (!server_.holds.has(reader_.hold())) return;
   if (!reader_.has_caught_up() && !refuses) return;
-  server_.pause.end_behind(reader_.who());
+  server_.holds.end(reader_.hold());
   server_.resume_clients();
 }
 

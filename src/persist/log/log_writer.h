@@ -163,7 +163,7 @@ class LogWriter final : public LoopPort {
   Thread thread_;
 
   // any thread
-  StreamReader reader_{stream_, *this, Pause::Behind::kLog};
+  StreamReader reader_{stream_, *this, Hold::kLogBehind};
   std::atomic<bool> stops_{false};
   std::atomic<bool> sync_wanted_{false};
   std::atomic<bool> retry_wanted_{false};

@@ -53,8 +53,8 @@ void LogWriter::look_at_space() {
                  static_cast<unsigned long long>(folder_->free_bytes() >> 20),
                  static_cast<unsigned long long>(least >> 20), what);
   }
-  server_.saving.watch_writes(Saving::kLogWatches,
-                              space != Space::kEnough || server_.data_log.failed.load());
+  server_.write_guards.set(WriteGuard::kLog,
+                           space != Space::kEnough || server_.data_log.failed.load());
 }
 
 std::string LogWriter::refusal(uint32_t flags) const {
@@ -84,7 +84,7 @@ void LogWriter::disk_failed(const char* what, int error) {
   }
   server_.data_log.failed.store(true);
   server_.data_log.write_ok.store(false);
-  server_.saving.watch_writes(Saving::kLogWatches, true);
+  server_.write_guards.set(WriteGuard::kLog, true);
   void_cycles();
   failed_ms_ = monotonic_clock_ms();
   if (file_ != nullptr) {

@@ -144,7 +144,7 @@ void LogWriter::end_log(const std::string& dump) {
   drop_waiting();
   disk_full_ = false;
   server_.data_log.failed.store(false);
-  server_.saving.watch_writes(Saving::kLogWatches, false);
+  server_.write_guards.set(WriteGuard::kLog, false);
   // A log that never held everything does not count. So a mark that is there speaks of the log
   // before it, and stays.
   if (is_whole()) mark_ = {.last = next_.number - 1, .dump = dump};

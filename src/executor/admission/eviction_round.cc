@@ -1,0 +1,93 @@
+#include "executor/admission/eviction_round.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+
+namespace cobnut {
+
+EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared)
+    : server_(server),
+      spared_(spared),
+      limit_(static_cast<int64_t>(data_limit(server))),
+      budget_us_(budget_us),
+      only_expiring_(server.options.current().maxmemory_policy.starts_with("volatile-")) {}
+
+uint64_t EvictionRound::candidates_of(const Shard& shard) const {
+  if (!shard.keyspace.may_evict()) return 0;
+  const KeyspaceStats& stats = shard.keyspace.stats();
+  if (!only_expiring_) return stats.keys.get();
+  uint64_t expiring = 0;
+  for (const KeyspaceStats::Database& db : stats.databases) expiring += db.expiring.get();
+  return expiring;
+}
+
+bool EvictionRound::look_at_clock(uint64_t victims) {
+  if (victims % kVictimsPerLook != 0) return false;
+  const int64_t now_us = monotonic_clock_us();
+  if (deadline_us_ == 0) deadline_us_ = now_us + budget_us_;
+  time_is_up_ = now_us >= deadline_us_;
+  return time_is_up_;
+}
+
+void EvictionRound::count_for_dueling(size_t index, uint64_t victims) {
+  const auto side = [&](size_t at) -> SetDueling::Side {
+    const Shard& shard = *server_.shards[at];
+    return {candidates_of(shard), shard.keyspace.stats().misses.get()};
+  };
+  server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
+}
+
+void EvictionRound::evict_from(Shard& shard) {
+  Keyspace& keyspace = shard.keyspace;
+  if (keyspace.expiry_paused()) {  // CLIENT PAUSE: nothing changes
+    may_free_more_ = true;
+    return;
+  }
+  const size_t index = shard.lock.id(), count = server_.shards.size();
+  if (keyspace.eviction().order == EvictionOrder::kLru)
+    keyspace.set_favour(server_.dueling.favour_of(index, count));
+  const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
+  int64_t target = used() - excess();
+  keyspace.expire_due(budget_us_ / 4);
+  uint64_t victims = 0;
+  auto evicted = Keyspace::Evicted::kYes;
+  while (used() > target) {
+    evicted = keyspace.evict(spared_);
+    if (evicted != Keyspace::Evicted::kYes || look_at_clock(++victims)) break;
+    if (victims % kVictimsPerLook != 0) continue;
+    shard.publish_all_memory();  // others evict for the same excess
+    target = used() - excess();
+  }
+  may_free_more_ |= evicted == Keyspace::Evicted::kYes || evicted == Keyspace::Evicted::kNotYet;
+  // What large victims had goes back to the system now, since something else comes in its place.
+  for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.free_piece();) pieces++;
+  shard.publish_all_memory();
+  if (victims > 0 && SetDueling::takes_part(index, count)) count_for_dueling(index, victims);
+}
+
+void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
+  std::vector<std::pair<uint64_t, Shard*>> by_keys;
+  by_keys.reserve(server_.shards.size());
+  for (Shard* shard : server_.shards) by_keys.emplace_back(candidates_of(*shard), shard);
+  std::ranges::sort(by_keys, std::greater());
+  for (const auto& [keys, shard] : by_keys) {
+    if (done() || keys == 0) break;
+    if (!visit(*shard)) may_free_more_ = true;
+  }
+}
+
+EvictionSpike::EvictionSpike(Server& server)
+    : server_(server),
+      threshold_ms_(server.options.current().latency_monitor_threshold),
+      begin_ms_(threshold_ms_ > 0 ? monotonic_clock_ms() : 0) {}
+
+EvictionSpike::~EvictionSpike() {
+  if (threshold_ms_ <= 0) return;
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms - begin_ms_ >= threshold_ms_)
+    server_.latency.add("eviction-cycle", moment_at(now_ms), now_ms - begin_ms_);
+}
+
+}  // namespace cobnut

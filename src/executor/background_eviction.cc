@@ -1,0 +1,52 @@
+#include "executor/background_eviction.h"
+
+#include "executor/admission/eviction_round.h"
+#include "executor/held_shards.h"
+
+namespace cobnut {
+namespace {
+
+// REQUIRES: the thread holds no shard.
+void let_writers_go_on(Server& server) {
+  if (!server.holds.has(Hold::kEvictionBehind)) return;
+  server.holds.end(Hold::kEvictionBehind);
+  server.resume_clients();
+}
+
+}  // namespace
+
+bool is_nearly_full(const Server& server) {
+  const uint64_t limit = own_limit(server);
+  return limit > 0 && server.budget.used() > limit - limit / 8;
+}
+
+bool is_far_over_limit(const Server& server) {
+  const uint64_t limit = own_limit(server);
+  return limit > 0 && server.budget.used() > limit + growth_tolerated(server);
+}
+
+bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us) {
+  const Options& options = server.options.current();
+  if (!server.lifecycle.has_data()) server.budget.mark();
+  EvictionRound round(server, budget_us);
+  if (own_limit(server) == 0 || options.maxmemory_policy == "noeviction" || round.done()) {
+    let_writers_go_on(server);
+    return false;
+  }
+  const EvictionSpike spike(server);
+  round.visit_fullest_first([&](Shard& shard) {
+    Shard* const shards[] = {&shard};
+    const HeldShards held(server, shards, &me);
+    if (held.entered()) round.evict_from(shard);
+    return held.entered();
+  });
+  // If no key may go, those that wait are refused.
+  if (!round.may_free_more() || growth_above_limit(server) <= growth_tolerated(server) / 2) {
+    let_writers_go_on(server);
+  } else if (growth_above_limit(server) > growth_tolerated(server)) {
+    server.holds.begin(Hold::kEvictionBehind);
+  }
+  return round.may_free_more() && round.excess() > 0;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,75 @@
+#include "executor/home_loop.h"
+
+#include <utility>
+
+#include "clients/transaction.h"
+#include "executor/session_steps.h"
+#include "executor/waits/key_waits.h"
+
+namespace cobnut {
+
+HomeLoop::HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher)
+    : server(its_server),
+      index(loop_index),
+      port(its_port),
+      counters(server.counters[index]),
+      clock(server, index),
+      entered(server, port),
+      held(server, sessions),
+      gate(server, port, sessions, flusher),
+      blocked(server, port, sessions, clock, counters) {}
+
+void HomeLoop::complete(Session& session, Output& reply) {
+  session.letter_came();
+  begin_skipped_reply(session);
+  end_one_shot_modes(session);
+  sessions.answer(session, reply);
+}
+
+void HomeLoop::post_reply(Session& session, std::function<void(Reply&)> write) {
+  port.post_call([this, &session, write = std::move(write)] {
+    Output output;
+    output.open(nullptr);
+    Reply reply(output, session.client.resp);
+    write(reply);
+    if (reply.failed()) counters.errors.add();
+    output.close();
+    complete(session, output);
+  });
+}
+
+void HomeLoop::begin_wait(Session& session) {
+  session.letter_came();
+  begin_skipped_reply(session);
+  end_one_shot_modes(session);
+  take_up_key_wait(session);
+  session.push_kept();
+  blocked.block(session);
+  sessions.touch(session);  // its connection may have ended meanwhile (B5)
+  session.on_waiting();
+}
+
+void HomeLoop::wake_due(int64_t now_ms) {
+  blocked.wake_due(now_ms);
+  if (held.next_wake_ms() <= now_ms) held.resume();
+}
+
+void HomeLoop::forget(Session& session) {
+  using State = Session::State;
+  ASSERT(session.state() != State::kAwaitsLetter && session.state() != State::kBlocked);
+  if (session.state() == State::kHeldBack) held.forget(session);
+  gate.forget(session);
+  sessions.forget(session);
+  if (session.client.monitor) server.monitors.remove(session);
+  if (session.transaction != nullptr) session.transaction->unwatch(server.shards, port);
+  if (session.has_subscriber) server.channels.forget(session);
+  server.tracking.stop(session);
+}
+
+bool wake_client(ClientInfo& info, Wake how) {
+  if (info.home == nullptr || !info.blocked.claim(info.blocked.current())) return false;
+  info.home->blocked.post_wake(info.id, how);
+  return true;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,63 @@
+// The loop that a client belongs to, as the client's commands see it: ClientInfo::home. It has the
+// loop's clock, its lists of sessions, and the three ways in which a client waits:
+//
+//   held      before a command: the request stays in the input (waits/wait_reason.h)
+//   blocked   inside a command: for a key, for replicas or for the disk
+//   gate      after a command: the reply stays in the output
+//
+// None of these runs a command; executor.h does. Owner: the loop's thread.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+#include "base/arena.h"
+#include "executor/command_clock.h"
+#include "executor/entered_shards.h"
+#include "executor/ready_sessions.h"
+#include "executor/waits/blocked_clients.h"
+#include "executor/waits/held_requests.h"
+#include "executor/waits/reply_gate.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+struct HomeLoop {
+  HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher);
+  HomeLoop(const HomeLoop&) = delete;
+  HomeLoop& operator=(const HomeLoop&) = delete;
+
+  // -- for a session in kAwaitsLetter, whose command has run elsewhere
+  void complete(Session& session, Output& reply);
+  // The same on any thread. `write` writes the reply, on this loop.
+  void post_reply(Session& session, std::function<void(Reply&)> write);
+  void begin_wait(Session& session);  // the command has begun to wait for keys
+
+  // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
+  int64_t next_wake_ms() const { return std::min(blocked.next_wake_ms(), held.next_wake_ms()); }
+  void wake_due(int64_t now_ms);
+
+  // The session is about to be destroyed. REQUIRES: its state is neither kAwaitsLetter nor
+  // kBlocked.
+  void forget(Session& session);
+
+  Server& server;
+  const size_t index;  // of the loop
+  LoopPort& port;
+  LoopCounters& counters;
+  Arena arena;  // for one turn of the loop
+  ReadySessions sessions;
+  CommandClock clock;
+  EnteredShards entered;
+  HeldRequests held;
+  ReplyGate gate;
+  BlockedClients blocked;
+};
+
+// Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread
+// wakes it already. Any thread.
+bool wake_client(ClientInfo& info, Wake how);
+
+}  // namespace cobnut

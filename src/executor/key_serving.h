@@ -1,0 +1,22 @@
+// Serves the clients that wait for keys: steps 5 to 7 of waits/key_waits.h. The thread that has
+// changed a key runs their commands.
+#pragma once
+
+#include <span>
+
+#include "process/server.h"
+
+namespace cobnut {
+
+class Effects;
+
+// Serves the clients whose keys have changed. REQUIRES: the shards are held by this thread, and
+// those that missing_shards() names for the command that has run. `effects`: of these shards,
+// nullptr: nobody listens.
+void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
+
+// Answers the clients that wait for keys which this node serves no more, with MOVED or CLUSTERDOWN.
+// REQUIRES: the shard is held.
+void redirect_waiting(Server& server, Shard& shard);
+
+}  // namespace cobnut

@@ -1,0 +1,147 @@
+#include "executor/waits/blocked_clients.h"
+
+#include <utility>
+
+#include "base/assert.h"
+#include "base/errors.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/reply_gate.h"
+
+namespace cobnut {
+
+BlockedClients::BlockedClients(Server& server, LoopPort& port, ReadySessions& sessions,
+                               CommandClock& clock, LoopCounters& counters)
+    : server_(server),
+      port_(port),
+      sessions_(sessions),
+      clock_(clock),
+      counters_(counters),
+      bell_(port, [this] { wake_fsync_waiters(); }) {}
+
+void BlockedClients::block(Session& session) {
+  BlockedWord& word = session.info().blocked;
+  session.blocked->keys == nullptr ? word.wait() : word.hear_of_wait();
+  server_.clients.count_blocked(1);
+  blocked_.add(session.client.id, session, session.blocked->until_ms);
+}
+
+void BlockedClients::unblock(Session& session) {
+  session.info().blocked.free();
+  server_.clients.count_blocked(-1);
+  session.unblock();
+}
+
+bool BlockedClients::end_block(Session& session) {
+  ASSERT(session.state() == Session::State::kBlocked);
+  BlockedWord& word = session.info().blocked;
+  if (!word.claim(word.current())) {
+    blocked_.forget_time(session.client.id);
+    return false;
+  }
+  blocked_.take(session.client.id);
+  unblock(session);
+  if (const auto keys = std::exchange(session.blocked->keys, nullptr))
+    forget_keys(server_, keys, port_);
+  return true;
+}
+
+void BlockedClients::wake(uint64_t client, Wake how) {
+  Session* session = blocked_.take(client);
+  ASSERT(session != nullptr);  // a session stays until its message has arrived (B4)
+  unblock(*session);
+  Output output;
+  output.open(nullptr);
+  Reply reply(output, session->client.resp);
+  if (how == Wake::kTimeout) {
+    session->blocked->timed_out(*session, reply);
+  } else {
+    reply.error(how == Wake::kError ? err::kUnblocked : err::kRoleChanged);
+    if (how == Wake::kRoleChanged) session->close_after_reply();
+    if (session->blocked->keys == nullptr) counters_.errors.add();
+  }
+  output.close();
+  Bytes error_code = reply.error_code();
+  if (const auto keys = session->blocked->keys) {
+    forget_keys(server_, keys, port_);
+    if (how == Wake::kRoleChanged) {  // it counts as rejected, and not as failed
+      clock_.account({session, &keys->spec, keys->words.args()},
+                     {Outcome::kRejected, 0, std::exchange(error_code, {})});
+    }
+  }
+  end_wait(*session, output, 0, error_code);
+}
+
+void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns,
+                            Bytes error_code) {
+  Session* session = blocked_.take(wait.info->id);
+  ASSERT(session != nullptr);  // B4
+  unblock(*session);
+  // Who served it has removed it from that key.
+  if (wait.sources > 1) forget_keys(server_, session->blocked->keys, port_);
+  // The log has what the reply shows since before the message was posted.
+  need_all_changes(*session, server_);
+  end_wait(*session, reply, took_ns, error_code);
+}
+
+void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
+  if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
+    const Request request{&session, &keys->spec, keys->words.args()};
+    const bool has_lost_right = error_code == "NOPERM";
+    clock_.account(request, {.outcome = has_lost_right ? Outcome::kRejected : Outcome::kRan,
+                             .ns = keys->took_ns + took_ns,
+                             .error_code = error_code,
+                             .after_wait = true});
+    clock_.weigh_for_slot(request, reply.bytes());
+  }
+  sessions_.answer(session, reply);
+}
+
+void BlockedClients::wake_due(int64_t now_ms) {
+  for (uint64_t client = 0; (client = blocked_.due(now_ms)) != 0;) {
+    BlockedWord& word = blocked_.find(client)->info().blocked;
+    if (word.claim(word.current())) {
+      wake(client, Wake::kTimeout);
+    } else {
+      blocked_.forget_time(client);  // a message that wakes it is on its way
+    }
+  }
+}
+
+void BlockedClients::post_wake(uint64_t client, Wake how) {
+  port_.post_call([this, client, how] { wake(client, how); });
+}
+
+// ---- WAITAOF
+
+void BlockedClients::await_fsync(Session& session) {
+  const AppendOnlyLogState& log = server_.data_log;
+  fsync_waiters_.push_back(session.info().shared_from_this());
+  bell_.arm();
+  if (log.durable.load() >= session.blocked->log_position || !log.on.load()) bell_.ring();
+}
+
+void BlockedClients::wake_fsync_waiters() {
+  if (!fsync_waiters_.empty()) bell_.arm();
+  const bool has_log = server_.data_log.on.load();
+  const uint64_t durable = server_.data_log.durable.load();
+  for (std::shared_ptr<ClientInfo>& info : std::exchange(fsync_waiters_, {})) {
+    if (info->session == nullptr || info->session->state() != Session::State::kBlocked) continue;
+    Block& block = *info->session->blocked;
+    const bool lost_log = block.needs_log && !has_log;
+    if (lost_log) {
+      block.timed_out = [](Session&, Reply& reply) { reply.error(err::kNoLocalToWaitFor); };
+    } else if (block.log_position <= durable) {
+      block.log_position = 0;
+    }
+    const bool on_disk = block.log_position == 0 || !block.needs_log;
+    const bool on_replicas = block.replicas == 0 || server_.replication.replication->count_with(
+                                                        block.position, true) >= block.replicas;
+    if (!lost_log && !(on_disk && on_replicas)) {
+      fsync_waiters_.push_back(std::move(info));
+    } else if (info->blocked.claim(info->blocked.current())) {
+      post_wake(info->id, Wake::kTimeout);
+    }
+  }
+}
+
+}  // namespace cobnut

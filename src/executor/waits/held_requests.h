@@ -1,0 +1,34 @@
+// The sessions of one loop whose next request waits in their input (wait_reason.h). Owner: the
+// loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "clients/holds.h"
+#include "executor/ready_sessions.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+class HeldRequests {
+ public:
+  HeldRequests(Server& server, ReadySessions& sessions) : server_(server), sessions_(sessions) {}
+
+  void hold(Session& session, Hold reason);
+  void resume();  // all try again, in the order in which they came, and may have to wait again
+  void forget(Session& session);
+
+  // When resume() is due without a message, monotonic ms; INT64_MAX: not at all.
+  int64_t next_wake_ms() const { return held_.empty() ? INT64_MAX : first_end_ms(); }
+
+ private:
+  int64_t first_end_ms() const;
+
+  Server& server_;
+  ReadySessions& sessions_;
+  std::vector<Session*> held_;
+  HoldSet reasons_;  // for which they wait
+};
+
+}  // namespace cobnut

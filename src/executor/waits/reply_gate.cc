@@ -1,0 +1,175 @@
+#include "executor/waits/reply_gate.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "base/log.h"
+
+namespace cobnut {
+namespace {
+
+// ---- the conditions on a position in the stream of changes
+
+// How a condition stands. Of two, the higher one counts.
+struct Standing {
+  enum class Is : uint8_t { kMet, kMetWithoutBackup, kPending, kLost } is = Is::kMet;
+  Bytes error;  // kLost: what the client is told
+};
+
+Standing backups_have(const Server& server, uint64_t position) {
+  switch (server.backups.fate_of(position)) {
+    case BackupState::Fate::kLeaves:
+      break;
+    case BackupState::Fate::kUnbacked:
+      return {Standing::Is::kMetWithoutBackup};
+    case BackupState::Fate::kWaits:
+      return {Standing::Is::kPending};
+    case BackupState::Fate::kInDoubt:
+      return {Standing::Is::kLost, err::kIndeterminate};
+  }
+  return {};
+}
+
+Standing disk_has(const Server& server, uint64_t position) {
+  if (!server.data_log.must_wait(position)) return {};
+  if (server.data_log.failed.load()) return {Standing::Is::kLost, err::kLostReply};
+  return {Standing::Is::kPending};
+}
+
+// Who changes the standing of one of these calls Server::positions_moved() afterwards.
+constexpr Standing (*kPositionConditions[])(const Server&, uint64_t) = {backups_have, disk_has};
+
+Standing standing_of(const Server& server, uint64_t position) {
+  Standing worst;
+  if (position == 0) return worst;
+  for (const auto condition : kPositionConditions) {
+    if (const Standing standing = condition(server, position); standing.is > worst.is)
+      worst = standing;
+  }
+  return worst;
+}
+
+bool has_lapsed(const ClusterState& cluster) {
+  const int64_t now_ms = monotonic_clock_ms();  // before the lease, as set_serving() expects
+  return now_ms >= cluster.serves_until_ms.load() && !cluster.is_down.load();
+}
+
+// `error` replaces all that the client is owed; empty: nothing does.
+void drop_replies(Session& session, Bytes error) {
+  session.output.clear();
+  session.close_after_reply();
+  if (error.empty()) return;
+  session.output.open(nullptr);
+  Reply(session.output, session.client.resp).error(error);
+  session.output.close();
+}
+
+}  // namespace
+
+void need_all_changes(Session& session, const Server& server) {
+  if (!server.backups.replies_wait()) return;
+  const AppendOnlyLog* const log = server.data_log.log;
+  if (log != nullptr) session.reply_needs.add_position(log->appended());
+}
+
+// ---- holding and releasing
+
+bool ReplyGate::judge(Session& session) {
+  if (!waits_for_lease(session) && !waits_for_position(session)) {
+    session.reply_needs = {};
+    return false;
+  }
+  if (!std::exchange(session.output_held, true)) held_.push_back(&session);
+  return true;
+}
+
+bool ReplyGate::waits_for_lease(Session& session) {
+  ReplyNeeds& needs = session.reply_needs;
+  if (!needs.lease) return false;
+  const bool lapsed = has_lapsed(server_.cluster);  // first: a loss is counted before the new lease
+  if (server_.cluster.lease_losses.load() != needs.lease_losses) {
+    log::verbose("cluster",
+                 "client %s is closed without its replies: this node may have lost its slots "
+                 "before they were made",
+                 session.info().address.c_str());
+    drop_replies(session, {});
+  } else if (lapsed) {
+    return true;
+  }
+  needs.lease = false;
+  return false;
+}
+
+bool ReplyGate::waits_for_position(Session& session) {
+  const uint64_t position = session.reply_needs.position;
+  if (standing_of(server_, position).is == Standing::Is::kMet) return false;
+  bell_.arm();
+  const Standing standing = standing_of(server_, position);
+  if (standing.is == Standing::Is::kPending) {
+    // A session that has more to run in this turn stops after that.
+    if (session.state() == Session::State::kIdle) session.await_disk();
+    return true;
+  }
+  if (standing.is == Standing::Is::kLost) drop_replies(session, standing.error);
+  if (standing.is == Standing::Is::kMetWithoutBackup)
+    server_.backups.replies_without_backup.fetch_add(1, std::memory_order_relaxed);
+  return false;
+}
+
+void ReplyGate::look() {
+  if (held_.empty()) return;
+  bell_.arm();
+  for (Session* session : std::exchange(held_, {})) {
+    if (waits_for_lease(*session) ||
+        standing_of(server_, session->reply_needs.position).is == Standing::Is::kPending) {
+      held_.push_back(session);
+      continue;
+    }
+    session->output_held = false;
+    if (session->state() == Session::State::kAwaitsDisk) session->disk_caught_up();
+    // ready() comes first, since flush() closes a session whose peer is gone unless it has
+    // something to run. That runs later, and its replies have to wait again.
+    sessions_.ready(*session);
+    check_turn({&session, 1});  // it may have run commands earlier in this turn
+    flusher_.flush(*session);
+  }
+}
+
+void ReplyGate::forget(Session& session) {
+  if (std::exchange(session.output_held, false)) std::erase(held_, &session);
+}
+
+// ---- the lease
+
+void ReplyGate::begin_turn(int64_t now_ms) {
+  const ClusterState& cluster = server_.cluster;
+  lease_losses_ = cluster.lease_losses.load();
+  lease_until_ms_ = cluster.serves_until_ms.load();
+  if (now_ms < lease_until_ms_) [[likely]]
+    return;
+  server_.holds.begin(Hold::kLeaseLapsed);
+  lease_until_ms_ = cluster.serves_until_ms.load();
+  if (now_ms < lease_until_ms_) return server_.holds.end(Hold::kLeaseLapsed);  // just renewed
+  lease_until_ms_ = INT64_MAX;
+}
+
+void ReplyGate::renew_turn() {
+  if (lease_until_ms_ == INT64_MAX) begin_turn(monotonic_clock_ms());
+}
+
+void ReplyGate::check_turn(std::span<Session* const> sessions) {
+  if (lease_until_ms_ == INT64_MAX || sessions.empty() || monotonic_clock_ms() < lease_until_ms_)
+      [[likely]]
+    return;
+  for (Session* session : sessions) {
+    if (!session->output.empty()) session->reply_needs.add_lease(lease_losses_);
+  }
+}
+
+void ReplyGate::check(Session& session, uint32_t lease_losses) {
+  if (has_lapsed(server_.cluster) || server_.cluster.lease_losses.load() != lease_losses)
+    session.reply_needs.add_lease(lease_losses);
+}
+
+}  // namespace cobnut

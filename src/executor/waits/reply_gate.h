@@ -1,0 +1,65 @@
+// Whether the replies of a session may leave. They stay in its output until all of these hold:
+//
+//   the lease     This master's lease held after the commands ran (I24). The process may have been
+//                 stopped at any instruction, and a replica may have taken over meanwhile. So the
+//                 loop reads the lease when its turn begins, and again before the replies leave.
+//   the backups   They have the changes that the replies show (I28).
+//   the disk      It has these changes too, with appendfsync always.
+//
+// A condition can also be lost for good. Then nobody knows whether the client's writes last: its
+// replies are dropped, and it is disconnected.
+//
+// Session::reply_needs says what a session's replies depend on. Owner: the loop's thread; any
+// thread may call positions_moved().
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "executor/ready_sessions.h"
+#include "executor/waits/doorbell.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+class ReplyGate {
+ public:
+  ReplyGate(Server& server, LoopPort& port, ReadySessions& sessions, Flusher& flusher)
+      : server_(server), sessions_(sessions), flusher_(flusher), bell_(port, [this] { look(); }) {}
+
+  // Whether the session's output has to stay here for now. The gate flushes the session when that
+  // has ended. One that waits for the backups or the disk runs no further command until then.
+  bool holds(Session& session) { return session.reply_needs.any && judge(session); }
+  void look();  // a condition may be met or lost now
+  void positions_moved() { bell_.ring(); }
+  void forget(Session& session);
+
+  // -- the lease, in cluster mode
+  // If the lease has run out, commands with keys wait from here on.
+  void begin_turn(int64_t now_ms);
+  // The replies of these sessions need a new lease, if it has run out since begin_turn().
+  void check_turn(std::span<Session* const> sessions);
+  // The same for a command that ran elsewhere. `lease_losses`: as they were before it ran.
+  void check(Session& session, uint32_t lease_losses);
+  // Commands that have waited for a new lease are about to run in this turn.
+  void renew_turn();
+
+ private:
+  bool judge(Session& session);
+  bool waits_for_lease(Session& session);
+  bool waits_for_position(Session& session);
+
+  Server& server_;
+  ReadySessions& sessions_;
+  Flusher& flusher_;
+  Doorbell bell_;
+  std::vector<Session*> held_;
+  int64_t lease_until_ms_ = INT64_MAX;  // under which this turn runs; INT64_MAX: none to check
+  uint32_t lease_losses_ = 0;           // when the turn began
+};
+
+// A reply or a push shows changes of any shard, so it waits for all that were made until now.
+void need_all_changes(Session& session, const Server& server);
+
+}  // namespace cobnut
