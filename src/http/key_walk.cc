@@ -3,14 +3,11 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "command/arguments.h"
 #include "executor/held_shards.h"
 
 namespace cobnut::http {
 namespace {
 
-constexpr int64_t kSliceUs = 50;
-constexpr size_t kKeysPerStep = 16;
 // Some slices follow each other, because waking the thread costs as much as a part of a slice.
 constexpr int64_t kBurstUs = 200;
 // The rest after a burst is so many times as long as the burst: 0.8 % of a core, and the waking.
@@ -26,8 +23,7 @@ void KeyWalk::start() {
   state_ = State::kRuns;
   found_ = {};
   shard_ = 0;
-  db_ = 0;
-  cursor_ = 0;
+  walk_.reset();
   keys_at_start_ = 0;
   for (const Shard* shard : server_.shards) keys_at_start_ += shard->keyspace.stats().keys.get();
 }
@@ -51,10 +47,7 @@ bool KeyWalk::slice() {
   {
     const HeldShards held(server_, server_.shards.all().subspan(shard_, 1), nullptr);
     if (!held.entered()) return false;
-    const int64_t end_us = monotonic_clock_us() + kSliceUs;
-    do {
-      has_more = step(server_.shards[shard_]->keyspace);
-    } while (has_more && monotonic_clock_us() < end_us);
+    has_more = read_slice(server_.shards[shard_]->keyspace);
   }
   for (const Seen& key : seen_) {
     if (key.bytes > 0)
@@ -62,25 +55,28 @@ bool KeyWalk::slice() {
   }
   seen_.clear();
   names_.clear();
+  if (!has_more) walk_.reset();
   if (!has_more && ++shard_ == server_.shards.size()) state_ = State::kDone;
   return state_ == State::kRuns;
 }
 
 // False: the shard has no more keys. The keys are copied, because peek() may remove one.
-bool KeyWalk::step(Keyspace& keyspace) {
-  const size_t first = seen_.size();
-  cursor_ = keyspace.scan(db_, cursor_, kKeysPerStep, [&](Bytes key, const Entry& entry) {
-    seen_.push_back({names_.size(), key.size(), db_, type_name(entry.type())});
+bool KeyWalk::read_slice(Keyspace& keyspace) {
+  const auto note = [&](int db, Bytes key, const Entry& entry) {
+    seen_.push_back({names_.size(), key.size(), db, type_name(entry.type())});
     names_ += key;
-  });
-  for (size_t i = first; i < seen_.size(); i++) {
-    const Found found = keyspace.peek(db_, Key(Bytes(names_).substr(seen_[i].at, seen_[i].size)));
-    if (found) seen_[i].bytes = keyspace.memory_of(db_, found);
-  }
-  if (cursor_ != scan_cursor_at(keyspace.first_slot() + keyspace.slot_count())) return true;
-  cursor_ = 0;  // a scan goes from there to the first slot of its shard
-  db_ = (db_ + 1) % keyspace.databases();
-  return db_ != 0;
+  };
+  size_t weighed = 0;
+  const auto weigh = [&] {
+    for (; weighed < seen_.size(); weighed++) {
+      Seen& key = seen_[weighed];
+      const Found found = keyspace.peek(key.db, Key(Bytes(names_).substr(key.at, key.size)));
+      if (found) key.bytes = keyspace.memory_of(key.db, found);
+    }
+    return true;
+  };
+  if (!walk_) walk_.emplace(keyspace);
+  return walk_->slice(keyspace, note, weigh);
 }
 
 }  // namespace cobnut::http

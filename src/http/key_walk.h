@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "http/key_sizes.h"
+#include "keyspace/sliced_walk.h"
 #include "process/server.h"
 
 namespace cobnut::http {
@@ -38,7 +40,7 @@ class KeyWalk {
   };
 
   bool slice();
-  bool step(Keyspace& keyspace);
+  bool read_slice(Keyspace& keyspace);
 
   Server& server_;
   State state_ = State::kNone;
@@ -48,8 +50,7 @@ class KeyWalk {
 
   // Where it goes on.
   size_t shard_ = 0;
-  int db_ = 0;
-  uint64_t cursor_ = 0;
+  std::optional<SlicedWalk> walk_;  // of that shard, once it was entered
 
   // The keys of a slice. They are counted after the shard is left.
   std::string names_;

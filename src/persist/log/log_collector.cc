@@ -9,15 +9,12 @@
 #include "base/log.h"
 #include "command/effects.h"
 #include "executor/held_shards.h"
-#include "keyspace/scan.h"
 #include "persist/dump/dump_file.h"
 #include "persist/log/cycle_pace.h"
 
 namespace cobnut::data_log {
 namespace {
 
-constexpr int64_t kSliceUs = 50;                // that a shard is held
-constexpr size_t kKeysAtOnce = 16;              // between two looks at the clock
 constexpr size_t kRecordsBytesMax = 256 << 10;  // in one frame, unless one key has more
 constexpr uint64_t kWaitingMost = 8 << 20;      // bytes that wait to be written: then it rests
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
@@ -124,8 +121,7 @@ void LogCollector::cancel() {
 }
 
 void LogCollector::swap_databases(int a, int b) {
-  for (std::vector<Place>& databases : places_)
-    std::swap(databases[static_cast<size_t>(a)], databases[static_cast<size_t>(b)]);
+  for (SlicedWalk& walk : walks_) walk.swap_databases(a, b);
 }
 
 // ---- the thread
@@ -201,12 +197,8 @@ bool LogCollector::copy_all(Pace& pace) {
 // All shards at once, so that a SWAPDB finds all of them begun, or none.
 void LogCollector::begin_walk() {
   run_with_all_shards(server_, [this] {
-    places_.resize(server_.shards.size());
-    for (size_t i = 0; i < places_.size(); i++) {
-      const Keyspace& keyspace = server_.shards[i]->keyspace;
-      places_[i].assign(static_cast<size_t>(keyspace.databases()),
-                        {scan_cursor_at(keyspace.first_slot()), false});
-    }
+    walks_.clear();
+    for (const Shard* shard : server_.shards) walks_.emplace_back(shard->keyspace);
   }).wait();
 }
 
@@ -236,30 +228,19 @@ void LogCollector::append(size_t shard, Bytes records) {
 // False: all of the shard is copied. REQUIRES: it is held.
 bool LogCollector::copy_slice(size_t index) {
   Keyspace& keyspace = server_.shards[index]->keyspace;
-  const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
-  const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
   const Moment now{.clock_ms = keyspace.clock_ms(), .unix_ms = keyspace.now_ms()};
   keyspace.set_time({.clock_ms = now.clock_ms, .unix_ms = 0});  // nothing is due: G4
   records_.clear();
-  bool more = false;
-  for (size_t i = 0; i < places_[index].size() && !more; i++) {
-    const int db = static_cast<int>(i);
-    Place& place = places_[index][i];
-    place.done |= keyspace.size(db) == 0;
-    std::string value;
-    const auto copy = [&](Bytes key, const Entry& entry) {
-      append_record(records_, record_of_value(keyspace, now.unix_ms, db, key, entry, &value));
-      if (!entry.stays()) return;
-      const Bytes stick[] = {"STICK", key};
-      append_record(records_,
-                    {.flags = Record::kJoined, .db = static_cast<uint16_t>(db), .words = stick});
-    };
-    while (!place.done && !more) {
-      place.cursor = keyspace.scan(db, place.cursor, kKeysAtOnce, copy);
-      place.done = place.cursor == end;
-      more = monotonic_clock_us() >= deadline_us || records_.size() >= kRecordsBytesMax;
-    }
-  }
+  std::string value;
+  const auto copy = [&](int db, Bytes key, const Entry& entry) {
+    append_record(records_, record_of_value(keyspace, now.unix_ms, db, key, entry, &value));
+    if (!entry.stays()) return;
+    const Bytes stick[] = {"STICK", key};
+    append_record(records_,
+                  {.flags = Record::kJoined, .db = static_cast<uint16_t>(db), .words = stick});
+  };
+  const bool more =
+      walks_[index].slice(keyspace, copy, [this] { return records_.size() < kRecordsBytesMax; });
   keyspace.set_time(now);
   append(index, records_);
   if (records_.capacity() > 2 * kRecordsBytesMax) std::string().swap(records_);  // a large value

@@ -25,6 +25,7 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "keyspace/sliced_walk.h"
 #include "persist/change_feed.h"
 #include "persist/log/log_stream.h"
 #include "persist/log/log_writer.h"
@@ -50,10 +51,6 @@ class LogCollector {
   void swap_databases(int a, int b);
 
  private:
-  struct Place {  // of the walk, in one database of one shard
-    uint64_t cursor = 0;
-    bool done = true;
-  };
   class Pace;
 
   void run();
@@ -71,7 +68,7 @@ class LogCollector {
   LogStream& stream_;
   LogWriter& writer_;
   // By shard, then by database. Owner: the thread that holds the shard.
-  std::vector<std::vector<Place>> places_;
+  std::vector<SlicedWalk> walks_;
 
   // These two are set under the mutex, so that the thread does not miss them as it begins to wait.
   std::atomic<bool> cancelled_{false};
