@@ -12,6 +12,7 @@
 #include "loop/sockets.h"
 #include "loop/tls.h"
 #include "rdb/origin.h"
+#include "resp/request_encoder.h"
 
 namespace cobnut::replication {
 namespace {
@@ -26,13 +27,6 @@ constexpr int64_t kOutageMs = 2000;
 constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
 // A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
 constexpr uint64_t kSnapshotShare = 2;
-
-std::string request_text(std::span<const Bytes> words) {
-  std::string text = "*" + std::to_string(words.size()) + "\r\n";
-  for (const Bytes word : words)
-    text.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
-  return text;
-}
 
 }  // namespace
 
@@ -211,7 +205,7 @@ void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeast
 // ---- the handshake
 
 void MasterLink::send(std::initializer_list<Bytes> words) {
-  socket_->send(request_text({words.begin(), words.size()}));
+  socket_->send(encode_request({words.begin(), words.size()}));
 }
 
 // Sends this request, or the next one that is needed.
@@ -455,7 +449,7 @@ void MasterLink::send_ack(int64_t offset) {
   if (!reported_.node.empty()) words.insert(words.end(), {"NODE", reported_.node});
   if (reported_.kept >= 0) words.insert(words.end(), {"KEPT", kept});
   if (!reported_.token.empty()) words.insert(words.end(), {"TOKEN", reported_.token});
-  socket_->send(request_text(words));
+  socket_->send(encode_request(words));
 }
 
 void MasterLink::begin_reports() {

@@ -13,6 +13,7 @@
 #include "executor/replay.h"
 #include "resp/output.h"
 #include "resp/parser.h"
+#include "resp/request_encoder.h"
 #include "script/script_running.h"
 
 namespace cobnut {
@@ -33,10 +34,7 @@ std::string sorted_reply(const std::string& reply) {
     return reply;
   std::vector<Bytes> elements(parser.words().begin(), parser.words().end());
   std::ranges::sort(elements);
-  std::string sorted = "*" + std::to_string(elements.size()) + "\r\n";
-  for (const Bytes element : elements)
-    sorted.append("$" + std::to_string(element.size()) + "\r\n").append(element).append("\r\n");
-  return sorted;
+  return encode_request(elements);  // an array of bulk strings, as it was
 }
 
 class ReplayHost final : public ScriptHost {

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "loop/sockets.h"
+#include "resp/request_encoder.h"
 
 namespace cobnut {
 namespace {
@@ -104,11 +105,7 @@ bool MigrateLink::await(int16_t events) {
   return false;
 }
 
-void MigrateLink::add(std::span<const Bytes> words) {
-  out_.append("*").append(std::to_string(words.size())).append("\r\n");
-  for (const Bytes word : words)
-    out_.append("$").append(std::to_string(word.size())).append("\r\n").append(word).append("\r\n");
-}
+void MigrateLink::add(std::span<const Bytes> words) { append_request(out_, words); }
 
 bool MigrateLink::flush() {
   const std::string bytes = std::exchange(out_, {});

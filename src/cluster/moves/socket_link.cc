@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "loop/tls.h"
+#include "resp/request_encoder.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -47,11 +48,7 @@ void SocketLink::end(const std::string& why) {
 
 // ---- sending
 
-void SocketLink::send(std::span<const std::string> words) {
-  out_ += "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words)
-    out_.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
-}
+void SocketLink::send(std::span<const std::string> words) { append_request(out_, words); }
 
 void SocketLink::flush() {
   while (socket_ != nullptr && unsent() > 0 && !socket_->is_backed_up()) {
