@@ -16,8 +16,7 @@
 //   3. After an error the whole value, since nobody knows how far the command came.
 //   4. What CommandSpec::record writes: SET EX as SET PXAT.
 //   5. A command that names one key, and changed only that: its own words. The same for one that
-//   has
-//      flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
+//      has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
 //   6. All others: the whole value of each changed key.
 //
 // What holds for every record: replayed at now_ms() on the same value, it gives the same value,

@@ -2,16 +2,13 @@
 // (log/log_stream.h), from which the data log and the thread of replication read.
 //
 //   F1  It listens while the stream has a reader. So the log and the replicas can each be on
-//   without
-//       the other, and nothing is recorded while both are off.
+//       without the other, and nothing is recorded while both are off.
 //   F2  Readers come and go while all shards are held. So a reader gets every change from one
-//   moment
-//       on, and what is in memory at that moment is all that happened before.
+//       moment on, and what is in memory at that moment is all that happened before.
 //   F3  It never waits for a reader. If one is too far behind, commands that write pause
 //       (clients/holds.h) until it has caught up.
 //   F4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
-//   counts
-//       as a copy, because nothing has changed.
+//       counts as a copy, because nothing has changed.
 //
 // Any thread, except where it says otherwise.
 #pragma once

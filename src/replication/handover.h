@@ -2,8 +2,7 @@
 // meanwhile, so no write is lost.
 //
 //   kWaits      for a replica that has all changes. Nothing is sent to replicas but changes, so
-//   that
-//               the offsets can become equal
+//               that the offsets can become equal
 //   kHandsOver  this server follows that replica, which takes over as it is asked to. If it can't,
 //               this server is the master again
 //
