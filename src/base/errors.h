@@ -52,9 +52,6 @@ constexpr Bytes kMonitorInMulti = "ERR MONITOR isn't allowed for DENY BLOCKING c
 constexpr Bytes kExecWithoutMulti = "ERR EXEC without MULTI";
 constexpr Bytes kDiscardWithoutMulti = "ERR DISCARD without MULTI";
 constexpr Bytes kExecAbort = "EXECABORT Transaction discarded because of previous errors.";
-constexpr Bytes kExecOutOfMemory =
-    "EXECABORT Transaction discarded because of: OOM command not allowed when used memory > "
-    "'maxmemory'.";
 
 // hashes
 constexpr Bytes kHashNotInteger = "ERR hash value is not an integer";

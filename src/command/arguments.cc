@@ -112,23 +112,4 @@ void reply_help(Context& cx, std::span<const Bytes> lines) {
   cx.reply.simple("    Prints this help.");
 }
 
-Bytes type_name(Type type) {
-  switch (type) {
-    case Type::kString:
-      return "string";
-    case Type::kList:
-      return "list";
-    case Type::kSet:
-      return "set";
-    case Type::kZset:
-      return "zset";
-    case Type::kHash:
-      return "hash";
-    case Type::kStream:
-      return "stream";
-  }
-  ASSERT_EQ(static_cast<int>(type), -1);
-  return {};
-}
-
 }  // namespace cobnut

@@ -38,8 +38,6 @@ void reply_wrong_arity(Context& cx);
 // The reply of "OBJECT HELP" and the like: the container's name, then `lines`, then HELP itself.
 void reply_help(Context& cx, std::span<const Bytes> lines);
 
-Bytes type_name(Type type);  // TYPE, SCAN TYPE
-
 // False: the key holds another type, WRONGTYPE is replied. An absent key is fine.
 inline bool type_or_absent(Context& cx, Found found, Type type) {
   if (!found || found->type() == type) return true;

@@ -90,6 +90,8 @@ enum CommandFlag : uint32_t {
   // Implies kAtHome.
   kRests = 1u << 28,
   kWhileSubscribed = 1u << 29,  // a RESP2 client that has subscribed to something may still use it
+  // Redis and Valkey lack this write, so the replication stream hides it from them (converter.h).
+  kNotInRedis = 1u << 30,
 };
 
 // How a command finds its shards.

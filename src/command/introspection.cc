@@ -38,6 +38,11 @@ constexpr std::string_view kCategories[] = {
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
 };
+static_assert(std::ranges::all_of(kTypeRows,
+                                  [](const TypeRow& row) {
+                                    return std::ranges::count(kCategories, row.acl_category) == 1;
+                                  }),
+              "each Type needs its ACL category");
 
 // The row's own categories, by name.
 bool row_names(const CommandSpec& spec, std::string_view category) {

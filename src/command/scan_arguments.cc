@@ -34,10 +34,8 @@ uint64_t scan_count(std::span<const Bytes> words) {
 namespace {
 
 bool is_type_name(Bytes name) {
-  constexpr Type kTypes[] = {Type::kString, Type::kList, Type::kSet,
-                             Type::kZset,   Type::kHash, Type::kStream};
-  return std::ranges::any_of(kTypes,
-                             [&](Type type) { return equal_ignore_case(name, type_name(type)); });
+  return std::ranges::any_of(kTypeRows,
+                             [&](const TypeRow& row) { return equal_ignore_case(name, row.name); });
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // What every family's table must satisfy, checked when it is compiled.
 #pragma once
 
+#include <algorithm>
+#include <iterator>
 #include <span>
 
 #include "command/command.h"
@@ -14,12 +16,22 @@ constexpr bool lower_case(std::string_view name) {
   return !name.empty();
 }
 
+// The groups in which Redis 7.2 has commands that write.
+constexpr bool redis_writes_in(std::string_view group) {
+  constexpr std::string_view kGroups[] = {"bitmap",      "generic",    "geo",       "hash",
+                                          "hyperloglog", "list",       "scripting", "server",
+                                          "set",         "sorted-set", "stream",    "string"};
+  return std::ranges::find(kGroups, group) != std::end(kGroups);
+}
+
 // Documented, routed as its keys say, and with flags that do not contradict each other.
 constexpr bool well_formed(const CommandSpec& spec) {
   if (!lower_case(spec.name) || spec.arity == 0) return false;
   if (spec.since.empty() || spec.complexity.empty() || spec.summary.empty() || spec.group.empty())
     return false;
   if ((spec.flags & kWrite) && (spec.flags & kReadonly)) return false;
+  if ((spec.flags & kWrite) && !(spec.flags & kNotInRedis) && !redis_writes_in(spec.group))
+    return false;
   if (spec.run == nullptr && spec.subcommands.empty()) return false;
   const bool has_keys = spec.keys.first != 0;
   if (has_keys != (!spec.key_flags.empty() || !spec.key_uses.empty())) return false;

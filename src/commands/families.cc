@@ -1,74 +1,99 @@
 #include "commands/families.h"
 
+#include <algorithm>
 #include <array>
+#include <iterator>
+
+#include "keyspace/value_types.h"
 
 namespace cobnut {
+namespace {
+
+struct CommandFamily {
+  const std::span<const CommandSpec>* rows;
+  Type type = Type::kEnd;  // of the values that its commands use; kEnd: any, or none
+};
+
+constexpr CommandFamily kFamilies[] = {
+    // A line a family, so that a new one is one added line.
+    // clang-format off
+    {&kHashCommands, Type::kHash},
+    {&kHashSetCommands, Type::kHash},
+    {&kHashExpiryCommands, Type::kHash},
+    {&kHashGetexCommands, Type::kHash},
+    {&kStringCommands, Type::kString},
+    {&kStringSetCommands, Type::kString},
+    {&kCounterCommands, Type::kString},
+    {&kSetCommands, Type::kSet},
+    {&kSetRandomCommands, Type::kSet},
+    {&kSetAlgebraCommands, Type::kSet},
+    {&kSetExpiryCommands, Type::kSet},
+    {&kStreamCommands, Type::kStream},
+    {&kStreamReadCommands, Type::kStream},
+    {&kStreamGroupCommands, Type::kStream},
+    {&kStreamClaimCommands, Type::kStream},
+    {&kStreamInfoCommands, Type::kStream},
+    {&kBitmapCommands, Type::kString},
+    {&kBitfieldCommands, Type::kString},
+    {&kHyperLogLogCommands, Type::kString},
+    {&kHyperLogLogDebugCommands, Type::kString},
+    {&kListBlockingCommands, Type::kList},
+    {&kListCommands, Type::kList},
+    {&kListEditCommands, Type::kList},
+    {&kListMoveCommands, Type::kList},
+    {&kZsetBlockingCommands, Type::kZset},
+    {&kZsetCommands, Type::kZset},
+    {&kZsetRangeCommands, Type::kZset},
+    {&kZsetPopCommands, Type::kZset},
+    {&kZsetAlgebraCommands, Type::kZset},
+    {&kZsetExpiryCommands, Type::kZset},
+    {&kGeoCommands, Type::kZset},
+    {&kGeoSearchCommands, Type::kZset},
+    {&kKeyCommands},
+    {&kBlessCommands},
+    {&kDumpCommands},
+    {&kMigrateCommands},
+    {&kSortCommands},
+    {&kExpireCommands},
+    {&kScanCommands},
+    {&kDatabaseCommands},
+    {&kConnectionCommands},
+    {&kClientCommands},
+    {&kIntrospectionCommands},
+    {&kServerCommands},
+    {&kReplicationCommands},
+    {&kClusterCommands},
+    {&kAclCommands},
+    {&kSmallCommands},
+    {&kCommandLogCommands},
+    {&kLatencyCommands},
+    {&kMonitorCommands},
+    {&kPubsubCommands},
+    {&kSaveCommands},
+    {&kScriptCommands},
+    {&kFunctionCommands},
+    {&kTransactionCommands},
+    {&kMemoryCommands},
+    {&kDebugCommands},
+    // clang-format on
+};
+static_assert(std::ranges::all_of(kTypeRows,
+                                  [](const TypeRow& row) {
+                                    return std::ranges::count(kFamilies, row.type,
+                                                              &CommandFamily::type) > 0;
+                                  }),
+              "each Type needs commands");
+
+}  // namespace
 
 std::span<const std::span<const CommandSpec>> command_families() {
-  static const std::array kFamilies = {
-      // A line a family, so that a new one is one added line.
-      // clang-format off
-      kHashCommands,
-      kHashSetCommands,
-      kHashExpiryCommands,
-      kHashGetexCommands,
-      kStringCommands,
-      kStringSetCommands,
-      kCounterCommands,
-      kSetCommands,
-      kSetRandomCommands,
-      kSetAlgebraCommands,
-      kSetExpiryCommands,
-      kStreamCommands,
-      kStreamReadCommands,
-      kStreamGroupCommands,
-      kStreamClaimCommands,
-      kStreamInfoCommands,
-      kBitmapCommands,
-      kBitfieldCommands,
-      kHyperLogLogCommands,
-      kHyperLogLogDebugCommands,
-      kListBlockingCommands,
-      kListCommands,
-      kListEditCommands,
-      kListMoveCommands,
-      kZsetBlockingCommands,
-      kZsetCommands,
-      kZsetRangeCommands,
-      kZsetPopCommands,
-      kZsetAlgebraCommands,
-      kZsetExpiryCommands,
-      kGeoCommands,
-      kGeoSearchCommands,
-      kKeyCommands,
-      kBlessCommands,
-      kDumpCommands,
-      kMigrateCommands,
-      kSortCommands,
-      kExpireCommands,
-      kScanCommands,
-      kDatabaseCommands,
-      kConnectionCommands,
-      kClientCommands,
-      kIntrospectionCommands,
-      kServerCommands,
-      kReplicationCommands,
-      kClusterCommands,
-      kAclCommands,
-      kSmallCommands,
-      kCommandLogCommands,
-      kLatencyCommands,
-      kMonitorCommands,
-      kPubsubCommands,
-      kSaveCommands,
-      kScriptCommands,
-      kFunctionCommands,
-      kTransactionCommands,
-      kMemoryCommands,
-      kDebugCommands,
-      // clang-format on
-  };
-  return kFamilies;
+  static const auto all = [] {
+    std::array<std::span<const CommandSpec>, std::size(kFamilies)> rows;
+    std::ranges::transform(kFamilies, rows.begin(),
+                           [](const CommandFamily& family) { return *family.rows; });
+    return rows;
+  }();
+  return all;
 }
 
 }  // namespace cobnut

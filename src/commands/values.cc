@@ -34,10 +34,7 @@ Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes wo
 bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }
 
 Bytes encoding_name(const Entry& entry) {
-  const Encoding encoding = entry.type() == Type::kList ? list_encoding(entry) : entry.encoding();
-  constexpr Bytes kNames[] = {"int",    "embstr",    "raw",      "listpack", "hashtable",
-                              "intset", "quicklist", "skiplist", "stream"};
-  return kNames[static_cast<size_t>(encoding)];
+  return encoding_name(entry.type() == Type::kList ? list_encoding(entry) : entry.encoding());
 }
 
 }  // namespace cobnut

@@ -20,24 +20,10 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "keyspace/value_types.h"
 #include "memory/pool.h"
 
 namespace cobnut {
-
-enum class Type : uint8_t { kString, kList, kSet, kZset, kHash, kStream };
-// The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND
-// makes a short string `raw` on Redis. Only a large list knows its own (types/list/list.h).
-enum class Encoding : uint8_t {
-  kInt,
-  kEmbstr,
-  kRaw,
-  kListpack,
-  kHashtable,
-  kIntset,
-  kQuicklist,
-  kSkiplist,
-  kStream,
-};
 
 class Collection;
 

@@ -217,10 +217,7 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   if (recorder_ != nullptr) note = [&](Bytes member) { members.emplace_back(member); };
   const size_t reaped = collection->reap(now_ms_, kReapedAtOnce, note);
   if (reaped == 0) return true;
-  const Type type = found->type();
-  const Event event = type == Type::kHash   ? Event::kHexpired
-                      : type == Type::kZset ? Event::kZexpired
-                                            : Event::kSexpired;
+  const Event event = row_of(found->type()).members_expired;
   stats_.dirty.add(1);
   if (heard_)
     tell({Mutation::Kind::kPut, event, static_cast<uint16_t>(t.db()), key, false, members});

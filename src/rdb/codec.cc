@@ -1,6 +1,7 @@
 #include "rdb/codec.h"
 
 #include <cstring>
+#include <iterator>
 
 #include "base/assert.h"
 #include "keyspace/collection.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr const Codec* kCodecs[] =  // by Type
     {&kStringCodec, &kListCodec, &kSetCodec, &kZsetCodec, &kHashCodec, &kStreamCodec};
+static_assert(std::size(kCodecs) == kTypeCount, "each Type needs a codec");
 
 const Codec* codec_that_reads(uint8_t type) {
   if (type >= kTypesEnd) return nullptr;

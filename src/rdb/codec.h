@@ -39,15 +39,16 @@ class Loaded {
   bool empty = false;
 };
 
+// The functions are references, so that a codec without one of them does not compile.
 struct Codec {
   Type type;
   uint64_t reads;  // a bit for each ValueType
   // Writes the value type and the value. False: all members are due, nothing is there.
-  bool (*save)(Writer& out, const Entry& entry, int64_t now_ms);
+  bool (&save)(Writer& out, const Entry& entry, int64_t now_ms);
   // Mixes in the value as Redis's DEBUG DIGEST does.
-  void (*digest)(Digest& digest, const Entry& entry, int64_t now_ms);
+  void (&digest)(Digest& digest, const Entry& entry, int64_t now_ms);
   // Reads what follows the value type. False: malformed, or an empty collection.
-  bool (*load)(Reader& in, ValueType type, const Options& options, Loaded& loaded);
+  bool (&load)(Reader& in, ValueType type, const Options& options, Loaded& loaded);
 };
 
 // The codecs, each in X_codec.cc.

@@ -12,14 +12,8 @@ std::string big_endian(uint32_t number) {
   return {reinterpret_cast<const char*>(&swapped), sizeof(swapped)};
 }
 
-// Redis's numbers of types.
-uint32_t type_number(Type type) {
-  constexpr uint32_t kStreamNumber = 6;
-  return type == Type::kStream ? kStreamNumber : static_cast<uint32_t>(type);
-}
-
 void mix_value(Digest& digest, const Entry& entry, int64_t now_ms) {
-  digest.mix(big_endian(type_number(entry.type())));
+  digest.mix(big_endian(row_of(entry.type()).digest_number));
   codec_of(entry.type()).digest(digest, entry, now_ms);
   if (entry.has_expiry()) digest.add("!!expire!!");
 }

@@ -9,40 +9,27 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "command/table.h"
+#include "process/group_records.h"
 #include "rdb/crc64.h"
 #include "rdb/format.h"
 #include "rdb/member_deadlines.h"
+#include "resp/request_encoder.h"
 
 namespace cobnut::replication {
 namespace {
 
-enum class Known : uint8_t {
-  kByAll,
-  kByNewer,   // those that have deadlines of fields
-  kByCobnut,  // alone
-};
-
-Known who_knows(Bytes command) {
-  constexpr size_t kLengths = 1 << 5 | 1 << 8 | 1 << 10 | 1 << 11;  // of the names below
-  if (command.size() > 11 || (kLengths >> command.size() & 1) == 0) return Known::kByAll;
-  constexpr Bytes kOurs[] = {"stick",      "bless",      "spersist",   "zpersist",
-                             "spexpireat", "zpexpireat", "grouprecord"};
-  const auto is = [command](Bytes name) { return equal_ignore_case(command, name); };
-  if (std::ranges::any_of(kOurs, is)) return Known::kByCobnut;
-  return Converter::is_field_ttl_command(command) ? Known::kByNewer : Known::kByAll;
+// A group record has no row, since no client may send it.
+bool is_unknown_to_redis(Bytes command) {
+  if (equal_ignore_case(command, GroupRecords::kCommand)) return true;
+  const CommandSpec* const row = command_table().find_by_either_name(command);
+  return row != nullptr && (row->flags & kNotInRedis) != 0;
 }
 
 // Whether it does the same in every database: FLUSHALL, SWAPDB, FUNCTION.
 bool ignores_database(const Record& record) {
   return record.kind == Record::Kind::kWords && record.key_word == 0 &&
          !equal_ignore_case(record.words[0], "flushdb");
-}
-
-std::string in_resp(std::span<const Bytes> words) {
-  std::string text = "*" + std::to_string(words.size()) + "\r\n";
-  for (const Bytes word : words)
-    text.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
-  return text;
 }
 
 // The words of a command that are scores, or bounds of scores.
@@ -135,14 +122,14 @@ void Converter::convert(const Record& record, bool more) {
 }
 
 void Converter::write_words(std::span<const Bytes> words) {
-  const Known known = who_knows(words[0]);
-  if (known == Known::kByAll) {
+  const bool is_field_ttl = is_field_ttl_command(words[0]);
+  if (!is_field_ttl && !is_unknown_to_redis(words[0])) {
     const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
     return is_of_zset ? write_with_scores(words) : command(words);
   }
-  if (known == Known::kByNewer && know_field_deadlines_) return command(words);
-  if (known == Known::kByNewer) leave_room(words[0]);
-  command({"ECHO", std::string(kHiddenMark) + in_resp(words)});
+  if (is_field_ttl && know_field_deadlines_) return command(words);
+  if (is_field_ttl) leave_room(words[0]);
+  command({"ECHO", std::string(kHiddenMark) + encode_request(words)});
 }
 
 void Converter::write_with_scores(std::span<const Bytes> words) {

@@ -35,6 +35,8 @@ std::string shown(Bytes stream) {
 }
 
 struct Conversion {
+  Conversion() { testing::use_commands_of_converter(); }
+
   std::string records;
   KeptBytes kept;
   Converter converter{kept};

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "command/table.h"
 #include "replication/byte_sink.h"
 
 namespace cobnut::replication::testing {
@@ -45,6 +46,18 @@ inline std::vector<std::string> take_command(Bytes* bytes) {
 inline void for_each_command(Bytes bytes,
                              const std::function<void(const std::vector<std::string>&)>& visit) {
   while (!bytes.empty()) visit(take_command(&bytes));
+}
+
+// The converter asks the command table which commands Redis lacks.
+inline void use_commands_of_converter() {
+  static constexpr CommandSpec kRows[] = {
+      {.name = "bless", .flags = kNotInRedis},     {.name = "hset"},
+      {.name = "spersist", .flags = kNotInRedis},  {.name = "spexpireat", .flags = kNotInRedis},
+      {.name = "stick", .flags = kNotInRedis},     {.name = "zpersist", .flags = kNotInRedis},
+      {.name = "zpexpireat", .flags = kNotInRedis}};
+  static const std::span<const CommandSpec> families[] = {kRows};
+  static const CommandTable table{families};
+  set_command_table(&table);
 }
 
 }  // namespace cobnut::replication::testing

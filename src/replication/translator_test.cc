@@ -22,6 +22,7 @@ std::vector<std::string> commands_with_ends(Bytes stream) {
 }
 
 std::string stream_of_changes(const Renames& renames) {
+  testing::use_commands_of_converter();
   std::string records;
   const auto add = [&](std::initializer_list<Bytes> words, uint8_t flags = 0) {
     append_record(records, {.flags = flags, .key_word = 1, .words = {words.begin(), words.size()}});

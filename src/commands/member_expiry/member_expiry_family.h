@@ -139,6 +139,12 @@ constexpr CommandSpec members_ttl_row() {
   return row;
 }
 
+// Redis and Valkey give a TTL only to the fields of a hash.
+template <typename Family>
+constexpr uint32_t member_write_flags() {
+  return Family::kType == Type::kHash ? kWrite : kWrite | kNotInRedis;
+}
+
 template <typename Family, Text kName, Text kUnit, int64_t scale, bool relative>
 constexpr CommandSpec expire_members_row() {
   constexpr Text kCondition = " [condition{NX | XX | GT | LT}] ";
@@ -155,7 +161,7 @@ constexpr CommandSpec expire_members_row() {
     const typename Family::Members members(cx, key, found);
     record_members(cx, key, members, named_members(args, 1), member_commands<Family>(), false);
   };
-  row.flags = kWrite | kDenyOom | kFast;
+  row.flags = kFast | kDenyOom | member_write_flags<Family>();
   row.key_flags = "RW update";
   return row;
 }
@@ -166,7 +172,7 @@ constexpr CommandSpec persist_members_row() {
       kJoined<Family::kPrefix, "persist">,
       [](Context& cx, Args args) { persist_members<Family>(cx, args); },
       kJoined<"Removes the time to live of ", Family::kWhat, ".">, kJoined<"key ", Family::kList>);
-  row.flags = kWrite | kFast;
+  row.flags = kFast | member_write_flags<Family>();
   row.key_flags = "RW update";
   return row;
 }
