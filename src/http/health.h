@@ -38,8 +38,8 @@ enum class Readiness : uint8_t {
   kStopping,
 };
 
-// A full disk, a slow script and a cluster that is down leave the server ready: a restart would
-// help nobody, and Kubernetes starts the next node only when this one is ready.
+// A full disk, a slow script and a cluster that is down leave the server ready: it still answers
+// clients, with data or with an error that says what is wrong.
 Readiness readiness_of(const Server& server);
 
 HttpAnswer answer_live(const LoopWatch& watch);
