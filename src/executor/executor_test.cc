@@ -234,10 +234,10 @@ TEST_CASE("when a script is slow, commands that wait for a shard are refused and
   Intruder intruder(h.shard_of("a"));
   CHECK(h.run(*one, "put a 1\r\necho b\r\n") == "");
   CHECK(h.run(*several, "mput a 2 b 2 c 2 d 2 e 2\r\n") == "");
-  refuse_queued_everywhere(h.server);  // but the script has ended
+  h.server.refuse_queued();  // but the script has ended
   CHECK(h.run(*one, "") == "");
   h.server.slow_scripts.begin(false);
-  refuse_queued_everywhere(h.server);
+  h.server.refuse_queued();
   const std::string busy = "-" + std::string(err::kBusyScript) + "\r\n";
   CHECK(h.run(*one, "") == busy + busy + busy);
   CHECK(h.run(*one, "get b\r\n") == busy);
@@ -246,7 +246,7 @@ TEST_CASE("when a script is slow, commands that wait for a shard are refused and
   several.reset();  // its command is still in the queues
   intruder.leave();
   CHECK(h.run(*one, "get a\r\nget e\r\n") == "$-1\r\n$-1\r\n");
-  CHECK(h.executor.queued().empty());
+  CHECK(h.executor.travelling().empty());
   h.executor.home().forget(*one);
 }
 
