@@ -17,10 +17,12 @@ bool SlicedWalk::slice(Keyspace& keyspace, const Visit& visit, const GoesOn& goe
   const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
   for (size_t i = 0; i < cursors_.size(); i++) {
     const int db = static_cast<int>(i);
-    if (keyspace.size(db) == 0) cursors_[i] = end;
-    while (cursors_[i] != end) {
-      cursors_[i] = keyspace.scan(db, cursors_[i], kKeysPerStep,
-                                  [&](Bytes key, const Entry& entry) { visit(db, key, entry); });
+    std::optional<uint64_t>& cursor = cursors_[i];
+    if (keyspace.size(db) == 0) cursor.reset();
+    while (cursor) {
+      cursor = keyspace.scan(db, *cursor, kKeysPerStep,
+                             [&](Bytes key, const Entry& entry) { visit(db, key, entry); });
+      if (cursor == end) cursor.reset();
       if (!goes_on() || monotonic_clock_us() >= deadline_us) return true;
     }
   }

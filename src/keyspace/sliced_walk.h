@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "keyspace/keyspace.h"
@@ -28,7 +29,8 @@ class SlicedWalk {
   void swap_databases(int a, int b);
 
  private:
-  std::vector<uint64_t> cursors_;  // by database; the end of the shard: that one is done
+  // By database; nothing: that one is done. In a shard with all slots the end equals the beginning.
+  std::vector<std::optional<uint64_t>> cursors_;
 };
 
 }  // namespace cobnut
