@@ -136,8 +136,8 @@ TEST_CASE_FIXTURE(ClusterHarness, "lease: a command in the queue of a shard wait
     set_serving(server, false, INT64_MAX);
     CHECK_EQ(turn(), "+OK\r\n");
   }
-  SUBCASE("the process ends") { executor.drop_queued(); }
-  CHECK(executor.queued().empty());
+  SUBCASE("the process ends") { executor.travelling().drop_queued(); }
+  CHECK(executor.travelling().empty());
 }
 
 TEST_CASE_FIXTURE(ClusterHarness, "lease: replies wait if it runs out during their turn") {

@@ -28,15 +28,6 @@ void set_reason(Party& party, Hold reason, bool on) {
   if (!on) server.resume_clients();
 }
 
-// The exceptions, which wait_reason.cc explains.
-bool lets_pass(Hold reason, WaitWay way) {
-  constexpr HoldSet kSpareGranted = {Hold::kClientPause,     Hold::kLogBehind,
-                                     Hold::kReplicasBehind,  Hold::kFailover,
-                                     Hold::kClusterFailover, Hold::kEvictionBehind};
-  if (reason == Hold::kSubscribersBehind) return way != WaitWay::kAlone;
-  return way == WaitWay::kGranted && kSpareGranted.has(reason);
-}
-
 struct WayToWrite {
   WaitWay way;
   const char* before;  // the reason begins
@@ -57,6 +48,17 @@ constexpr WayToWrite kWaysToWrite[] = {
     {WaitWay::kGranted, "PING", "EVAL \"return redis.call('incr', KEYS[1])\" 1 a", "2: :1"},
     {WaitWay::kGranted, "MULTI\r\nSET a 1", "EXEC", "2: *1 +OK"},
 };
+
+// The exceptions, which wait_reason.cc explains.
+bool lets_pass(Hold reason, const WayToWrite& write) {
+  constexpr HoldSet kSpareGranted = {Hold::kClientPause,     Hold::kLogBehind,
+                                     Hold::kReplicasBehind,  Hold::kFailover,
+                                     Hold::kClusterFailover, Hold::kEvictionBehind};
+  const bool is_script =
+      (std::string(write.before) + write.request).find("EVAL") != std::string::npos;
+  if (reason == Hold::kSubscribersBehind) return write.way != WaitWay::kAlone || is_script;
+  return write.way == WaitWay::kGranted && kSpareGranted.has(reason);
+}
 
 // Returns what the client gets while the reason lasts.
 std::string write_during(Party& party, Hold reason, const WayToWrite& write) {
@@ -80,13 +82,14 @@ TEST_CASE("wait reasons: each holds in every way to run a command, and then lets
       Party party(false);
       party.send(1, "CLIENT TRACKING ON");  // so that a write may send messages
       party.send(2, write.before);
-      const bool passes = lets_pass(reason, write.way);
-      CHECK_EQ(write_during(party, reason, write), passes ? write.reply : "");
+      const std::string reply = write.reply;
+      const bool passes = lets_pass(reason, write);
+      CHECK_EQ(write_during(party, reason, write), passes ? reply : "");
       party.server.resume_clients();  // for another reason
       CHECK_EQ(party.settle(), "");
       if (!passes) CHECK(party.shard_of("a").keyspace.keys_in_slot(0, key_slot("a")) == 0);
       set_reason(party, reason, false);
-      CHECK_EQ(party.settle(), passes ? "" : write.reply);
+      CHECK_EQ(party.settle(), passes ? "" : reply);
       CHECK(party.server.clients.blocked() == 0);
     }
   }

@@ -42,6 +42,7 @@ bool meets_closed_slot(const WaitRequest& w) { return uses_closed_slot(w.request
 
 bool lacks_lease(const WaitRequest& w) { return needs_lapsed_lease(w.request, w.server, w.now_ms); }
 
+// The flags of a script do not tell whether it publishes, so it does not wait.
 bool may_publish(const WaitRequest& w) {
   constexpr uint32_t kPublishes = kPubsub | kMayReplicate;
   return (w.flags & kPublishes) == kPublishes ||
