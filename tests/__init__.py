@@ -1,0 +1,1 @@
+"""The test suites in Python. `tests/run` runs them, and `tests.harness` has what they share."""

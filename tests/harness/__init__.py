@@ -1,0 +1,18 @@
+"""What the test suites, the differential tester and the benchmarks share. It needs only the standard library.
+
+    with Server("build/cobnut", ["--threads", "2"]) as server, server.connect() as client:
+        client.call("SET", "key", "value", "PX", 10)
+        until("the key has expired", lambda: client.call("GET", "key") is None)
+
+A failed check raises AssertionError, and a failed connection OSError.
+"""
+from .client import Client
+from .ports import HOST, free_port, reserved_ports
+from .programs import ROOT
+from .relay import Relay
+from .router import Router
+from .server import Server
+from .waiting import WAIT_SECONDS, until, within
+
+__all__ = ["HOST", "ROOT", "WAIT_SECONDS", "Client", "Relay", "Router", "Server", "free_port", "reserved_ports",
+           "until", "within"]

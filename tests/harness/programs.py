@@ -1,0 +1,93 @@
+"""Finds the programs that tests run, and starts them so that they cannot outlive the test."""
+import contextlib
+import ctypes
+import functools
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# Debian's redis-tools has no redis-server. This is the same binary, which acts by the name that it is called with.
+REDIS_CHECK_RDB = "/usr/bin/redis-check-rdb"
+# Each of these versions has a snapshot format and a replication stream of its own.
+WANTED_VERSIONS = ["Redis 7", "Redis 8", "Valkey 8", "Valkey 9"]
+PR_SET_PDEATHSIG = 1
+
+_prctl = ctypes.CDLL(None).prctl  # looked up now, because the loader's lock is not safe after a fork
+
+
+def die_with_parent() -> None:
+    """The kernel kills the calling process when the thread that started it ends."""
+    _prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def belong_to_parent_only() -> None:
+    """A `preexec_fn`: the child leads a process group, misses the terminal's Ctrl-C, and dies with its parent."""
+    os.setsid()
+    die_with_parent()
+
+
+def spawn(words: Sequence[str], log_path: str, folder: str,
+          environment: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
+    """Starts a program in `folder`, and appends its output to the log. It dies with the calling thread."""
+    with open(log_path, "ab") as log:
+        return subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=folder, env=environment,
+                                preexec_fn=belong_to_parent_only)
+
+
+def fetched(what: str) -> str:
+    """The path that `redis-compat/fetch what` prints. If that fails, it prints why, and this program exits."""
+    run = subprocess.run([os.path.join(ROOT, "redis-compat", "fetch"), what], stdin=subprocess.DEVNULL,
+                         stdout=subprocess.PIPE, check=False, text=True)
+    if run.returncode != 0:
+        sys.exit(f"redis-compat/fetch {what} failed")
+    return run.stdout.strip()
+
+
+def debians_redis() -> str:
+    """The path of a link called redis-server."""
+    if not os.path.exists(REDIS_CHECK_RDB):
+        raise AssertionError(f"{REDIS_CHECK_RDB} is missing: install redis-tools")
+    link = os.path.join(ROOT, ".cache", "redis-server")
+    os.makedirs(os.path.dirname(link), exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        os.symlink(REDIS_CHECK_RDB, link)
+    return link
+
+
+def program_of(name: str, cobnut: str = "") -> str:
+    """The path of `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or another program."""
+    if name == "cobnut":
+        return os.path.abspath(cobnut)
+    if name == "redis":
+        return debians_redis()
+    if name == "valkey":
+        return fetched("server")
+    return os.path.abspath(shutil.which(name) or name)
+
+
+@functools.cache
+def version(program: str) -> str:
+    """`Redis 7.0.15`, for example."""
+    said = subprocess.run([program, "--version"], stdout=subprocess.PIPE, text=True, check=False).stdout
+    found = re.match(r"(\w+) server v=(\S+)", said)
+    return f"{found[1]} {found[2]}" if found else said.strip()
+
+
+def is_cobnut(program: str) -> bool:
+    return "cobnut" in version(program).lower()
+
+
+def real_servers() -> list[str]:
+    """One program for each version of Redis and Valkey on this machine. Prints which wanted versions are missing."""
+    programs = [program_of("redis"), program_of("valkey"), shutil.which("redis-server"), shutil.which("valkey-server")]
+    found = {version(program): program for program in programs if program}
+    lacking = [name for name in WANTED_VERSIONS if not any(known.startswith(name + ".") for known in found)]
+    if lacking:
+        print(f"not tried, since it is not on this machine: {', '.join(lacking)} (--help says how to name it)",
+              flush=True)
+    return list(found.values())
