@@ -1,15 +1,15 @@
 # The suites in Python, as far as `make test` runs them. Each starts the built server by itself.
 
 # Kills and stops the server under load, and looks what comes back; longer: `make crash`.
-add_test(NAME crash COMMAND ${CMAKE_SOURCE_DIR}/tests/crash/run --binary $<TARGET_FILE:cobnut> --rounds 10)
+add_test(NAME crash COMMAND ${CMAKE_SOURCE_DIR}/tests/crash/suite.py --binary $<TARGET_FILE:cobnut> --rounds 10)
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
 # All features at once, by clients that get in each other's way; longer: `make mixed`.
-add_test(NAME mixed COMMAND ${CMAKE_SOURCE_DIR}/tests/mixed/run --binary $<TARGET_FILE:cobnut> --rounds 5)
+add_test(NAME mixed COMMAND ${CMAKE_SOURCE_DIR}/tests/mixed/suite.py --binary $<TARGET_FILE:cobnut> --rounds 5)
 set_tests_properties(mixed PROPERTIES TIMEOUT 600 LABELS integration)
 
 # A replica of redis-server under load, with cut links and kills; longer, and with other servers: `make replicas`.
-add_test(NAME replicas COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/run --binary $<TARGET_FILE:cobnut> --master redis
+add_test(NAME replicas COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/suite.py --binary $<TARGET_FILE:cobnut> --master redis
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
@@ -18,44 +18,44 @@ add_test(NAME dialects COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/dialects --bin
 set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Whom a replica trusts, and the bounds of master and replica under a cap on memory.
-add_test(NAME links COMMAND ${CMAKE_SOURCE_DIR}/tests/links/run --binary $<TARGET_FILE:cobnut>
+add_test(NAME links COMMAND ${CMAKE_SOURCE_DIR}/tests/links/suite.py --binary $<TARGET_FILE:cobnut>
          --disk-faults $<TARGET_FILE:disk_faults>)
 set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
-add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/run try_cluster lone_node grow pause replies messages
+add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/suite.py try_cluster lone_node grow pause replies messages
          descriptions move_slots move_granted full_target moved_functions balance --binary $<TARGET_FILE:cobnut>
          --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
-add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/run crash replica_dies forced no_witnesses waiting_read
+add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/suite.py crash replica_dies forced no_witnesses waiting_read
          no_backups checks stranger only_copy_stops unheard_claim outvoted_claim unheard_setslot open_source_dies
          open_target_stops last_copy_leaves seventh_node other_backup_count waiting_ask
          --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Users and their rights: in files, between servers, and taken away under load.
-add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/run --binary $<TARGET_FILE:cobnut>)
+add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/suite.py --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Transactions stay whole when a condition that refuses writes comes about in their middle. It preloads disk_faults.
-add_test(NAME transactions COMMAND ${CMAKE_SOURCE_DIR}/tests/transactions/run --binary $<TARGET_FILE:cobnut>)
+add_test(NAME transactions COMMAND ${CMAKE_SOURCE_DIR}/tests/transactions/suite.py --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(transactions PROPERTIES TIMEOUT 600 LABELS integration
                      ENVIRONMENT COBNUT_DISK_LIBRARY=$<TARGET_FILE:disk_faults>)
 
 # Long replies, gaps and connections under caps on memory and open files. Sanitizers do not start under such a cap.
 if(NOT SANITIZE)
-  add_test(NAME caps COMMAND ${CMAKE_SOURCE_DIR}/tests/caps/run --binary $<TARGET_FILE:cobnut>)
+  add_test(NAME caps COMMAND ${CMAKE_SOURCE_DIR}/tests/caps/suite.py --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(caps PROPERTIES TIMEOUT 300 LABELS integration)
 endif()
 
 # Clients, replicas and a cluster over TLS, beside redis-server; with other servers: `make tls`.
-add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/run --binary $<TARGET_FILE:cobnut> --peers redis)
+add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/suite.py --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
-add_test(NAME http_port COMMAND ${CMAKE_SOURCE_DIR}/tests/http/run --binary $<TARGET_FILE:cobnut>)
+add_test(NAME http_port COMMAND ${CMAKE_SOURCE_DIR}/tests/http/suite.py --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
@@ -72,7 +72,7 @@ set_tests_properties(docs_fresh PROPERTIES LABELS integration)
 # which sanitizers do not allow.
 add_test(NAME kubernetes_yaml_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/kubernetes_yaml --check)
 if(NOT SANITIZE)
-  add_test(NAME chart COMMAND ${CMAKE_SOURCE_DIR}/tests/chart/run --quick --binary $<TARGET_FILE:cobnut>)
+  add_test(NAME chart COMMAND ${CMAKE_SOURCE_DIR}/tests/chart/suite.py --quick --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(chart PROPERTIES TIMEOUT 900 LABELS install)
 endif()
 
