@@ -11,8 +11,10 @@ from .ports import HOST, free_port, reserved_ports
 from .programs import ROOT
 from .relay import Relay
 from .router import Router
+from .runner import Play, Runner
+from .scene import Scene
 from .server import Server
 from .waiting import WAIT_SECONDS, until, within
 
-__all__ = ["HOST", "ROOT", "WAIT_SECONDS", "Client", "Relay", "Router", "Server", "free_port", "reserved_ports",
-           "until", "within"]
+__all__ = ["HOST", "ROOT", "WAIT_SECONDS", "Client", "Play", "Relay", "Router", "Runner", "Scene", "Server",
+           "free_port", "reserved_ports", "until", "within"]

@@ -26,7 +26,7 @@ class Client:
                  server_name: str = "") -> None:
         """With `tls`, the server's certificate must be valid for `server_name`, which defaults to the host."""
         self.port = port
-        self.socket = open_socket(port, host, timeout)
+        self.socket: Any = open_socket(port, host, timeout)  # an SSLSocket with `tls`
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname=server_name or host, session=session)
         self.file = self.socket.makefile("rb")

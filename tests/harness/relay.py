@@ -34,6 +34,7 @@ class Pipe:
     source: socket.socket
     target: socket.socket
     unsent: bytes = b""
+    spared: int = 0  # so many of the unsent bytes pass even if the pipe is held; a watcher may set it
     has_ended: bool = False
 
 
@@ -95,11 +96,12 @@ class Relay:
     def pass_on(self, pipe: Pipe, count: int) -> None:
         """Sends up to `count` unsent bytes now, even if the pipe is held. The caller holds `lock`."""
         try:
-            pipe.unsent = pipe.unsent[pipe.target.send(pipe.unsent[:count]):]
+            sent = pipe.target.send(pipe.unsent[:count])
         except BlockingIOError:
-            pass
+            return
         except OSError:
-            pipe.unsent = b""  # the other direction notices the end
+            sent = len(pipe.unsent)  # they are dropped, and the other direction notices the end
+        pipe.unsent, pipe.spared = pipe.unsent[sent:], max(0, pipe.spared - sent)
 
     def close(self) -> None:
         self._is_closed = True
@@ -129,7 +131,7 @@ class Relay:
                     elif key.data.source in self._pipes:
                         self._receive(key.data)
                 for pipe in list(self._waiting):
-                    if pipe in self._waiting and not any(match(pipe) for match in self.holds):
+                    if pipe in self._waiting:
                         self._flush(pipe)
 
     def _accept(self, listener: socket.socket) -> None:
@@ -167,8 +169,10 @@ class Relay:
             watcher(pipe, data)
 
     def _flush(self, pipe: Pipe) -> None:
-        self.pass_on(pipe, len(pipe.unsent))
-        if pipe.unsent:
+        is_held = any(match(pipe) for match in self.holds)
+        if not is_held or pipe.spared:
+            self.pass_on(pipe, pipe.spared if is_held else len(pipe.unsent))
+        if is_held or pipe.unsent:
             return
         self._waiting.remove(pipe)
         if pipe.has_ended:

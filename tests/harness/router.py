@@ -82,7 +82,7 @@ class Router:
         return self.owners[slot]
 
     def named_in(self, redirect: str) -> Any:
-        host, _, port = redirect.split()[2].rpartition(":")
+        host, _, port = redirect.split()[-1].rpartition(":")
         return self.node_at(host, int(port))
 
     def close(self) -> None:

@@ -194,6 +194,10 @@ class Server:
         """The first line says what went wrong. An excerpt of the log follows."""
         return AssertionError(f"{self.name} {what}\n{excerpt_of(self.log())}")
 
+    def describe(self) -> str:
+        status = self.process.poll() if hasattr(self, "process") else None
+        return f"--- {self.name}: {self.address}, exit status {status}\n{excerpt_of(self.log())}"
+
     # -- its clients
 
     def check_running(self) -> None:

@@ -1,4 +1,5 @@
 # The suites in Python, as far as `make test` runs them. Each starts the built server by itself.
+set(suite ${CMAKE_SOURCE_DIR}/tests/run)
 
 # Kills and stops the server under load, and looks what comes back; longer: `make crash`.
 add_test(NAME crash COMMAND ${CMAKE_SOURCE_DIR}/tests/crash/suite.py --binary $<TARGET_FILE:cobnut> --rounds 10)

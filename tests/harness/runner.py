@@ -1,0 +1,169 @@
+"""The command line that all suites share, and the loop that runs their scenarios and reports on them."""
+import argparse
+import collections
+import contextlib
+import functools
+import multiprocessing.connection
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import time
+import traceback
+import types
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from multiprocessing.connection import Connection
+from multiprocessing.process import BaseProcess
+from typing import Any, NamedTuple
+from unittest import SkipTest
+
+from .programs import ROOT, die_with_parent
+from .scene import Scene
+
+# It takes a scene, and raises SkipTest if it does not apply. What it returns is printed after `ok`.
+Scenario = Callable[..., object]
+PASSED, FAILED, SKIPPED = "passed", "failed", "skipped"
+
+
+class Play(NamedTuple):
+    """One run of a scenario."""
+
+    title: str
+    scenario: Scenario
+    make_scene: Callable[[str], Scene]  # gets a new directory
+    arguments: Sequence[object] = ()  # for the scenario, after the scene
+
+
+class Outcome(NamedTuple):
+    status: str
+    note: object = None
+
+
+def named(scenarios: Iterable[Scenario]) -> dict[str, Scenario]:
+    return {scenario.__name__: scenario for scenario in scenarios}
+
+
+def tests_in(*modules: types.ModuleType | type) -> dict[str, Scenario]:
+    """The functions of modules or of a scene's class whose names begin with `test_`, by the rest of their names."""
+    return {name.removeprefix("test_"): test
+            for module in modules for name, test in vars(module).items() if name.startswith("test_")}
+
+
+def summary_of(scenario: Scenario) -> str:
+    return (scenario.__doc__ or "").partition("\n")[0]
+
+
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be above 0")
+    return int(text)
+
+
+def perform(play: Play, keeps_folder: bool) -> Outcome:
+    """Runs the scenario, and prints how it went. The directory of a failure stays."""
+    folder = tempfile.mkdtemp(prefix=f"cobnut-{play.title.split()[0]}-")
+    started = time.monotonic()
+    scene = play.make_scene(folder)
+    with scene.endings:
+        try:
+            outcome = Outcome(PASSED, play.scenario(scene, *play.arguments))
+            scene.finish()
+            print(f"ok {play.title}, {time.monotonic() - started:.0f} s{f': {outcome.note}' if outcome.note else ''}")
+        except SkipTest as why:
+            outcome = Outcome(SKIPPED)
+            print(f"skipped {play.title}: {why}")
+        except (Exception, SystemExit):  # a bug in the test must leave its logs too
+            report = f"FAILED {play.title}\n{traceback.format_exc()}{scene.describe()}\n"
+            print(f"{report}The logs and this report are in {folder}")
+            pathlib.Path(folder, "report").write_text(report, encoding="utf-8")
+            return Outcome(FAILED)
+        finally:
+            sys.stdout.flush()
+    if keeps_folder:
+        print(f"The files of {play.title} are in {folder}", flush=True)
+    else:
+        shutil.rmtree(folder, ignore_errors=True)  # a child of a killed server may still write there
+    return outcome
+
+
+def perform_in_child(play: Play, keeps_folder: bool, parent: Connection) -> None:
+    die_with_parent()
+    parent.send(perform(play, keeps_folder))
+
+
+def outcomes_of(plays: Sequence[Play], jobs: int, keeps_folders: bool) -> Generator[Outcome, None, None]:
+    """Each play gets a forked process, so it leaves no threads, descriptors or servers to the next."""
+    fork = multiprocessing.get_context("fork")
+    waiting = collections.deque(plays)
+    running: dict[Any, tuple[Play, BaseProcess]] = {}  # by the pipes on which their outcomes arrive
+    try:
+        while waiting or running:
+            while waiting and len(running) < jobs:
+                play, (pipe, childs_end) = waiting.popleft(), fork.Pipe(duplex=False)
+                with childs_end:
+                    running[pipe] = play, fork.Process(target=perform_in_child, args=(play, keeps_folders, childs_end))
+                    running[pipe][1].start()
+            for ready in multiprocessing.connection.wait(running):
+                yield receive_outcome(ready, *running.pop(ready))
+    finally:
+        for _, child in running.values():
+            child.kill()
+
+
+def receive_outcome(pipe: Any, play: Play, child: BaseProcess) -> Outcome:
+    with pipe, contextlib.suppress(EOFError):
+        outcome = pipe.recv()
+        child.join()
+        return outcome
+    child.join()
+    print(f"FAILED {play.title}: its process ended with status {child.exitcode}", flush=True)
+    return Outcome(FAILED)
+
+
+class Runner(argparse.ArgumentParser):
+    """A suite adds its own options, calls `parse()`, and hands its plays to `run()`."""
+
+    def __init__(self, description: str | None, scenarios: Mapping[str, Scenario] | None = None, jobs: int = 1) -> None:
+        self.scenarios = scenarios or {}
+        self.outcomes: list[Outcome] = []
+        width = max(map(len, self.scenarios), default=0) + 2
+        listed = "".join(f"\n  {name:<{width}}{summary_of(scenario)}".rstrip()
+                         for name, scenario in self.scenarios.items())
+        super().__init__(prog=sys.argv[0], description=description, epilog=listed and "scenarios:" + listed,
+                         formatter_class=argparse.RawDescriptionHelpFormatter)
+        if self.scenarios:
+            self.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="some of those below")
+        self.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"), help="default: build/cobnut")
+        self.add_argument("--jobs", type=positive, default=jobs, help="scenarios at once; default: %(default)s")
+        self.add_argument("--keep", action="store_true", help="also keep the files of scenarios that pass")
+
+    def parse(self, takes_test_binary: bool = True) -> argparse.Namespace:
+        """`make asan-integration` and its like name their server in COBNUT_TEST_BINARY, which overrides --binary."""
+        self.options = options = self.parse_intermixed_args()
+        if unknown := [name for name in getattr(options, "scenarios", []) if name not in self.scenarios]:
+            self.error(f"there is no scenario {', '.join(unknown)}; --help lists them")
+        if takes_test_binary:
+            options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
+        options.binary = os.path.abspath(options.binary)
+        return options
+
+    def chosen(self) -> dict[str, Scenario]:
+        """The scenarios that the command line names, or else all."""
+        return {name: self.scenarios[name] for name in self.options.scenarios or self.scenarios}
+
+    def plays(self, make_scene: Callable[[str, str], Scene] = Scene) -> list[Play]:
+        """One for each chosen scenario. `make_scene` gets the binary and the directory."""
+        return [Play(name, scenario, functools.partial(make_scene, self.options.binary))
+                for name, scenario in self.chosen().items()]
+
+    def run(self, plays: Sequence[Play], stops_at_failure: bool = False) -> int:
+        """Ends with the line `N passed, N failed`, and returns the exit status."""
+        with contextlib.closing(outcomes_of(plays, self.options.jobs, self.options.keep)) as outcomes:
+            for outcome in outcomes:
+                self.outcomes.append(outcome)
+                if stops_at_failure and outcome.status == FAILED:
+                    break
+        counts = collections.Counter(outcome.status for outcome in self.outcomes)
+        print(f"{counts[PASSED]} passed, {counts[FAILED]} failed", flush=True)
+        return 1 if counts[FAILED] else 0
