@@ -1,5 +1,7 @@
 """Short requests with replies of 2 GB: their client is closed, and nothing else happens."""
-from capped import MB, Capped, eventually, read_to_end
+from tests.harness import Scene, until
+
+from .capped import MB, Capped, read_to_end
 
 VALUE = b"v" * MB
 TIMES = 2000
@@ -54,28 +56,28 @@ def expect_whole_transactions(server: Capped) -> None:
         assert first == last and int(last) >= count, (first, last)
 
 
-def test_every_command_heeds_the_limit(binary: str) -> None:
-    with Capped(binary, LIMIT) as server:
+def test_every_command_heeds_the_limit(scene: Scene) -> None:
+    with Capped(scene, LIMIT) as server:
         store_values(server)
         for request in LONG_REPLIES:
             expect_closed(server, request)
         expect_closed(server, ["CLIENT", "NO-TOUCH", "ON"], *[MGET[:6]] * 30)  # each reply alone is allowed
         expect_whole_transactions(server)
-        assert int(server.info("client_output_buffer_limit_disconnections")) == len(LONG_REPLIES) + 4
+        assert int(server.field("client_output_buffer_limit_disconnections")) == len(LONG_REPLIES) + 4
         assert "exceed client-output-buffer-limit" in server.log()
         assert server.client().call(*MGET[:8]) == [VALUE] * 7
         expect_peak(server)
 
 
-def test_pipeline_ends_with_its_client(binary: str) -> None:
-    with Capped(binary, LIMIT) as server:
+def test_pipeline_ends_with_its_client(scene: Scene) -> None:
+    with Capped(scene, LIMIT) as server:
         server.ok("SET", "string", VALUE * 10)
         expect_closed(server, ["GET", "string"], *[WRITE_LAST] * 200)
         assert int(server.admin.call("GET", "last") or 0) < 32, "only the same batch may still run"
 
 
-def test_reply_that_nobody_wants(binary: str) -> None:
-    with Capped(binary, LIMIT) as server:
+def test_reply_that_nobody_wants(scene: Scene) -> None:
+    with Capped(scene, LIMIT) as server:
         store_values(server)
         client = server.client()
         client.send_requests([["CLIENT", "REPLY", "SKIP"], MGET])
@@ -83,35 +85,35 @@ def test_reply_that_nobody_wants(binary: str) -> None:
         expect_peak(server)
 
 
-def test_command_that_waits_for_its_shard(binary: str) -> None:
+def test_command_that_waits_for_its_shard(scene: Scene) -> None:
     hold = "redis.call('PUBLISH', 'began', '') while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end"
-    with Capped(binary, LIMIT) as server:
+    with Capped(scene, LIMIT) as server:
         store_values(server)
         holder, waiter, listener = server.client(), server.client(), server.client()
         listener.call("SUBSCRIBE", "began")
         holder.send_requests([["EVAL", hold, 1, "string"]])
         listener.read()
         waiter.send_requests([MGET])
-        eventually(lambda: b"cmd=mget" in server.admin.call("CLIENT", "LIST"), "the command waits")
+        until("the command waits", lambda: b"cmd=mget" in server.admin.call("CLIENT", "LIST"))
         listener.call("SUBSCRIBE", "go")
         assert read_to_end(waiter) == 0
         assert holder.read() is None
         expect_peak(server)
 
 
-def test_blocked_clients(binary: str) -> None:
-    with Capped(binary, LIMIT) as server:
+def test_blocked_clients(scene: Scene) -> None:
+    with Capped(scene, LIMIT) as server:
         readers = [server.client() for _ in range(50)]
         for reader in readers:
             reader.send_requests([["XREAD", "BLOCK", 0, "STREAMS", "stream", "$"]])
-        eventually(lambda: server.info("blocked_clients") == "50", "all clients are blocked")
+        until("all clients are blocked", lambda: server.field("blocked_clients") == "50")
         server.ok("XADD", "stream", "*", "field", VALUE * 12)
         assert [read_to_end(reader) for reader in readers] == [0] * 50
         expect_peak(server, PEAK_MB + 24)
 
 
-def test_long_message_to_many_subscribers(binary: str) -> None:
-    with Capped(binary, LIMIT) as server:
+def test_long_message_to_many_subscribers(scene: Scene) -> None:
+    with Capped(scene, LIMIT) as server:
         subscribers = [server.client() for _ in range(50)]
         for subscriber in subscribers:
             subscriber.call("SUBSCRIBE", "channel")
@@ -120,11 +122,11 @@ def test_long_message_to_many_subscribers(binary: str) -> None:
         expect_peak(server, PEAK_MB + 60)  # and some copies of the message
 
 
-def test_script_floods_subscribers_and_monitors(binary: str) -> None:
+def test_script_floods_subscribers_and_monitors(scene: Scene) -> None:
     # After its cheap beginning, the script is interrupted only once in many instructions.
     script = "for i = 1, 3000000 do end for i = 1, 600 do redis.call(ARGV[1], ARGV[2], ARGV[3]) end return 1"
     for listen, command in ((["SUBSCRIBE", "channel"], "PUBLISH"), (["MONITOR"], "EXISTS")):
-        with Capped(binary, [*LIMIT, "--threads", "1"]) as server:
+        with Capped(scene, [*LIMIT, "--threads", "1"]) as server:
             listener = server.client()
             listener.call(*listen)
             assert server.admin.call("EVAL", script, 0, command, "channel", VALUE) == 1
@@ -132,8 +134,8 @@ def test_script_floods_subscribers_and_monitors(binary: str) -> None:
             expect_peak(server, PEAK_MB + 64)  # and the messages on their way
 
 
-def test_without_a_limit_only_the_client_ends(binary: str) -> None:
-    with Capped(binary, addresses_mb=384) as server:
+def test_without_a_limit_only_the_client_ends(scene: Scene) -> None:
+    with Capped(scene, addresses_mb=384) as server:
         store_values(server)
         server.ok("SADD", "short", "m" * 500)
         expect_closed(server, MGET)
@@ -145,21 +147,21 @@ def test_without_a_limit_only_the_client_ends(binary: str) -> None:
         assert server.client().call(*MGET[:21]) == [VALUE] * 20
 
 
-def test_many_clients_that_do_not_read(binary: str) -> None:
-    with Capped(binary, addresses_mb=384) as server:
+def test_many_clients_that_do_not_read(scene: Scene) -> None:
+    with Capped(scene, addresses_mb=384) as server:
         store_values(server)
         clients = [server.client() for _ in range(50)]
         for client in clients:
             client.send_requests([MGET[:16]])
-        eventually(lambda: int(server.info("keyspace_hits")) >= 50 * 15, "all commands have run")
-        assert int(server.info("client_output_buffer_limit_disconnections")) > 0
+        until("all commands have run", lambda: int(server.field("keyspace_hits")) >= 50 * 15)
+        assert int(server.field("client_output_buffer_limit_disconnections")) > 0
         assert server.client().call("PING") == b"PONG"
 
 
-def test_replies_to_a_script(binary: str) -> None:
+def test_replies_to_a_script(scene: Scene) -> None:
     """They are not the client's output. One that gets no memory is an error of that call."""
     script = "local r = redis.pcall(unpack(ARGV)) redis.call('INCR', 'last') return r.err or #r"
-    with Capped(binary, LIMIT, addresses_mb=384) as server:
+    with Capped(scene, LIMIT, addresses_mb=384) as server:
         store_values(server)
         assert server.admin.call("EVAL", script, 0, *MGET[:21]) == 20
         assert server.admin.call("EVAL", script, 0, "SRANDMEMBER", "set", -20) == 20

@@ -1,9 +1,9 @@
 """Connections of every kind at the limit of open files: the log still opens its files."""
 import socket
 
-import resp
-import servers
-from capped import PATIENCE_SECONDS, Capped, eventually
+from tests.harness import WAIT_SECONDS, Client, Scene, until
+
+from .capped import Capped
 
 FILES = 256
 FOR_FILES = 32
@@ -11,12 +11,12 @@ LOG = ["--appendonly", "yes"]
 
 
 def connect(port: int, count: int) -> list[socket.socket]:
-    return [socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_SECONDS) for _ in range(count)]
+    return [socket.create_connection(("127.0.0.1", port), timeout=WAIT_SECONDS) for _ in range(count)]
 
 
-def fill_with_clients(server: Capped, request: list) -> list[resp.Client]:
+def fill_with_clients(server: Capped, request: list) -> list[Client]:
     """Returns the clients that were served before the first one was refused."""
-    clients: list[resp.Client] = []
+    clients: list[Client] = []
     while True:
         client = server.client()
         client.send_requests([request])
@@ -37,38 +37,38 @@ def expect_files_work(server: Capped) -> None:
 
 
 def can_migrate(server: Capped) -> bool:
-    with Capped(server.binary) as target:
+    with Capped(server.scene) as target:
         reply = server.admin.call("MIGRATE", "127.0.0.1", target.port, "key", 0, 60_000, "COPY")
     assert reply == b"OK" or str(reply).startswith("IOERR"), reply
     return reply == b"OK"
 
 
-def test_idle_connections_to_the_bus(binary: str) -> None:
-    bus = servers.free_port()
+def test_idle_connections_to_the_bus(scene: Scene) -> None:
+    bus = scene.free_port()
     cluster = [*LOG, "--cluster-enabled", "yes", "--cluster-port"]
-    with Capped(binary, [*cluster, str(bus)], files=FILES) as server, \
-            Capped(binary, [*cluster, str(servers.free_port())]) as other:
+    with Capped(scene, [*cluster, str(bus)], files=FILES) as server, \
+            Capped(scene, [*cluster, str(scene.free_port())]) as other:
         server.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-        eventually(lambda: b"cluster_state:ok" in server.admin.call("CLUSTER", "INFO"), "the cluster serves")
+        until("the cluster serves", lambda: b"cluster_state:ok" in server.admin.call("CLUSTER", "INFO"))
         idle = connect(bus, FILES)
         assert idle[-FOR_FILES].recv(1) == b"", "newer connections take the place of older ones"
         clients = fill_with_clients(server, ["PING"])
-        assert len(clients) >= int(server.info("maxclients")) - 2
+        assert len(clients) >= int(server.field("maxclients")) - 2
         expect_files_work(server)
         other.ok("CLUSTER", "MEET", "127.0.0.1", server.port, bus)
-        eventually(lambda: b"cluster_state:ok" in other.admin.call("CLUSTER", "INFO"), "a node gets through")
+        until("a node gets through", lambda: b"cluster_state:ok" in other.admin.call("CLUSTER", "INFO"))
 
 
-def test_replicas_leave_files_to_the_log(binary: str) -> None:
+def test_replicas_leave_files_to_the_log(scene: Scene) -> None:
     """A replica does not count for maxclients. When replicas have all sockets, every other kind is refused."""
-    http = servers.free_port()
-    with Capped(binary, [*LOG, "--http-port", str(http)], files=FILES) as server:
+    http = scene.free_port()
+    with Capped(scene, [*LOG, "--http-port", str(http)], files=FILES) as server:
         first = server.client()
         first.send_requests([["PSYNC", "?", -1]])
-        eventually(lambda: server.info("connected_slaves") == "1", "the server has a backlog")
-        resume = ["PSYNC", server.info("master_replid"), int(server.info("master_repl_offset")) + 1]
+        until("the server has a backlog", lambda: server.field("connected_slaves") == "1")
+        resume = ["PSYNC", server.field("master_replid"), int(server.field("master_repl_offset")) + 1]
         replicas = fill_with_clients(server, resume)
-        assert len(replicas) > int(server.info("maxclients"))
+        assert len(replicas) > int(server.field("maxclients"))
         waiting = connect(http, FOR_FILES)
         assert waiting[-1].recv(1) == b""
         assert server.open_files() <= FILES - FOR_FILES + 2
@@ -78,14 +78,14 @@ def test_replicas_leave_files_to_the_log(binary: str) -> None:
         expect_files_work(server)
         for replica in replicas:
             replica.close()
-        eventually(lambda: int(server.info("connected_slaves")) <= 1, "the replicas have left")
+        until("the replicas have left", lambda: int(server.field("connected_slaves")) <= 1)
         assert can_migrate(server)
 
 
-def test_maxclients_leaves_room_for_other_connections(binary: str) -> None:
-    flags = ["--cluster-enabled", "yes", "--cluster-port", str(servers.free_port())]
-    with Capped(binary, flags, files=FILES) as server:
-        allowed = int(server.info("maxclients"))
+def test_maxclients_leaves_room_for_other_connections(scene: Scene) -> None:
+    flags = ["--cluster-enabled", "yes", "--cluster-port", str(scene.free_port())]
+    with Capped(scene, flags, files=FILES) as server:
+        allowed = int(server.field("maxclients"))
         assert allowed == (FILES - 64 - 2 * 4) * 3 // 4
         assert server.admin.call("CONFIG", "SET", "maxclients", allowed + 1).endswith(f"try with {allowed}")
         server.ok("CONFIG", "SET", "maxclients", 10)

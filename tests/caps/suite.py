@@ -1,42 +1,14 @@
-#!/usr/bin/env python3
-"""The built server under caps on memory and on open files: it lives, and stays within what the manual says.
+"""The server under caps on memory and on open files: it lives, and stays within what the manual says.
 
-usage: tests/caps/run [--binary build/cobnut] [NAME ...]
-
-Without names all tests run. A test is a function of the files beside this one whose name begins with
-`test_`; NAME is the rest of it. A build with a sanitizer cannot start under a cap on its addresses.
+COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on addresses.
 """
-import argparse
-import os
-import sys
-import traceback
+from tests.harness import Runner
+from tests.harness.runner import tests_in
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import gaps  # noqa: E402
-import long_replies  # noqa: E402
-import open_files  # noqa: E402
+from . import gaps, long_replies, open_files
 
 
 def main() -> int:
-    tests = {name.removeprefix("test_"): test for module in (long_replies, open_files, gaps)
-             for name, test in vars(module).items() if name.startswith("test_")}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(tests))
-    options = parser.parse_args()
-    if unknown := [name for name in options.names if name not in tests]:
-        parser.error("there is no test " + ", ".join(unknown))
-    names = options.names or list(tests)
-    failed = 0
-    for name in names:
-        try:
-            tests[name](os.path.abspath(options.binary))
-        except (AssertionError, OSError, RuntimeError):
-            failed += 1
-            print(f"FAILED {name}\n{traceback.format_exc()}", flush=True)
-    print(f"{len(names) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    runner = Runner(__doc__, tests_in(long_replies, open_files, gaps))
+    runner.parse(takes_test_binary=False)
+    return runner.run(runner.plays())

@@ -47,7 +47,7 @@ set_tests_properties(transactions PROPERTIES TIMEOUT 600 LABELS integration
 
 # Long replies, gaps and connections under caps on memory and open files. Sanitizers do not start under such a cap.
 if(NOT SANITIZE)
-  add_test(NAME caps COMMAND ${CMAKE_SOURCE_DIR}/tests/caps/suite.py --binary $<TARGET_FILE:cobnut>)
+  add_test(NAME caps COMMAND ${suite} caps --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(caps PROPERTIES TIMEOUT 300 LABELS integration)
 endif()
 
