@@ -1,39 +1,34 @@
-#!/usr/bin/env python3
 """Ends the server again and again under load, and checks what comes back: `make crash`.
-
-usage: tests/crash/run [--binary build/cobnut] [--rounds 200] [--forms kill stop refuse] [--seed N] [--keep]
 
 There are three forms: `kill` ends it by SIGKILL, in so many rounds. `stop`, in half as many, ends it by SIGTERM or
 SHUTDOWN. `refuse`, in a quarter of them, damages its data, so that the next start must be refused.
 
-Each client numbers its steps, and writes the number with each of them. After a kill, the number that is there says up to
-which step its writes came back. A second server without a log, which nobody kills, runs the same steps up to there: both
-must have the same values and functions then. So no older value returned, and no transaction or script is half there.
+Each client numbers its steps, and writes the number with each of them. After a kill, the number that is there says up
+to which step its writes came back. A second server without a log, which nobody kills, runs the same steps up to there:
+both must have the same values and functions then. So no older value returned, and no transaction or script is half
+there.
 
 With appendfsync always every step that was answered is there; with everysec those that were answered a second before.
 After a stop every step that was answered is there, by the log or by the last save. A start that is refused leaves all
 files as they were, byte for byte, whatever clients ask for meanwhile.
-Clients also move amounts between accounts that all of them share. COBNUT_TEST_BINARY names another server than --binary.
+Clients also move amounts between accounts that all of them share.
 """
 import argparse
+import functools
 import os
 import random
-import shutil
-import signal
-import socket
-import subprocess
-import sys
-import tempfile
 import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import servers  # noqa: E402
+from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, resp
 
 Words = list[str]
-START_SECONDS = 60.0
+REPLY_SECONDS = 30.0
+PIPELINE_MAX = 500  # requests
+DEBUG = ["--enable-debug-command", "yes"]
 CLIENTS = 4
 ACCOUNTS = [f"account:{i}" for i in range(8)]
 FORMS = {"kill": 1, "stop": 2, "refuse": 4}  # and how many of the rounds are one of it
@@ -45,94 +40,12 @@ redis.call('RPUSH', KEYS[2], ARGV[1])
 redis.call('DECRBY', KEYS[3], ARGV[2])
 redis.call('INCRBY', KEYS[4], ARGV[2])
 """
-REFUSALS = ("-MISCONF", "-OOM", "-LOADING", "-BUSY", "-NOAUTH", "-ERR unknown")
+REFUSALS = ("MISCONF", "OOM", "LOADING", "BUSY", "NOAUTH", "ERR unknown")
 
 
-class Connection:
-    """A client of one server; replies are text, arrays are lists."""
-
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=30)
-        self.file = self.socket.makefile("rb")
-
-    def send(self, requests: list[Words]) -> None:
-        parts = []
-        for words in requests:
-            parts.append(b"*%d\r\n" % len(words))
-            for word in words:
-                data = word.encode("latin-1")
-                parts.append(b"$%d\r\n%b\r\n" % (len(data), data))
-        self.socket.sendall(b"".join(parts))
-
-    def read(self) -> object:
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise ConnectionError("the server has closed the connection")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"*":
-            return [self.read() for _ in range(int(rest))] if int(rest) >= 0 else None
-        if kind != b"$":
-            return line[:-2].decode("latin-1")
-        if int(rest) < 0:
-            return None
-        data = self.file.read(int(rest) + 2)
-        if len(data) != int(rest) + 2:
-            raise ConnectionError("the server has closed the connection")
-        return data[:-2].decode("latin-1")
-
-    def ask(self, *words: str) -> object:
-        self.send([list(words)])
-        return self.read()
-
-    def ask_all(self, requests: list[Words]) -> list[object]:
-        replies: list[object] = []
-        for begin in range(0, len(requests), 500):
-            part = requests[begin:begin + 500]
-            self.send(part)
-            replies += [self.read() for _ in part]
-        return replies
-
-
-class Server:
-    """A server on a free loopback port, with `folder` as its dir."""
-
-    def __init__(self, binary: str, folder: str, options: list[str]) -> None:
-        self.log = f"{folder}.output"
-        self.words = [binary, "--dir", folder, "--bind", "127.0.0.1", "--enable-debug-command", "yes", *options]
-        self.start()
-
-    def start(self) -> None:
-        self.port = servers.free_port()
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([*self.words, "--port", str(self.port)], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
-
-    def connect(self) -> Connection:
-        """A connection, as soon as the server serves clients."""
-        end = time.monotonic() + START_SECONDS
-        while time.monotonic() < end:
-            if self.process.poll() is not None:
-                raise AssertionError(f"the server did not start: exit status {self.process.returncode}")
-            try:
-                client = Connection(self.port)
-                if client.ask("PING") == "+PONG":
-                    return client
-            except OSError:
-                pass
-            time.sleep(0.01)  # between two looks
-        raise AssertionError("the server does not serve clients")
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def stop(self) -> int:
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(START_SECONDS)
-
-    def shut_down(self, client: Connection) -> int:
-        client.send([["SHUTDOWN"]])
-        return self.process.wait(START_SECONDS)
+def call_in_parts(client: Client, requests: list[Words]) -> list[Any]:
+    return [reply for begin in range(0, len(requests), PIPELINE_MAX)
+            for reply in client.call_all(requests[begin:begin + PIPELINE_MAX])]
 
 
 @dataclass
@@ -186,7 +99,8 @@ class Steps:
                     f"redis.register_function('{self.library}', function() return {number} end)"]
         if chance.random() < 0.15:
             return chance.choice([["DEL", key], ["UNLINK", key, other], ["EXPIRE", key, "100000"], ["PERSIST", key],
-                                  ["PEXPIRE", key, "0"], ["SET", self.short(), text, "PX", "1"], ["COPY", key, other, "REPLACE"], ["RENAME", key, other]])
+                                  ["PEXPIRE", key, "0"], ["SET", self.short(), text, "PX", "1"],
+                                  ["COPY", key, other, "REPLACE"], ["RENAME", key, other]])
         if kind == "string" and chance.random() < 0.02:
             return ["SET", key, text * chance.randint(1, 200_000)]
         return chance.choice({
@@ -200,7 +114,8 @@ class Steps:
             "set": [["SADD", key, member, text], ["SREM", key, member], ["SMOVE", key, other, member],
                     ["SUNIONSTORE", key, key, other], ["SINTERSTORE", key, key, other]],
             "zset": [["ZADD", key, few, member], ["ZINCRBY", key, few, member], ["ZREM", key, member],
-                     ["ZPOPMIN", key, few], ["ZUNIONSTORE", key, "2", key, other], ["ZREMRANGEBYRANK", key, "50", "-1"]],
+                     ["ZPOPMIN", key, few], ["ZUNIONSTORE", key, "2", key, other],
+                     ["ZREMRANGEBYRANK", key, "50", "-1"]],
             "stream": [["XADD", key, f"{number}-1", "field", text], ["XTRIM", key, "MAXLEN", "20"],
                        ["XDEL", key, f"{number - 1}-1"]],
             "hll": [["PFADD", key, text, member], ["PFMERGE", key, other]],
@@ -208,7 +123,7 @@ class Steps:
 
 
 @dataclass(eq=False)
-class Client(threading.Thread):
+class Writer(threading.Thread):
     """Runs steps until the server is gone."""
     steps: Steps
     port: int
@@ -222,23 +137,23 @@ class Client(threading.Thread):
 
     def run(self) -> None:
         try:
-            connection = Connection(self.port)
+            connection = Client(self.port, timeout=REPLY_SECONDS)
             while not self.problem:
                 self.run_some(connection)
         except OSError:
             pass  # killed
 
-    def run_some(self, connection: Connection) -> None:
+    def run_some(self, connection: Client) -> None:
         next_number = self.base + len(self.done) + 1
         batch = [self.steps.step(next_number + i) for i in range(self.steps.chance.choice([1, 1, 4, 16]))]
         self.done += batch
-        connection.send([words for step in batch for words in step.requests])
+        connection.send_requests([words for step in batch for words in step.requests])
         for step in batch:
             replies = [connection.read() for _ in step.requests]
             self.answered.append(time.monotonic())
             for reply in flat(replies):
-                if isinstance(reply, str) and reply.startswith(REFUSALS):
-                    self.problem = reply
+                if resp.is_error(reply, *REFUSALS):
+                    self.problem = str(reply)
 
 
 def flat(replies: object) -> Iterator[object]:
@@ -270,15 +185,15 @@ class Intruder(threading.Thread):
     def run(self) -> None:
         requests = [["SAVE"], ["SET", "account:0", "1"], ["GET", "account:0"], ["BGSAVE"], ["FLUSHALL"],
                     ["DEBUG", "RELOAD"], ["BGREWRITEAOF"], ["CONFIG", "SET", "appendonly", "yes", "dir", "/"]]
-        end = time.monotonic() + START_SECONDS
+        end = time.monotonic() + WAIT_SECONDS
         connection = None
         while not self.problem and time.monotonic() < end:
             try:
-                connection = connection or Connection(self.port)
+                connection = connection or Client(self.port, timeout=REPLY_SECONDS)
                 for words in requests:
-                    reply = str(connection.ask(*words))
-                    if not reply.startswith(("-LOADING", "-ERR CONFIG SET failed")):
-                        self.problem = f"{' '.join(words)} got {reply}"
+                    reply = connection.call(*words)
+                    if not resp.is_error(reply, "LOADING", "ERR CONFIG SET failed"):
+                        self.problem = f"{' '.join(words)} got {reply!r}"
             except OSError:
                 if connection is not None:
                     return
@@ -286,85 +201,91 @@ class Intruder(threading.Thread):
                 end = min(end, time.monotonic() + 5)
 
 
-def values(server: Connection, keys: list[str], library: str) -> list[object]:
+def values(server: Client, keys: list[str], library: str) -> list[object]:
     """What there is of each key, its digest and whether it expires, and what the function returns."""
-    times = server.ask_all([["EXPIRETIME", key] for key in keys])
-    digests = server.ask("DEBUG", "DIGEST-VALUE", *keys)
+    times = call_in_parts(server, [["EXPIRETIME", key] for key in keys])
+    digests = server.call("DEBUG", "DIGEST-VALUE", *keys)
     assert isinstance(digests, list), digests
-    found: list[object] = [(digest, str(expires) > ":0") for digest, expires in zip(digests, times, strict=True)]
-    return [*found, server.ask("FCALL", library, "0")]
+    found: list[object] = [(digest, expires > 0) for digest, expires in zip(digests, times, strict=True)]
+    return [*found, server.call("FCALL", library, "0")]
 
 
 class Test:
     """Rounds of one folder. The keys are in the data log, or else in the last save."""
 
-    def __init__(self, binary: str, seed: int, folder: str, has_log: bool) -> None:
-        self.binary = binary
+    def __init__(self, scene: Scene, seed: int, has_log: bool) -> None:
         self.seed = seed
         self.chance = random.Random(seed)
         self.has_log = has_log
-        self.folder = os.path.join(folder, "log" if has_log else "saves")
-        spared = f"{self.folder}-spared"
-        os.mkdir(self.folder)
-        os.mkdir(spared)
-        self.spared = Server(binary, spared, ["--appendonly", "no", "--save", ""])
-        self.reference = self.spared.connect()
+        name = "logged" if has_log else "saved"
+        self.server = scene.adopt(Server(scene.binary, name=name, parent=scene.folder))
+        self.folder = self.server.folder
+        spared = scene.add(Server(scene.binary, [*DEBUG, "--appendonly", "no", "--save", ""], name=f"{name}-spared",
+                                  parent=scene.folder))
+        self.reference = spared.connect(REPLY_SECONDS)
         self.base = [0] * CLIENTS
         self.rounds = 0
         self.answered = 0
         self.lost = 0
 
     def options(self, policy: str) -> list[str]:
-        common = ["--threads", str(self.chance.randint(1, 3))]
+        common = [*DEBUG, "--threads", str(self.chance.randint(1, 3))]
         if not self.has_log:
             return [*common, "--save", self.chance.choice(["1 1", "1000 1"])]
         return [*common, "--appendonly", "yes", "--appendfsync", policy, "--save", "",
                 "--auto-aof-rewrite-min-size", self.chance.choice(["64mb", "1mb", "100kb"])]
 
+    def start(self, flags: list[str]) -> Server:
+        self.server.flags = flags
+        self.server.start()
+        return self.server
+
     def round(self, stops: bool) -> None:
         self.rounds += 1
         policy = self.chance.choice(["always", "everysec"])
-        server = Server(self.binary, self.folder, self.options(policy))
+        server = self.start(self.options(policy))
         if self.chance.random() < 0.2:  # a start is killed, too
             time.sleep(self.chance.random() * 0.1)
             server.kill()
             server.start()
-        control = server.connect()
-        clients = [Client(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}")), server.port,
+        control = server.connect(REPLY_SECONDS)
+        clients = [Writer(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}")), server.port,
                           self.base[i]) for i in range(CLIENTS)]
         for client in clients:
             client.start()
         lasts = self.chance.choice([0.05, 0.3, 1.5]) * self.chance.random()
         if self.chance.random() < 0.5:
             time.sleep(lasts / 2)
-            control.ask("BGREWRITEAOF" if self.has_log else "BGSAVE")
+            control.call("BGREWRITEAOF" if self.has_log else "BGSAVE")
         time.sleep(lasts)
         ended = time.monotonic()
-        if stops:
-            status = server.stop() if self.chance.random() < 0.5 else server.shut_down(control)
-            assert status == 0, f"the server did not stop well: exit status {status}"
-        else:
+        if not stops:
             server.kill()
+        elif self.chance.random() < 0.5:
+            server.terminate()
+        else:
+            control.send_requests([["SHUTDOWN"]])
+            server.await_clean_exit()
         for client in clients:
             client.join()
             assert not client.problem, f"a command was refused: {client.problem}"
         server.start()
-        found = server.connect()
+        found = server.connect(REPLY_SECONDS)
         for i, client in enumerate(clients):
             promised = ended if policy == "always" else ended - 1
             self.check_client(i, client, found,
                               len(client.answered) if stops else sum(at < promised for at in client.answered))
         self.check_accounts(found)
         if self.chance.random() < 0.3:
-            assert server.stop() == 0, "the server did not stop well"
+            server.terminate()
         else:
             server.kill()
 
     def refuse(self) -> None:
         """A start with damaged data. The data are sound again afterwards."""
-        server = Server(self.binary, self.folder, self.options("always"))
-        server.connect()
-        assert server.stop() == 0, "the server did not stop well"
+        server = self.start(self.options("always"))
+        server.connect().close()
+        server.terminate()
         folder, suffix = (os.path.join(self.folder, "log"), ".log") if self.has_log else (self.folder, ".rdb")
         path = max((os.path.join(folder, name) for name in os.listdir(folder) if name.endswith(suffix)),
                    key=os.path.getsize)
@@ -374,11 +295,11 @@ class Test:
             file.seek(place)
             file.write(bytes([sound[place] ^ 0x55]))
         before = all_files(self.folder)
-        server = Server(self.binary, self.folder, [*self.options("always"), "--key-load-delay", "100"])
+        server = self.start([*self.options("always"), "--key-load-delay", "100"])
         intruders = [Intruder(server.port) for _ in range(CLIENTS)]
         for intruder in intruders:
             intruder.start()
-        status = server.process.wait(START_SECONDS)
+        status = server.await_exit()
         for intruder in intruders:
             intruder.join()
             assert not intruder.problem, f"while the start was refused: {intruder.problem}"
@@ -389,68 +310,58 @@ class Test:
         with open(path, "wb") as file:
             file.write(sound)
 
-    def check_client(self, index: int, client: Client, found: Connection, promised: int) -> None:
+    def check_client(self, index: int, client: Writer, found: Client, promised: int) -> None:
         name = client.steps.name
-        there = int(str(found.ask("GET", name) or 0)) - client.base
+        there = int(found.call("GET", name) or 0) - client.base
         assert there >= 0, f"{name}: an older value has returned: step {there + client.base} after {client.base}"
         assert there >= promised, f"{name}: {there} steps came back, and {promised} were promised"
         assert there <= len(client.done), f"{name}: more steps came back than there were"
-        self.reference.ask_all([words for step in client.done[:there] for words in step.requests])
+        call_in_parts(self.reference, [words for step in client.done[:there] for words in step.requests])
         self.answered += len(client.answered)
         self.lost += max(0, len(client.answered) - there)
         self.base[index] = client.base + there
         keys, library = client.steps.keys(), client.steps.library
         time.sleep(0.002)  # what lives for a millisecond is gone
-        assert found.ask("GET", client.steps.short()) is None, f"{client.steps.short()} had expired, and is there again"
+        assert found.call("GET", client.steps.short()) is None, f"{client.steps.short()} had expired, and is back"
         wanted, got = values(self.reference, keys, library), values(found, keys, library)
         following = client.done[there:there + 1]
         if wanted != got and following and not following[0].is_whole:
-            self.reference.ask(*following[0].requests[0])
+            self.reference.call(*following[0].requests[0])
             time.sleep(0.002)
             wanted = values(self.reference, keys, library)
         names = [*keys, f"function {library}"]
         differ = [name for name, one, other in zip(names, wanted, got, strict=True) if one != other]
         assert not differ, f"after step {self.base[index]} of {name} these keys are not as they were: {differ}"
 
-    def check_accounts(self, found: Connection) -> None:
-        wanted, got = self.reference.ask("MGET", *ACCOUNTS), found.ask("MGET", *ACCOUNTS)
+    def check_accounts(self, found: Client) -> None:
+        wanted, got = self.reference.call("MGET", *ACCOUNTS), found.call("MGET", *ACCOUNTS)
         assert isinstance(got, list) and sum(int(amount or 0) for amount in got) == 0, f"half a transaction: {got}"
         assert wanted == got, f"accounts: {got} instead of {wanted}"
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("--rounds", type=int, default=200)
-    parser.add_argument("--forms", nargs="+", choices=FORMS, default=FORMS)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
-    parser.add_argument("--keep", action="store_true", help="do not remove the servers' folders")
-    asked = parser.parse_args()
-    binary = os.path.abspath(os.environ.get("COBNUT_TEST_BINARY", asked.binary))
-    folder = tempfile.mkdtemp(prefix="cobnut-crash-")
-    tests = [Test(binary, asked.seed, folder, has_log) for has_log in (True, False)]
-    form, done = "", 0
-    try:
-        for form in asked.forms:
-            for done in range(-(-asked.rounds // FORMS[form])):
+def rounds(scene: Scene, options: argparse.Namespace) -> str:
+    tests = [Test(scene, options.seed, has_log) for has_log in (True, False)]
+    for form in options.forms:
+        for done in range(-(-options.rounds // FORMS[form])):
+            try:
                 if form == "kill":
                     tests[0].round(stops=False)
                 elif form == "stop":
                     tests[done % 2].round(stops=True)
                 else:
                     tests[done % 2].refuse()
-    except (AssertionError, OSError) as error:
-        print(f"round {done} of form {form}, seed {asked.seed}: {error}\nthe logs of the servers are in {folder}")
-        return 1
-    finally:
-        for test in tests:
-            test.spared.kill()
-    if not asked.keep:
-        shutil.rmtree(folder)
-    print(f"{asked.rounds} rounds, seed {asked.seed}: {sum(test.answered for test in tests)} steps were answered, "
-          f"{sum(test.lost for test in tests)} of the last second before a kill are lost")
-    return 0
+            except Exception as error:
+                error.add_note(f"in round {done} of form {form}")
+                raise
+    return (f"{sum(test.answered for test in tests)} steps were answered, "
+            f"{sum(test.lost for test in tests)} of the last second before a kill are lost")
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def main() -> int:
+    runner = Runner(__doc__)
+    runner.add_argument("--rounds", type=int, default=200)
+    runner.add_argument("--forms", nargs="+", choices=FORMS, default=FORMS)
+    runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    options = runner.parse()
+    title = f"crash with {options.rounds} rounds of seed {options.seed}"
+    return runner.run([Play(title, rounds, functools.partial(Scene, options.binary), [options])])

@@ -2,7 +2,7 @@
 set(suite ${CMAKE_SOURCE_DIR}/tests/run)
 
 # Kills and stops the server under load, and looks what comes back; longer: `make crash`.
-add_test(NAME crash COMMAND ${CMAKE_SOURCE_DIR}/tests/crash/suite.py --binary $<TARGET_FILE:cobnut> --rounds 10)
+add_test(NAME crash COMMAND ${suite} crash --binary $<TARGET_FILE:cobnut> --rounds 10)
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
 # All features at once, by clients that get in each other's way; longer: `make mixed`.
