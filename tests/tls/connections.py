@@ -4,9 +4,9 @@ import socket
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 
-import resp
-from nodes import until
-from secured import Client, Place, Wire, await_closed, plain_socket
+from tests.harness import resp, until
+
+from .secured import Place, Wire, await_closed, plain_socket, tls_client
 
 
 def client_certificates(place: Place) -> None:
@@ -135,7 +135,8 @@ def tickets(place: Place) -> None:
         with server.secure() as first:
             first.call("PING")  # the ticket comes before the reply
             with ThreadPoolExecutor(4) as pool:
-                clients = list(pool.map(lambda _: Client(server.tls_port, server.context, first.socket.session), range(4)))
+                clients = list(pool.map(lambda _: tls_client(server.tls_port, server.context, first.socket.session),
+                                        range(4)))
             assert all(client.call("PING") == b"PONG" for client in clients)
             return [place.endings.enter_context(client).socket.session_reused for client in clients]
 

@@ -4,11 +4,12 @@ import socket
 import ssl
 import time
 
-import nodes
-from certificates import Identity
-from links import start_node
-from nodes import until
-from secured import HOST, Client, Place, Server
+from tests.harness import HOST, WAIT_SECONDS, until
+from tests.harness.certificates import Identity
+from tests.harness.slots import SLOTS
+
+from .links import start_node
+from .secured import Place, Secured, tls_client
 
 LIFETIMES_SECONDS = (3, 10, 60)  # of a certificate. A longer one is tried if a busy machine has missed the shorter one
 
@@ -16,7 +17,7 @@ LIFETIMES_SECONDS = (3, 10, 60)  # of a certificate. A longer one is tried if a 
 class Returning:
     """A client that always comes back with its newest session."""
 
-    def __init__(self, place: Place, server: Server, identity: Identity, kind: str) -> None:
+    def __init__(self, place: Place, server: Secured, identity: Identity, kind: str) -> None:
         self.place, self.server, self.kind = place, server, kind
         self.context = place.authority.context(identity)
         if kind != "ticket of TLS 1.3":
@@ -27,7 +28,7 @@ class Returning:
 
     def visit(self) -> str:
         try:  # The connection stays open, because OpenSSL forgets a session that ends without a goodbye.
-            client = self.place.endings.enter_context(Client(self.server.tls_port, self.context, self.session))
+            client = self.place.endings.enter_context(tls_client(self.server.tls_port, self.context, self.session))
             assert client.call("PING") == b"PONG"
         except (ssl.SSLError, ConnectionError):
             return "refused"
@@ -61,19 +62,19 @@ def expired_sessions(place: Place) -> None:
 def certificate_users(place: Place) -> None:
     """tls-auth-clients-user logs a client in as the user that its certificate names, if that is on"""
     server = place.start("--tls-auth-clients", "optional", "--tls-auth-clients-user", "CN")
-    admin = place.endings.enter_context(contextlib.closing(server.connect()))
+    admin = place.connect(server)
     for rules in ("shop on ~shop:* +@all", "urn:a off +@all", "urn:b on +@all", "default >pw"):
         assert admin.call("ACL", "SETUSER", *rules.split()) == b"OK"
     shop = place.authority.context(place.authority.sign("shop", "URI:urn:none,URI:urn:a,DNS:shop,URI:urn:b"))
 
     def user_of(context: ssl.SSLContext) -> str:
-        with Client(server.tls_port, context) as client:
+        with tls_client(server.tls_port, context) as client:
             reply = client.call("ACL", "WHOAMI")
             return reply.decode() if isinstance(reply, bytes) else str(reply).split()[0]
 
-    with Client(server.tls_port, shop) as client:
+    with tls_client(server.tls_port, shop) as client:
         assert client.call("SET", "shop:1", 1) == b"OK" and str(client.call("GET", "other")).startswith("NOPERM")
-        with Client(server.tls_port, shop, client.socket.session) as again:
+        with tls_client(server.tls_port, shop, client.socket.session) as again:
             assert again.call("ACL", "WHOAMI") == b"shop" and again.socket.session_reused
             assert again.call("RESET") == b"RESET" and str(again.call("PING")).startswith("NOAUTH")
         assert admin.call("ACL", "LOG", "RESET") == b"OK"
@@ -96,7 +97,7 @@ class NameListener:
 
     def __init__(self, place: Place) -> None:
         self.socket = place.endings.enter_context(socket.create_server((HOST, 0)))
-        self.socket.settimeout(nodes.WAIT_SECONDS)
+        self.socket.settimeout(WAIT_SECONDS)
         self.port = self.socket.getsockname()[1]
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.context.load_cert_chain(*place.authority.server)
@@ -106,7 +107,7 @@ class NameListener:
         self.context.sni_callback = lambda _, name, __: names.append(name)
         while not names:
             with self.socket.accept()[0] as connection, contextlib.suppress(ssl.SSLError, ConnectionError):
-                connection.settimeout(nodes.WAIT_SECONDS)
+                connection.settimeout(WAIT_SECONDS)
                 self.context.wrap_socket(connection, server_side=True).close()
         return names[0]
 
@@ -114,11 +115,11 @@ class NameListener:
 def server_names(place: Place) -> None:
     """a replica, MIGRATE, the bus and a slot migration send the name that they connect to (SNI), but no address"""
     server = place.start("--tls-replication", "yes", "--tls-cluster", "yes")
-    seeking = start_node(place, place.cobnut)
+    seeking = start_node(place, place.binary)
     server.order("SET", "key", 1)
     for host, name in (("localhost", "localhost"), (HOST, None)):
         target, master, seed = (NameListener(place) for _ in range(3))
-        with contextlib.closing(server.connect()) as client:
+        with server.connect() as client:
             client.send_requests([("MIGRATE", host, target.port, "key", 0, 60000)])
             assert target.next_name() == name
             assert str(client.read()).startswith("IOERR")
@@ -129,10 +130,10 @@ def server_names(place: Place) -> None:
         assert seed.next_name() == name
 
     port = NameListener(place)
-    source = start_node(place, place.cobnut)
-    heir = start_node(place, place.cobnut, "--cluster-announce-ip", "localhost",
+    source = start_node(place, place.binary)
+    heir = start_node(place, place.binary, "--cluster-announce-ip", "localhost",
                       "--cluster-announce-tls-port", str(port.port))
-    source.order("CLUSTER", "ADDSLOTSRANGE", 0, nodes.SLOTS - 1)
+    source.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
     heir.order("CLUSTER", "MEET", HOST, source.tls_port)
     until("the source knows the name", lambda: f"{heir.id} localhost:" in source.text("CLUSTER", "NODES"))
     until("the migration begins",

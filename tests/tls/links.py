@@ -1,20 +1,22 @@
 """Scenarios with TLS between servers. Every second one is the peer."""
-import contextlib
 import itertools
 import os
 import re
 import subprocess
 
-import peers
-from nodes import BUS_PORT_ABOVE, NODE_TIMEOUT_MS, THIRDS, WAIT_SECONDS, tag_of, until
-from secured import HOST, Client, Place, Server
+from tests.harness import HOST, WAIT_SECONDS, programs, until
+from tests.harness.cluster import NODE_TIMEOUT_MS
+from tests.harness.ports import BUS_PORT_ABOVE
+from tests.harness.slots import THIRDS, tag_of
+
+from .secured import Place, Secured, tls_client
 
 LARGE = os.urandom(3_000_000)
 
 
-def await_copy(master: Server, replica: Server, key: str) -> None:
+def await_copy(master: Secured, replica: Secured, key: str) -> None:
     assert master.ask("SET", key, LARGE) == b"OK"
-    with contextlib.closing(replica.connect()) as client:
+    with replica.connect() as client:
         client.call("READONLY")
         until(f"{replica.name} has {key}", lambda: client.call("GET", key) == LARGE)
 
@@ -22,7 +24,7 @@ def await_copy(master: Server, replica: Server, key: str) -> None:
 def replicas(place: Place) -> None:
     """a full sync, the stream, a partial sync, and FAILOVER, after which the roles are the other way round"""
     flags = ["--tls-replication", "yes", "--repl-backlog-size", "32mb"]
-    first, second, third = (place.start(*flags, program=program) for program in (place.cobnut, place.peer, place.peer))
+    first, second, third = (place.start(*flags, program=program) for program in (place.binary, place.peer, place.peer))
     first.order("SET", "before", LARGE)
     second.order("REPLICAOF", HOST, first.tls_port)
     for master, replica in ((first, second), (second, first)):
@@ -56,26 +58,27 @@ def wrong_master(place: Place) -> None:
     await_copy(master, replica, "later")
 
 
-def start_node(place: Place, program: str, *flags: str) -> Server:
+def start_node(place: Place, program: str, *flags: str) -> Secured:
     return place.start("--cluster-enabled", "yes", "--cluster-node-timeout", str(NODE_TIMEOUT_MS),
                        "--tls-cluster", "yes", "--tls-replication", "yes", *flags, program=program)
 
 
-def form(place: Place) -> list[Server]:
+def form(place: Place) -> list[Secured]:
     """Three masters, and a replica of the first one. All meet only that one, and each other by gossip."""
-    nodes = [start_node(place, program) for program in (place.cobnut, place.peer) * 2]
+    nodes = [start_node(place, program) for program in (place.binary, place.peer) * 2]
     for epoch, (node, slots) in enumerate(zip(nodes, THIRDS), 1):
         node.order("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1])
         node.order("CLUSTER", "SET-CONFIG-EPOCH", epoch)
     for node in nodes[1:]:
         node.order("CLUSTER", "MEET", HOST, nodes[0].tls_port)
-    until("all know each other", lambda: all(other.id in node.table() for node, other in itertools.permutations(nodes, 2)))
+    until("all know each other",
+          lambda: all(other.id in node.table() for node, other in itertools.permutations(nodes, 2)))
     nodes[3].order("CLUSTER", "REPLICATE", nodes[0].id)
     until("all serve", lambda: all(node.is_ready() for node in nodes))
     return nodes
 
 
-def check_ports(asked: Server, masters: list[Server]) -> None:
+def check_ports(asked: Secured, masters: list[Secured]) -> None:
     """A client is told the ports of its own kind."""
     for ask, ports in ((asked.ask, [node.port for node in masters]),
                        (asked.ask_securely, [node.tls_port for node in masters])):
@@ -88,7 +91,7 @@ def check_ports(asked: Server, masters: list[Server]) -> None:
                 assert ask("GET", tag_of(slots[0])) == f"MOVED {slots[0]} {HOST}:{port}"
 
 
-def check_saved_ports(asked: Server, nodes: list[Server]) -> None:
+def check_saved_ports(asked: Secured, nodes: list[Secured]) -> None:
     asked.order("CLUSTER", "SAVECONFIG")
     with open(os.path.join(asked.folder, "nodes.conf"), encoding="ascii") as file:
         saved = file.read()
@@ -98,7 +101,7 @@ def check_saved_ports(asked: Server, nodes: list[Server]) -> None:
         assert f"b'port', {node.port}, b'tls-port', {node.tls_port}," in shards, shards
 
 
-def move_slot(source: Server, target: Server, slot: int) -> None:
+def move_slot(source: Secured, target: Secured, slot: int) -> None:
     key = tag_of(slot)
     source.order("SET", key, LARGE)
     target.order("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
@@ -111,15 +114,15 @@ def move_slot(source: Server, target: Server, slot: int) -> None:
     assert target.ask_securely("GET", key) == LARGE
 
 
-def move_slot_atomically(source: Server, target: Server, slot: int) -> None:
-    if not (peers.is_cobnut(source.program) and peers.is_cobnut(target.program)):
+def move_slot_atomically(source: Secured, target: Secured, slot: int) -> None:
+    if not (programs.is_cobnut(source.program) and programs.is_cobnut(target.program)):
         return
     source.order("SET", tag_of(slot), LARGE)
     source.order("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target.id)
     until("the slot has moved", lambda: target.ask_securely("GET", tag_of(slot)) == LARGE)
 
 
-def check_messages(source: Server, target: Server) -> None:
+def check_messages(source: Secured, target: Secured) -> None:
     """They are more than the socket of the bus takes at once."""
     messages = [LARGE[:size] for size in (1, 20_000, len(LARGE), 100, len(LARGE))]
     with target.secure() as subscriber, source.secure() as publisher:
@@ -155,13 +158,13 @@ def cluster(place: Place) -> None:
 
 def closed_bus(place: Place) -> None:
     """the bus wants a certificate though clients need none, and takes no client's ticket for one"""
-    node = start_node(place, place.cobnut, "--tls-auth-clients", "no", "--cluster-announce-tls-port", "7777")
+    node = start_node(place, place.binary, "--tls-auth-clients", "no", "--cluster-announce-tls-port", "7777")
     nameless = place.authority.context(None)
-    with Client(node.tls_port, nameless) as client:
+    with tls_client(node.tls_port, nameless) as client:
         assert b":7777@" in client.call("CLUSTER", "NODES")
         for session in (None, client.socket.session):
             try:
-                with Client(node.tls_port + BUS_PORT_ABOVE, nameless, session) as stranger:
+                with tls_client(node.tls_port + BUS_PORT_ABOVE, nameless, session) as stranger:
                     assert not stranger.socket.session_reused
                     stranger.socket.recv(1)  # TLS 1.3 tells of a refusal after the handshake
                 raise AssertionError("the bus has not refused it")

@@ -4,10 +4,9 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import certificates
-import resp
-from nodes import WAIT_SECONDS, reserved_ports, until
-from secured import Client, Place, plain_socket
+from tests.harness import WAIT_SECONDS, certificates, resp, until
+
+from .secured import Place, plain_socket, tls_client
 
 
 def wrong_starts(place: Place) -> None:
@@ -15,7 +14,7 @@ def wrong_starts(place: Place) -> None:
     authority = place.authority
     locked = f"{place.folder}/locked.key"
     certificates.openssl("pkey", "-in", authority.server.key, "-aes256", "-passout", "pass:sesame", "-out", locked)
-    port = str(place.endings.enter_context(reserved_ports(1)))
+    port = str(place.free_port())
     for flags, told in ((["--tls-cert-file", ""], "TLS needs tls-cert-file and tls-key-file"),
                         (["--tls-key-file", authority.client.key], "the key does not fit the certificate"),
                         (["--tls-cert-file", "missing.crt"], "tls-cert-file missing.crt: No such file"),
@@ -26,7 +25,7 @@ def wrong_starts(place: Place) -> None:
                         (["--tls-ciphers", "NO-SUCH"], "tls-ciphers NO-SUCH"),
                         (["--tls-protocols", "TLSv1.1"], "only TLSv1.2 and TLSv1.3"),
                         (["--port", port], "port and tls-port are the same")):
-        words = [place.cobnut, "--threads", "1", "--bind", "127.0.0.1", "--port", "0", "--tls-port", port]
+        words = [place.binary, "--threads", "1", "--bind", "127.0.0.1", "--port", "0", "--tls-port", port]
         run = subprocess.run([*words, *authority.server_flags(), *flags], cwd=place.folder, stdin=subprocess.DEVNULL,
                              capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
         assert run.returncode == 1 and told in run.stderr, f"{flags}: {run}"
@@ -102,7 +101,7 @@ def new_authority(place: Place) -> None:
         client.call("PING")
         server.order("CONFIG", "SET", "tls-ca-cert-file", place.strangers().own.cert)
         try:
-            with Client(server.tls_port, server.context, client.socket.session) as again:
+            with tls_client(server.tls_port, server.context, client.socket.session) as again:
                 raise AssertionError(f"it got {again.call('PING')!r}")
         except OSError:
             assert client.call("PING") == b"PONG"

@@ -5,30 +5,18 @@ import socket
 import ssl
 from collections.abc import Sequence
 
-import nodes
-import peers
-import resp
-from certificates import Authority
-
-HOST = "127.0.0.1"
+from tests.harness import HOST, WAIT_SECONDS, Client, Scene, programs, resp
+from tests.harness.certificates import Authority
+from tests.harness.client import open_socket
+from tests.harness.cluster import Node
 
 
 def plain_socket(port: int) -> socket.socket:
-    connection = socket.create_connection((HOST, port), timeout=nodes.WAIT_SECONDS)
-    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    return connection
+    return open_socket(port, timeout=WAIT_SECONDS)
 
 
-class Client(resp.Client):
-    def __init__(self, port: int, context: ssl.SSLContext, session: ssl.SSLSession | None = None) -> None:
-        self.socket = context.wrap_socket(plain_socket(port), server_hostname=HOST, session=session)
-        self.file = self.socket.makefile("rb")
-
-    def __enter__(self) -> "Client":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
+def tls_client(port: int, context: ssl.SSLContext, session: ssl.SSLSession | None = None) -> Client:
+    return Client(port, timeout=WAIT_SECONDS, tls=context, session=session)
 
 
 class Wire:
@@ -73,20 +61,20 @@ class Wire:
         assert data == wanted, f"{data[:200]!r} is not {wanted[:200]!r}"
 
 
-class Server(nodes.Node):
+class Secured(Node):
     """`ask` uses its plain port."""
 
     def __init__(self, place: "Place", program: str, flags: Sequence[str]) -> None:
-        port = place.endings.enter_context(nodes.reserved_ports(2))
+        port = place.free_port(2)
         self.tls_port = port + 1
         self.context = place.authority.context(place.authority.client)
-        own = ["--threads", "2"] if peers.is_cobnut(program) else ["--repl-diskless-sync-delay", "0"]
+        own = ["--threads", "2"] if programs.is_cobnut(program) else ["--repl-diskless-sync-delay", "0"]
         own += ["--save", "", "--shutdown-timeout", "0", "--tls-port", str(self.tls_port)]
-        name = chr(ord("a") + len(place.servers))
-        super().__init__(name, program, place.folder, [*own, *place.authority.server_flags(), *flags], port)
+        super().__init__(program, [*own, *place.authority.server_flags(), *flags], name=place.next_name(),
+                         parent=place.folder, port=port)
 
     def secure(self) -> Client:
-        return Client(self.tls_port, self.context)
+        return tls_client(self.tls_port, self.context)
 
     def ask_securely(self, *words: object) -> object:
         with self.secure() as client:
@@ -94,7 +82,7 @@ class Server(nodes.Node):
 
     def serves(self, context: ssl.SSLContext) -> bool:
         try:
-            with Client(self.tls_port, context) as client:
+            with tls_client(self.tls_port, context) as client:
                 return bool(client.call("PING") == b"PONG")
         except (ssl.SSLError, ConnectionError):
             return False
@@ -103,27 +91,17 @@ class Server(nodes.Node):
         with self.secure() as client:
             return client.socket.getpeercert(binary_form=True)
 
-    def log(self) -> str:
-        with open(f"{self.folder}.log", encoding="utf-8", errors="replace") as file:
-            return file.read()
 
-    def await_log(self, text: str) -> None:
-        nodes.until(f"the log of {self.name} has `{text}`", lambda: text in self.log())
+class Place(Scene):
+    """A scene with certificates."""
 
-
-class Place:
-    """The folder, the certificates and the servers of one scenario."""
-
-    def __init__(self, folder: str, cobnut: str, peer: str) -> None:
-        self.folder, self.cobnut, self.peer = folder, cobnut, peer
+    def __init__(self, binary: str, peer: str, folder: str) -> None:
+        super().__init__(binary, folder)
+        self.peer = peer
         self.authority = Authority(os.path.join(folder, "authority"))
-        self.servers: list[Server] = []
-        self.endings = contextlib.ExitStack()
 
-    def start(self, *flags: str, program: str = "") -> Server:
-        server = Server(self, program or self.cobnut, flags)
-        self.endings.callback(server.kill)
-        self.servers.append(server)
+    def start(self, *flags: str, program: str = "") -> Secured:
+        server = self.add(Secured(self, program or self.binary, flags))
         server.connect().close()
         return server
 
@@ -131,10 +109,10 @@ class Place:
         """One that the servers do not trust."""
         return Authority(os.path.join(self.folder, "strangers"))
 
-    def stop(self) -> None:
+    def finish(self) -> None:
+        """Stops the servers gracefully, so that a sanitizer looks for leaks."""
         for server in self.servers:
             server.stop()
-            nodes.check_log(f"{server.folder}.log")
 
 
 def await_closed(connection: socket.socket) -> None:

@@ -52,7 +52,7 @@ if(NOT SANITIZE)
 endif()
 
 # Clients, replicas and a cluster over TLS, beside redis-server; with other servers: `make tls`.
-add_test(NAME tls COMMAND ${CMAKE_SOURCE_DIR}/tests/tls/suite.py --binary $<TARGET_FILE:cobnut> --peers redis)
+add_test(NAME tls COMMAND ${suite} tls --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
