@@ -9,7 +9,7 @@ import signal
 import subprocess
 from typing import Any
 
-import servers
+from tests.harness import programs
 
 FLAGS = ["--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run", "--no-proxy-server",
          "--disable-background-networking", "--disable-component-update", "--disable-sync", "--hide-scrollbars"]
@@ -25,7 +25,7 @@ class Chromium:
         (its_input, output), (replies, its_output) = os.pipe(), os.pipe()
 
         def prepare() -> None:
-            servers.belong_to_parent_only()
+            programs.belong_to_parent_only()
             copies = [fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, max(PIPES) + 1) for fd in (its_input, its_output)]
             for copy, number in zip(copies, PIPES):
                 os.dup2(copy, number)

@@ -6,11 +6,12 @@ import random
 import threading
 from collections.abc import Iterator
 
-import resp
-from chromium import Chromium
-from nodes import tag_of, until
-from observed import Observed, Stage
-from port import HTML_KEY, ODD_KEYS
+from tests.harness import Client, until
+from tests.harness.slots import tag_of
+
+from .chromium import Chromium
+from .observed import Observed, Stage
+from .port import HTML_KEY, ODD_KEYS
 
 PASSWORD = "a long random text"
 HTML_NAME = "<i>shop</i>"
@@ -29,7 +30,7 @@ COLOURED = """((canvas) => {
 })(document.querySelector("#%s canvas"))"""
 
 
-def shop(client: resp.Client, stopped: threading.Event) -> None:
+def shop(client: Client, stopped: threading.Event) -> None:
     """Reads products through a cache that is too small for them, and keeps carts and short sessions."""
     choose = random.Random(1)
     client.call("CLIENT", "SETNAME", HTML_NAME)
@@ -45,7 +46,7 @@ def shop(client: resp.Client, stopped: threading.Event) -> None:
 @contextlib.contextmanager
 def under_load(server: Observed) -> Iterator[None]:
     stopped = threading.Event()
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         thread = threading.Thread(target=shop, args=(client, stopped))
         thread.start()
         try:

@@ -1,5 +1,4 @@
 """/metrics beside redis_exporter, under the eyes of promtool, and scraped by Prometheus."""
-import contextlib
 import json
 import math
 import os
@@ -7,9 +6,10 @@ import re
 import subprocess
 import urllib.parse
 
-import servers
-from nodes import tag_of, until
-from observed import Observed, Stage, answers, request
+from tests.harness import programs, until
+from tests.harness.slots import tag_of
+
+from .observed import Observed, Stage, answers, request
 
 Readings = dict[tuple[str, frozenset[tuple[str, str]]], float]  # by name and labels
 
@@ -22,7 +22,7 @@ ATTEMPTS = 5  # a value may also change and change back, as the number of links 
 
 
 def program(name: str) -> str:
-    return os.path.join(servers.fetched("prometheus"), name)
+    return os.path.join(programs.fetched("prometheus"), name)
 
 
 def parse(text: str) -> Readings:
@@ -62,7 +62,7 @@ def check_form(text: str, exported: str) -> None:
 
 def compare(stage: Stage, server: Observed) -> int:
     """Returns how many series were compared."""
-    port = stage.port()
+    port = stage.free_port()
     stage.run([program("prometheus-redis-exporter"), "-redis-only-metrics", "-redis.addr", server.address,
                "-web.listen-address", f"127.0.0.1:{port}"])
     until("the exporter answers", lambda: answers(port, "/metrics"))  # its commands have run once then
@@ -81,7 +81,7 @@ def compare(stage: Stage, server: Observed) -> int:
 
 
 def use(server: Observed, tag: str = "") -> None:
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         client.call_all([("SET", tag + "a", 1), ("SET", tag + "b", 2, "EX", 1000), ("LPUSH", tag + "a", 1), ("GET",),
                          *[("GET", tag + "a")] * 3, ("GET", tag + "missing"), ("DEBUG", "SLEEP", 0.03)])
 
@@ -103,7 +103,7 @@ def prometheus(stage: Stage) -> None:
     server = stage.server("--enable-debug-command", "yes")
     use(server)
     server.ask("EVAL", r"""return redis.error_reply('A"\\\255{x} text')""", 0)
-    port = stage.port()
+    port = stage.free_port()
     configuration = os.path.join(stage.folder, "prometheus.yml")
     with open(configuration, "w", encoding="utf-8") as file:
         json.dump({"scrape_configs": [{"job_name": "cobnut", "scrape_interval": "1s",

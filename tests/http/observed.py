@@ -3,13 +3,12 @@ import contextlib
 import http.client
 import json
 import os
-import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-import nodes
-import servers
-from nodes import until
+from tests.harness import WAIT_SECONDS, Scene, programs, until
+from tests.harness.cluster import Node
+from tests.harness.slots import SLOTS
 
 
 class Answer(NamedTuple):
@@ -19,7 +18,7 @@ class Answer(NamedTuple):
 
 
 def request(port: int, path: str, method: str = "GET", headers: Mapping[str, str] | None = None) -> Answer:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=nodes.WAIT_SECONDS)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=WAIT_SECONDS)) as connection:
         connection.request(method, path, headers=headers or {})
         answer = connection.getresponse()
         return Answer(answer.status, answer.headers, answer.read())
@@ -31,7 +30,7 @@ def answers(port: int, path: str) -> bool:
     return False
 
 
-class Observed(nodes.Node):
+class Observed(Node):
     http_port = 0
 
     def get(self, path: str, method: str = "GET", headers: Mapping[str, str] | None = None) -> Answer:
@@ -47,28 +46,18 @@ class Observed(nodes.Node):
         until(f"{self.name} is ready", lambda: answers(self.http_port, "/health/ready"))
 
 
-class Stage:
-    """Starts all that a scenario needs, and ends it with `endings`."""
-
-    def __init__(self, program: str, folder: str, screenshots: str) -> None:
-        self.program = program
-        self.folder = folder
+class Stage(Scene):
+    def __init__(self, binary: str, folder: str, screenshots: str) -> None:
+        super().__init__(binary, folder)
         self.screenshots = screenshots  # a folder; empty: none are kept
-        self.servers: list[Observed] = []
-        self.endings = contextlib.ExitStack()
-
-    def port(self) -> int:
-        return int(self.endings.enter_context(nodes.reserved_ports(1)))
 
     def launch(self, *flags: str, http_port: int = 0) -> Observed:
         """Does not wait for anything."""
-        http_port = http_port or self.port()
+        http_port = http_port or self.free_port()
         words = ["--threads", "2", "--shutdown-timeout", "0", "--http-bind", "127.0.0.1", "--http-port", str(http_port)]
-        server = Observed(f"server{len(self.servers)}", self.program, self.folder, [*words, *flags], self.port())
+        server = Observed(self.binary, [*words, *flags], name=self.next_name(), parent=self.folder)
         server.http_port = http_port
-        self.endings.callback(server.kill)
-        self.servers.append(server)
-        return server
+        return self.add(server)
 
     def server(self, *flags: str) -> Observed:
         server = self.launch(*flags)
@@ -82,7 +71,7 @@ class Stage:
         for i, node in enumerate(group):
             node.order("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
             if node is not replica:
-                node.order("CLUSTER", "ADDSLOTSRANGE", i * nodes.SLOTS // masters, (i + 1) * nodes.SLOTS // masters - 1)
+                node.order("CLUSTER", "ADDSLOTSRANGE", i * SLOTS // masters, (i + 1) * SLOTS // masters - 1)
             for other in group[:i]:
                 other.order("CLUSTER", "MEET", "127.0.0.1", node.port)
         until("the replica knows its master", lambda: replica.ask("CLUSTER", "REPLICATE", first.id) == b"OK")
@@ -92,14 +81,11 @@ class Stage:
 
     def run(self, words: Sequence[str]) -> None:
         """Another program, in the background."""
-        with open(os.path.join(self.folder, os.path.basename(words[0]) + ".log"), "ab") as log:
-            process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                       preexec_fn=servers.belong_to_parent_only)
+        process = programs.spawn(words, os.path.join(self.folder, os.path.basename(words[0]) + ".log"), self.folder)
         self.endings.callback(process.wait)
         self.endings.callback(process.kill)
 
-    def stop(self) -> None:
-        """Ends the servers in good order, so that a sanitizer looks for leaks, and reads what it has reported."""
+    def finish(self) -> None:
+        """Stops the servers gracefully, so that a sanitizer looks for leaks."""
         for server in reversed(self.servers):
             server.stop()
-            nodes.check_log(f"{server.folder}.log")

@@ -2,13 +2,11 @@
 import base64
 import contextlib
 import select
-import signal
 import socket
 
-import nodes
-import resp
-from nodes import until
-from observed import Observed, Stage
+from tests.harness import WAIT_SECONDS, Client, until
+
+from .observed import Observed, Stage
 
 CONNECTIONS_MAX = 32
 CONSOLE_PATHS = ["/", "/console/main.js", "/console/now.json", "/console/seconds.json", "/console/keys.json?start"]
@@ -29,7 +27,7 @@ def basic(user: str, password: str) -> str:
 
 
 def connect(server: Observed) -> socket.socket:
-    return socket.create_connection(("127.0.0.1", server.http_port), timeout=nodes.WAIT_SECONDS)
+    return socket.create_connection(("127.0.0.1", server.http_port), timeout=WAIT_SECONDS)
 
 
 def read_to_end(connection: socket.socket) -> bytes:
@@ -59,7 +57,7 @@ def paths(stage: Stage) -> None:
     assert statuses(server, [*CONSOLE_PATHS, "/metrics"], Host="other.example") == {403}
     assert statuses(server, ["/health/live", "/health/ready"], Host="other.example") == {200}
 
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         assert client.call("CONFIG", "SET", "requirepass", "a:b c") == b"OK"
         assert statuses(server, OPEN_PATHS) == {200}
         assert statuses(server, CONSOLE_PATHS) == {401}
@@ -80,11 +78,11 @@ def limits(stage: Stage) -> None:
     """too many connections, a request that never ends, one that is too long, a port that is busy"""
     server = stage.server()
     with contextlib.ExitStack() as stack:
-        server.process.send_signal(signal.SIGSTOP)  # so that it finds all connections at once
+        server.pause()  # so that it finds all connections at once
         silent = [stack.enter_context(connect(server)) for _ in range(3 * CONNECTIONS_MAX)]
         for connection in silent:
             connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: local")
-        server.process.send_signal(signal.SIGCONT)
+        server.resume()
         assert server.get("/health/live").status == 200
         oldest = set(silent[:-CONNECTIONS_MAX])
         until("the port closes the connections above its limit", lambda: len(closed(silent)) > len(oldest))
@@ -102,8 +100,7 @@ def limits(stage: Stage) -> None:
 
     second = stage.launch(http_port=server.http_port)
     assert second.ask("PING") == b"PONG"
-    with open(f"{second.folder}.log", encoding="utf-8") as log:
-        assert "The server goes on without /metrics" in log.read()
+    assert "The server goes on without /metrics" in second.log()
 
 
 def probes(stage: Stage) -> None:
@@ -123,33 +120,33 @@ def probes(stage: Stage) -> None:
     replica = stage.launch("--replicaof", f"127.0.0.1 {server.port}")
     replica.await_port()
     until("the replica waits for data", lambda: replica.json("/health/ready") == {"status": "syncing"})
-    with contextlib.closing(resp.Client(server.port)) as client:
+    with Client(server.port) as client:
         assert client.call("CONFIG", "SET", "key-load-delay", 0) == b"OK"
     server.await_ready()
     replica.await_ready()
     assert replica.ask("DBSIZE") == 2
 
-    with contextlib.closing(server.connect()) as looping, contextlib.closing(server.connect()) as other:
+    with server.connect() as looping, server.connect() as other:
         looping.send_requests([["EVAL", "while true do end", 0]])
         until("the script runs", lambda: str(other.call("GET", "a")).startswith("BUSY"))
         assert statuses(server, OPEN_PATHS + CONSOLE_PATHS) == {200}
         assert other.call("SCRIPT", "KILL") == b"OK"
 
     # The stop waits for a replica that stands still.
-    replica.process.send_signal(signal.SIGSTOP)
+    replica.pause()
     server.order("SET", "c", 3)
     server.process.terminate()
     until("the server stops", lambda: server.json("/health/ready") == {"status": "stopping"})
     assert (server.get("/health/live").status, server.get("/health/ready").status) == (200, 503)
-    replica.process.send_signal(signal.SIGCONT)
-    assert server.process.wait(nodes.WAIT_SECONDS) == 0
+    replica.resume()
+    assert server.await_exit() == 0
     assert replica.get("/health/ready").status == 200  # it has data, though they grow old
 
 
 def console_data(stage: Stage) -> None:
     """the samples, the marks, and the walk for big keys"""
     server = stage.server("--slowlog-log-slower-than", "0", "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lfu")
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         client.call_all([("SET", f"user:{i}:cart", "x") for i in range(300)])
         client.call_all([("SELECT", 9), *(("SET", key, "x" * 5000) for key in ODD_KEYS), ("RPUSH", "big", "x" * 90000)])
         assert client.call_all([("CLIENT", "SETNAME", "<b>"), ("CONFIG", "SET", "masterauth", "secret")]) == [b"OK"] * 2

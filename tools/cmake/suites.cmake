@@ -56,7 +56,7 @@ add_test(NAME tls COMMAND ${suite} tls --binary $<TARGET_FILE:cobnut> --peers re
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
-add_test(NAME http_port COMMAND ${CMAKE_SOURCE_DIR}/tests/http/suite.py --binary $<TARGET_FILE:cobnut>)
+add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
