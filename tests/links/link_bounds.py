@@ -4,12 +4,11 @@ import glob
 import os
 import re
 import resource
-import signal
 import struct
 
-import resp
-from link_scene import Node, Scene
-from nodes import until
+from tests.harness import Client, until
+
+from .link_scene import LinkScene, Linked
 
 MB = 1 << 20
 SLACK = 24 * MB  # for the buffers of sockets, and for what the allocator keeps
@@ -20,53 +19,49 @@ DISK_WORKS, DISK_IS_FULL, NO_TMPFILE = 0, 1, 6  # tests/disk_fault.h
 class Capped:
     """A server whose disk can be broken. Its memory may grow by `cap` bytes: the kernel refuses much more."""
 
-    def __init__(self, scene: Scene, name: str, cap: int, *flags: str) -> None:
+    def __init__(self, scene: LinkScene, name: str, cap: int, *flags: str) -> None:
         self.fault_path = os.path.join(scene.folder, f"{name}.fault")
         self.set_fault(DISK_WORKS)
-        wrapper = ["env", f"LD_PRELOAD={scene.disk_faults}", f"COBNUT_DISK_FAULT={self.fault_path}",
-                   "ASAN_OPTIONS=verify_asan_link_order=0"]
-        self.node = scene.start(name, *flags, wrapper=wrapper)
-        self.resident_max = self.status("VmRSS") + cap
+        self.node = scene.start(name, *flags, environment={
+            "LD_PRELOAD": scene.disk_faults, "COBNUT_DISK_FAULT": self.fault_path,
+            "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        self.resident_max = self.node.memory_bytes("VmRSS") + cap
         with open(scene.binary, "rb") as file:  # a sanitizer needs far more memory, and maps terabytes
             self.is_measured = not re.search(rb"__[at]san_init", file.read())
         if self.is_measured:
-            mapped_max = self.status("VmData") + cap + UNTOUCHED
-            resource.prlimit(self.node.process.pid, resource.RLIMIT_DATA, (mapped_max, mapped_max))
+            mapped_max = self.node.memory_bytes("VmData") + cap + UNTOUCHED
+            resource.prlimit(self.node.pid, resource.RLIMIT_DATA, (mapped_max, mapped_max))
 
     def set_fault(self, fault: int) -> None:
         with open(os.open(self.fault_path, os.O_CREAT | os.O_WRONLY, 0o600), "wb") as file:  # it is mapped: no O_TRUNC
             file.write(struct.pack("q", fault))
 
-    def status(self, field: str) -> int:
-        with open(f"/proc/{self.node.process.pid}/status", encoding="ascii") as file:
-            return next(int(line.split()[1]) << 10 for line in file if line.startswith(f"{field}:"))
-
     def unnamed_files(self) -> dict[str, int]:
         """Their sizes, by what the kernel calls them."""
         sizes = {}
-        for link in glob.glob(f"/proc/{self.node.process.pid}/fd/*"):
+        for link in glob.glob(f"/proc/{self.node.pid}/fd/*"):
             with contextlib.suppress(FileNotFoundError):  # it was closed meanwhile
                 if (name := os.readlink(link)).endswith(" (deleted)"):
                     sizes[name] = os.stat(link).st_size
         return sizes
 
     def check_peak(self) -> str:
-        peak = self.status("VmHWM")
+        peak = self.node.memory_bytes("VmHWM")
         assert not self.is_measured or peak <= self.resident_max, f"{peak // MB} of {self.resident_max // MB} MB"
         return f"{peak // MB} MB resident at most"
 
 
-def write_megabytes(client: resp.Client, count: int) -> None:
+def write_megabytes(client: Client, count: int) -> None:
     """They all go to one key, so the keys need no memory."""
     for number in range(4 * count):
         assert client.call("SET", "k", b"%8d" % number * (MB // 32)) == b"OK"
 
 
-def check_catches_up(master: Node, replica: Node) -> None:
+def check_catches_up(master: Linked, replica: Linked) -> None:
     until("the replica has caught up", lambda: replica.ask("GET", "k") == master.ask("GET", "k"))
 
 
-def test_full_log(scene: Scene) -> str:
+def test_full_log(scene: LinkScene) -> str:
     """A replica whose disk is full stops reading from its master."""
     master = scene.start("master")
     capped = Capped(scene, "replica", 160 * MB, "--appendonly", "yes")
@@ -86,12 +81,12 @@ def test_full_log(scene: Scene) -> str:
     return note
 
 
-def outrun_replica(scene: Scene, capped: Capped) -> int:
+def outrun_replica(scene: LinkScene, capped: Capped) -> int:
     """Writes until the master gives up its paused replica, and beyond. Returns the largest size of its file."""
     master, replica = capped.node, scene.start("replica")
     replica.follow(master)
     client = scene.connect(master)
-    replica.process.send_signal(signal.SIGSTOP)
+    replica.pause()
     largest = shown = 0
     for written in range(4, 100, 4):
         write_megabytes(client, 4)
@@ -103,12 +98,12 @@ def outrun_replica(scene: Scene, capped: Capped) -> int:
     until("the replica is given up", lambda: master.number("client_output_buffer_limit_disconnections") == 1)
     assert master.number("connected_slaves") == 0
     assert shown <= largest + MB and (shown > 0) == (largest > MB), f"INFO shows {shown} of {largest} bytes"
-    replica.process.send_signal(signal.SIGCONT)
+    replica.resume()
     check_catches_up(master, replica)
     return largest
 
 
-def test_paused_replica(scene: Scene) -> str:
+def test_paused_replica(scene: LinkScene) -> str:
     """What a paused replica lacks goes to a file, up to the limits of the file and of memory."""
     capped = Capped(scene, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0",
                     "--repl-backlog-disk-limit", "32mb")
@@ -116,7 +111,7 @@ def test_paused_replica(scene: Scene) -> str:
     return capped.check_peak()
 
 
-def test_paused_without_disk(scene: Scene) -> str:
+def test_paused_without_disk(scene: LinkScene) -> str:
     """The same when the file cannot be written."""
     capped = Capped(scene, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0")
     capped.set_fault(DISK_IS_FULL)
@@ -124,7 +119,7 @@ def test_paused_without_disk(scene: Scene) -> str:
     return capped.check_peak()
 
 
-def test_no_tmpfile(scene: Scene) -> str:
+def test_no_tmpfile(scene: LinkScene) -> str:
     """A full sync arrives on disk, also where the file system does not know O_TMPFILE."""
     master = scene.start("master", "--rdbcompression", "no")
     master.order("DEBUG", "POPULATE", 1000, "key", 48 * MB // 1000)

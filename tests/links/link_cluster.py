@@ -1,12 +1,12 @@
 """A replica in a cluster: whom it takes data from, and what it learns from the bus."""
 import contextlib
-import threading
 from unittest import SkipTest
 
-import peers
-from link_scene import Node, Scene
-from nodes import BUS_PORT_ABOVE, SLOTS, until
-from relay import Relay
+from tests.harness import Relay, programs, until
+from tests.harness.ports import BUS_PORT_ABOVE
+from tests.harness.slots import SLOTS
+
+from .link_scene import LinkScene, Linked
 
 CLUSTER = ["--cluster-enabled", "yes", "--cluster-node-timeout", "60000"]
 # The permissions that docs/USERS.md names for a replica.
@@ -14,7 +14,7 @@ WITH_USER = "--user copy on >pw +psync +replconf +ping --masteruser copy --maste
 ALL_MESSAGES, NO_MESSAGES = -2, -1
 
 
-def form_group(master: Node, replica: Node) -> None:
+def form_group(master: Linked, replica: Linked) -> None:
     """The master has all slots, and both have the key `k`."""
     master.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
     replica.order("CLUSTER", "MEET", "127.0.0.1", master.port, master.port + BUS_PORT_ABOVE)
@@ -25,11 +25,11 @@ def form_group(master: Node, replica: Node) -> None:
     until("the replica has the key", lambda: replica.ask("DBSIZE") == 1)
 
 
-def drop_on_bus(node: Node, messages: int) -> None:
+def drop_on_bus(node: Linked, messages: int) -> None:
     node.order("DEBUG", "DROP-CLUSTER-PACKET-FILTER", messages)
 
 
-def replace_master(scene: Scene, peer: str, flags: list[str]) -> None:
+def replace_master(scene: LinkScene, peer: str, flags: list[str]) -> None:
     master = scene.start("master", *flags, program=peer)
     replica = scene.start("replica", *flags)
     form_group(master, replica)
@@ -50,20 +50,20 @@ def replace_master(scene: Scene, peer: str, flags: list[str]) -> None:
     assert stranger.number("sync_full") == 0
 
 
-def test_stranger(scene: Scene, peer: str) -> None:
+def test_stranger(scene: LinkScene, peer: str) -> None:
     """An empty node takes the address of a dead master. The replica keeps its keys."""
     replace_master(scene, peer, CLUSTER)
 
 
-def test_stranger_with_user(scene: Scene, peer: str) -> None:
+def test_stranger_with_user(scene: LinkScene, peer: str) -> None:
     """The same with a user that may not send CLUSTER MYID. The true master is still followed."""
     replace_master(scene, peer, CLUSTER + WITH_USER)
 
 
-def test_named_successor(scene: Scene, peer: str) -> None:
+def test_named_successor(scene: LinkScene, peer: str) -> None:
     """A master that stops names a replica, which takes over. Only Valkey 9 does that by itself."""
-    is_valkey_9 = peers.version(peer).startswith("Valkey 9")
-    if not is_valkey_9 and not peers.is_cobnut(peer):
+    is_valkey_9 = programs.version(peer).startswith("Valkey 9")
+    if not is_valkey_9 and not programs.is_cobnut(peer):
         raise SkipTest("this server names no successor")
     master, replica = scene.start("master", *CLUSTER, program=peer), scene.start("replica", *CLUSTER)
     form_group(master, replica)
@@ -80,7 +80,7 @@ def test_named_successor(scene: Scene, peer: str) -> None:
     until("the replica has taken over", lambda: "Manual failover begins" in replica.log() and replica.is_master())
 
 
-def test_quiet_failover(scene: Scene) -> None:
+def test_quiet_failover(scene: LinkScene) -> None:
     """A graceful failover in a group with a backup is no reason for a warning."""
     master, replica = (scene.start(name, *CLUSTER, "--backup-count", "1") for name in ("master", "replica"))
     form_group(master, replica)
@@ -91,23 +91,23 @@ def test_quiet_failover(scene: Scene) -> None:
     assert "Connection with master lost" not in replica.log()[seen:]
 
 
-def test_after_outage(scene: Scene) -> None:
+def test_after_outage(scene: LinkScene) -> None:
     """The bus hears the master again while the old connection stays silent. The replica connects anew."""
     port = scene.free_port()
-    relay = scene.endings.enter_context(contextlib.closing(Relay(port, f"{scene.folder}/sent")))
+    relay = scene.endings.enter_context(contextlib.closing(Relay()))
     flags = [*CLUSTER, "--cluster-node-timeout", "2500", "--repl-timeout", "3600"]
-    master = scene.start("master", *flags, "--cluster-announce-port", str(relay.port), "--cluster-announce-bus-port",
-                         str(port + BUS_PORT_ABOVE), port=port)
+    master = scene.start("master", *flags, "--cluster-announce-port", str(relay.listen(port)),
+                         "--cluster-announce-bus-port", str(port + BUS_PORT_ABOVE), port=port)
     replica = scene.start("replica", *flags)
     form_group(master, replica)
     replica.ask("CLIENT", "KILL", "TYPE", "master")
-    until("the link passes the relay", lambda: relay.passed > 0 and master.number("sync_partial_ok") > 0)
-    relay.flows.clear()
-    drop_on_bus(replica, ALL_MESSAGES)
-    assert master.ask("SET", "later", "v") == b"OK"
-    until("the bus misses the master", lambda: "fail?" in replica.table()[master.id].flags)
-    relay.flows = threading.Event()  # the old connection waits for the old one for ever
-    relay.flows.set()
+    until("the link passes the relay", lambda: relay.links > 0 and master.number("sync_partial_ok") > 0)
+    with relay.holding():
+        drop_on_bus(replica, ALL_MESSAGES)
+        assert master.ask("SET", "later", "v") == b"OK"
+        until("the bus misses the master", lambda: "fail?" in replica.table()[master.id].flags)
+        last_silent = relay.links
+        scene.endings.enter_context(relay.holding(lambda pipe: pipe.link.number <= last_silent))
     drop_on_bus(replica, NO_MESSAGES)
     until("the replica has caught up", lambda: replica.ask("DBSIZE") == 2)
     assert master.number("sync_full") == 1

@@ -1,22 +1,21 @@
 """What a master and its replica say about each other, and what a restart finds."""
 import os
-import signal
 from unittest import SkipTest
 
-import peers
-from link_scene import Node, Scene
-from nodes import until
+from tests.harness import programs, until
+
+from .link_scene import LinkScene, Linked
 
 FOREVER = "2000000000"  # microseconds, for key-load-delay and rdb-key-save-delay
 
 
-def hold_in_load(master: Node, replica: Node) -> None:
+def hold_in_load(master: Linked, replica: Linked) -> None:
     replica.order("CONFIG", "SET", "key-load-delay", FOREVER)
     replica.order("REPLICAOF", "127.0.0.1", master.port)
     until("the replica loads", lambda: "Loading DB in memory" in replica.log())
 
 
-def test_only_ack_counts(scene: Scene) -> None:
+def test_only_ack_counts(scene: LinkScene) -> None:
     """A replica that has got its snapshot counts only when it has loaded it."""
     master, replica = scene.start("master"), scene.start("replica")
     client, operator = scene.connect(master), scene.connect(replica)
@@ -31,7 +30,7 @@ def test_only_ack_counts(scene: Scene) -> None:
     assert master.number("min_slaves_good_slaves") == 1
 
 
-def test_stop_during_sync(scene: Scene) -> None:
+def test_stop_during_sync(scene: LinkScene) -> None:
     """A master that stops names the replicas that are not through their full sync."""
     master = scene.start("master", "--shutdown-timeout", "1")
     loading, waiting = scene.start("loading"), scene.start("waiting")
@@ -46,7 +45,7 @@ def test_stop_during_sync(scene: Scene) -> None:
     assert master.log().count("has not finished its sync") == 2
 
 
-def test_dump_after_sync(scene: Scene, peer: str) -> None:
+def test_dump_after_sync(scene: LinkScene, peer: str) -> None:
     """With save points, a promoted replica that is killed comes back with the keys of its full sync."""
     master, replica = scene.start("master", program=peer), scene.start("replica", "--save", "3600 1")
     master.order("SET", "k", "of the master")
@@ -62,7 +61,7 @@ def test_dump_after_sync(scene: Scene, peer: str) -> None:
     assert os.listdir(replica.folder) == ["dump.rdb"] and os.stat(dump).st_mode == mode
 
 
-def test_failed_commands(scene: Scene) -> None:
+def test_failed_commands(scene: LinkScene) -> None:
     """The count of failed commands is as new as the offset, and stays after a promotion."""
     master, replica = scene.start("master"), scene.start("replica")
     master.order("SET", "k", "no list")
@@ -77,7 +76,7 @@ def test_failed_commands(scene: Scene) -> None:
     assert replica.info("replication").get("cobnut_master_commands_failed") == "20"
 
 
-def test_link_down_since(scene: Scene, peer: str) -> None:
+def test_link_down_since(scene: LinkScene, peer: str) -> None:
     """The link is down since -1 seconds until it has been up once. The peer is the replica here."""
     master, replica = scene.start("master"), scene.start("replica", program=peer)
 
@@ -94,7 +93,7 @@ def test_link_down_since(scene: Scene, peer: str) -> None:
     assert down_since(scene.free_port(), promoted=True) == -1
 
 
-def test_client_list(scene: Scene, peer: str) -> None:
+def test_client_list(scene: LinkScene, peer: str) -> None:
     """CLIENT LIST shows the link with the flags S and M alone."""
     master, replica = scene.start("master", program=peer), scene.start("replica", program=peer)
     replica.follow(master)
@@ -102,20 +101,19 @@ def test_client_list(scene: Scene, peer: str) -> None:
     assert " flags=M " in replica.text("CLIENT", "LIST", "TYPE", "master")
 
 
-def test_wait_for_own_writes(scene: Scene, peer: str) -> None:
+def test_wait_for_own_writes(scene: LinkScene, peer: str) -> None:
     """WAIT covers each way in which its client has written, and no write of others if it has not."""
-    if peers.version(peer).startswith(("Redis 6", "Redis 7.0")):
+    if programs.version(peer).startswith(("Redis 6", "Redis 7.0")):
         raise SkipTest("this server waits for all writes before the client's last command")
     master, replica = scene.start("master", program=peer), scene.start("replica")
     replica.follow(master)
     idle = scene.connect(master)
     assert scene.connect(master).call_all([("SET", "k", 1), ("WAIT", 1, 0)]) == [b"OK", 1]
-    replica.process.send_signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, replica.process.pid, os.WSTOPPED)
+    replica.pause()
     for writes in ("SET k 2", "MSET a 1 b 2", "EVAL redis.call('INCR','k') 0", "MULTI|INCR k|EXEC",
                    "MULTI|INCR k|WAIT 1 1|EXEC", "FLUSHALL"):
         requests = [request.split() for request in f"{writes}|WAIT 1 20|WAIT 1 20".split("|")]
         assert scene.connect(master).call_all(requests)[-2:] == [0, 0], writes
     assert idle.call_all([("GET", "k"), ("WAIT", 1, 1000)]) == [None, 1]
-    if peers.is_cobnut(peer):
+    if programs.is_cobnut(peer):
         assert idle.call_all([("CLIENT", "PAUSE", 60000, "WRITE"), ("WAIT", 1, 20)]) == [b"OK", 0]

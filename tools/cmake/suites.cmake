@@ -19,7 +19,7 @@ add_test(NAME dialects COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/dialects --bin
 set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Whom a replica trusts, and the bounds of master and replica under a cap on memory.
-add_test(NAME links COMMAND ${CMAKE_SOURCE_DIR}/tests/links/suite.py --binary $<TARGET_FILE:cobnut>
+add_test(NAME links COMMAND ${suite} links --binary $<TARGET_FILE:cobnut>
          --disk-faults $<TARGET_FILE:disk_faults>)
 set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
 
