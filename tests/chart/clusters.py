@@ -1,53 +1,41 @@
 """Scenarios with a cluster. A client writes all the time, and every write that was answered must stay."""
 import contextlib
+import random
 import threading
 import time
 from collections.abc import Iterator
 
-import manifests
-import resp
-from kubernetes import DOMAIN, Kubernetes, until
-from nodes import SLOTS, slot_of
+from tests.harness import Client, Router, resp
+from tests.harness.slots import SLOTS, slot_of
+
+from . import manifests
+from .kubernetes import DOMAIN, Kubernetes, until
 
 NODE_TIMEOUT_MS = 5000
 PAUSE_SECONDS = 0.005  # after each write
 
 
-class Router:
-    """The smallest cluster client. After an error it begins again at a pod that is ready, as through the Service."""
+class PodRouter(Router):
+    """A node is the address or the name of a pod. After an error it asks a pod that is ready, as the Service would."""
 
     def __init__(self, kube: Kubernetes) -> None:
+        super().__init__([])
         self.kube = kube
-        self.connections: dict[str, resp.Client] = {}
-        self.turn = 0
 
-    def call(self, *words: object) -> object:
-        ready = [pod.address for pod in list(self.kube.pods.values()) if pod.is_ready()]
-        self.turn += 1
-        address = ready[self.turn % len(ready)] if ready else ""
-        reply: object = resp.Error("no pod is ready")
-        for _ in range(5 if ready else 0):
-            try:
-                if address not in self.connections:
-                    self.connections[address] = self.kube.connect(address)
-                reply = self.connections[address].call(*words)
-            except OSError as error:
-                self.close()
-                return resp.Error(f"{address}: {error}")
-            if not (isinstance(reply, resp.Error) and reply.startswith("MOVED")):
-                break
-            address = reply.split()[2].rpartition(":")[0]
-        return reply
+    def any_node(self) -> str:
+        return random.choice([pod.address for pod in list(self.kube.pods.values()) if pod.is_ready()] or ["nowhere"])
 
-    def close(self) -> None:
-        while self.connections:
-            self.connections.popitem()[1].close()
+    def node_at(self, host: str, port: int) -> str:
+        return host
+
+    def connect(self, node: str) -> Client:
+        return self.kube.log_in(node)
 
 
 class Writer(threading.Thread):
     def __init__(self, kube: Kubernetes) -> None:
         super().__init__(daemon=True)
-        self.router = Router(kube)
+        self.router = PodRouter(kube)
         self.answered: list[int] = []
         self.errors = 0
         self.stopped = False

@@ -1,41 +1,35 @@
 """Plays Helm's hooks, the controllers of StatefulSets and Jobs, and DNS, for one release."""
-import contextlib
+import functools
 import itertools
 import os
 import pathlib
 import re
 import ssl
 import subprocess
-import time
-from collections.abc import Callable
 
-import resp
-from manifests import NAMESPACE, Manifest, of_kind, parse, selects
-from nodes import BUS_PORT_ABOVE, reserved_ports
-from pod import Pod, Surroundings
+from tests.harness import Client, Scene, waiting
+from tests.harness.ports import BUS_PORT_ABOVE
+
+from .manifests import NAMESPACE, Manifest, of_kind, parse, selects
+from .pod import Pod, Surroundings
 
 DOMAIN = f"cobnut-pods.{NAMESPACE}.svc.cluster.local"
-WAIT_SECONDS = 300.0  # for anything that has to come
 # Every sign in it means something to a shell, to redis.conf, to TOML or to Kubernetes.
 PASSWORD = "a \"b\" 'c' \\x41 $(POD_IP) `id` $HOME #\nport 1\nEND\n[é] %s"
+# Probes and the pauses between restarts make each step slow.
+until = functools.partial(waiting.until, seconds=300, pause=0.1)
 
 
-def until(what: str, holds: Callable[[], object]) -> None:
-    end = time.monotonic() + WAIT_SECONDS
-    while not holds():
-        assert time.monotonic() < end, f"waited in vain until {what}"
-        time.sleep(0.1)  # between two looks
-
-
-class Kubernetes:
-    def __init__(self, binary: str, folder: pathlib.Path, pace: float) -> None:
-        self.endings = contextlib.ExitStack()
-        self.port = self.endings.enter_context(reserved_ports(2))
+class Kubernetes(Scene):
+    def __init__(self, binary: str, directory: str, pace: float) -> None:
+        super().__init__(binary, directory)
+        folder = pathlib.Path(directory)
+        self.port = self.free_port(2)
         self.addresses = (f"127.1.{number // 250}.{number % 250 + 1}" for number in itertools.count())
         self.hosts = folder / "hosts"
         self.hosts.touch()
         (folder / "bin").mkdir()
-        (folder / "bin/cobnut").symlink_to(os.path.abspath(binary))
+        (folder / "bin/cobnut").symlink_to(binary)
         # nss_wrapper passes names that the file lacks to the C library. Without attempts, that asks no name server.
         environment = {"PATH": f"{folder}/bin:/usr/bin:/bin", "LD_PRELOAD": "libnss_wrapper.so",
                        "NSS_WRAPPER_HOSTS": str(self.hosts), "RES_OPTIONS": "attempts:0"}
@@ -144,17 +138,13 @@ class Kubernetes:
     def await_ready(self, for_seconds: float = 0) -> None:
         until("all pods are ready", lambda: all(pod.is_ready(for_seconds) for pod in self.pods.values()))
 
-    def connect(self, host: str) -> resp.Client:
+    def log_in(self, host: str) -> Client:
         """A client that has given the password. The host is the address or the name of a pod."""
         pods = [pod for pod in list(self.pods.values()) if host in (pod.address, f"{pod.name}.{DOMAIN}")]
         if not pods:
             raise ConnectionError(f"no pod is at {host}")
-        client = resp.Client(self.port, pods[0].address)
+        client = Client(self.port, pods[0].address, tls=self.tls, server_name=f"{pods[0].name}.{DOMAIN}")
         try:
-            if self.tls:
-                client.file.close()
-                client.socket = self.tls.wrap_socket(client.socket, server_hostname=f"{pods[0].name}.{DOMAIN}")
-                client.file = client.socket.makefile("rb")
             reply = client.call("AUTH", PASSWORD)
             assert reply == b"OK", f"AUTH at {host}: {reply!r}"
         except BaseException:
@@ -163,7 +153,7 @@ class Kubernetes:
         return client
 
     def ask(self, number: int, *words: object) -> object:
-        with contextlib.closing(self.connect(self.pods[number].address)) as client:
+        with self.log_in(self.pods[number].address) as client:
             return client.call(*words)
 
     def describe(self) -> str:

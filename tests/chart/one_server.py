@@ -3,9 +3,10 @@ import contextlib
 import pathlib
 import urllib.request
 
-import manifests
-import resp
-from kubernetes import PASSWORD, Kubernetes, until
+from tests.harness import Client
+
+from . import manifests
+from .kubernetes import PASSWORD, Kubernetes, until
 
 KEYS = 1000
 HOLD_AT_FIRST_KEY = "--key-load-delay=2000000000"
@@ -13,7 +14,7 @@ HOLD_AT_FIRST_KEY = "--key-load-delay=2000000000"
 
 def fill(kube: Kubernetes) -> None:
     """Returns when the keys are on the disk."""
-    with contextlib.closing(kube.connect(kube.pods[0].address)) as client:
+    with contextlib.closing(kube.log_in(kube.pods[0].address)) as client:
         assert client.call_all([("SET", f"key:{n}", n) for n in range(KEYS)]) == [b"OK"] * KEYS
         assert client.call("WAITAOF", 1, 0, 0) == [1, 0]
 
@@ -26,7 +27,7 @@ def killed(kube: Kubernetes) -> None:
     """conf/kubernetes.yaml: the password holds, metrics are where it says, a killed process comes back with its keys"""
     kube.release(manifests.without_helm())
     pod = kube.pods[0]
-    with contextlib.closing(resp.Client(kube.port, pod.address)) as stranger:
+    with Client(kube.port, pod.address) as stranger:
         assert stranger.call("GET", "key:0").startswith("NOAUTH")
     assert pod.process
     for shown in ("cmdline", "environ"):
@@ -101,7 +102,7 @@ def open_cache(kube: Kubernetes) -> None:
     values = {"password": {"enabled": False}, "persistence": {"enabled": False}}
     for label in ("first", "second"):
         kube.release(manifests.render(values | {"podLabels": {"pod": label}}))
-        with contextlib.closing(resp.Client(kube.port, kube.pods[0].address)) as client:
+        with Client(kube.port, kube.pods[0].address) as client:
             assert client.call("INCR", "visits") == 1
             assert client.call("CONFIG", "GET", "protected-mode") == [b"protected-mode", b"no"]
 
@@ -111,7 +112,7 @@ def users(kube: Kubernetes) -> None:
     kube.around.secrets["users"] = {"users.acl": b"user shop on >secret ~shop:* +@all\n"}
     kube.release(manifests.render({"users": {"secret": "users"}}))
     assert kube.ask(0, "SET", "other", 1) == b"OK"
-    with contextlib.closing(resp.Client(kube.port, kube.pods[0].address)) as client:
+    with Client(kube.port, kube.pods[0].address) as client:
         assert client.call("GET", "shop:1").startswith("NOAUTH")
         assert client.call_all([("AUTH", "shop", "secret"), ("SET", "shop:1", 1)]) == [b"OK", b"OK"]
         assert client.call("GET", "other").startswith("NOPERM")

@@ -16,7 +16,9 @@ import threading
 import time
 from typing import NamedTuple
 
-from manifests import Manifest
+from tests.harness import programs
+
+from .manifests import Manifest
 
 EVERY_ADDRESS = '["*","-::*"]'
 BACK_OFF_SECONDS = 10  # before a container starts again
@@ -118,9 +120,7 @@ class Pod(threading.Thread):
         words = [self.localized(expanded(word)) for word in self.container["command"] + self.container["args"]]
         if self.ports:
             words.append(f"--bind-source-addr={self.address}")
-        with open(self.log, "ab") as log:
-            return subprocess.Popen(words, env=self.around.environment | variables, start_new_session=True,
-                                    cwd=self.around.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        return programs.spawn(words, str(self.log), str(self.around.folder), self.around.environment | variables)
 
     def watch(self, process: subprocess.Popen[bytes]) -> None:
         """Returns when the container has ended, or has to."""

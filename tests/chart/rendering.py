@@ -5,8 +5,8 @@ import shutil
 import subprocess
 import tomllib
 
-from kubernetes import Kubernetes
-from manifests import CHART, ROOT, Manifest, Values, helm, of_kind, parse, render, selects, without_helm
+from .kubernetes import Kubernetes
+from .manifests import CHART, ROOT, Manifest, Values, helm, of_kind, parse, render, selects, without_helm
 
 EVERYTHING: Values = {
     "image": {"repository": "registry.example:5000/shop/cobnut", "tag": "1", "pullSecrets": ["registry"]},

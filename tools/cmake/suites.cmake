@@ -73,7 +73,7 @@ set_tests_properties(docs_fresh PROPERTIES LABELS integration)
 # which sanitizers do not allow.
 add_test(NAME kubernetes_yaml_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/kubernetes_yaml --check)
 if(NOT SANITIZE)
-  add_test(NAME chart COMMAND ${CMAKE_SOURCE_DIR}/tests/chart/suite.py --quick --binary $<TARGET_FILE:cobnut>)
+  add_test(NAME chart COMMAND /usr/bin/python3 ${suite} chart --quick --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(chart PROPERTIES TIMEOUT 900 LABELS install)
 endif()
 
