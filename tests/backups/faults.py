@@ -5,10 +5,10 @@ import random
 import time
 from collections.abc import Iterator, Sequence
 
-import network
-import power_cut
-from grid import Grid
-from nodes import Node
+from tests.harness.cluster import Node
+
+from . import network, power_cut
+from .grid import Grid
 
 PORTS: list[Sequence[str]] = [network.KINDS, [network.BUS], [network.DATA]]
 

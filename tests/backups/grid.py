@@ -2,29 +2,18 @@
 import contextlib
 import itertools
 import shutil
-import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
 
-import history
-import network
-import peers
-import resp
-from nodes import SLOTS, Cluster, Node, until
+from tests.harness import programs, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.slots import SLOTS
+
+from . import history, network
 
 DISKS = {"always": ["--appendonly", "yes", "--appendfsync", "always"],
          "everysec": ["--appendonly", "yes", "--appendfsync", "everysec"],
          "none": ["--appendonly", "no"]}
-
-
-def within(seconds: float, holds: Callable[[], object]) -> bool:
-    """Waits for something that need not come, and tells whether it came."""
-    end = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.02)  # between two looks
-    return True
 
 
 class Shape(NamedTuple):
@@ -44,7 +33,7 @@ class Shape(NamedTuple):
 
 
 class Member(Node):
-    def ask(self, *words: object) -> object:
+    def ask(self, *words: object) -> Any:
         """A master that may have lost its slots closes its clients, whatever they have asked."""
         if words[0] in ("INFO", "CLUSTER"):
             with contextlib.suppress(ConnectionError):
@@ -71,7 +60,7 @@ class Grid(Cluster):
                        "--cluster-replica-validity-factor", "0"]
 
     def flags_of(self, name: str, program: str, port: int) -> list[str]:
-        own = self.own_flags if peers.is_cobnut(program) else []
+        own = self.own_flags if programs.is_cobnut(program) else []
         return super().flags_of(name, program, port) + self.network.attach(name, port) + own
 
     def build(self, shape: Shape, disk: str = "always") -> list[Node]:
@@ -84,10 +73,10 @@ class Grid(Cluster):
         self.groups = [[master] for master in nodes[:shape.masters]]
         for number, replica in zip(shape.followed, nodes[shape.masters:]):
             self.groups[number].append(replica)
-        ports = list(self.network.relays)
+        ports = list(self.network.ports)
         addresses = [f":{data}@{bus}" for data, bus in zip(ports[::2], ports[1::2])]
         for node in nodes:
-            until(f"{node.name} knows only the ports of the relays",
+            until(f"{node.name} knows only the ports of the relay",
                   lambda: all(map(node.text("CLUSTER", "NODES").count, addresses)))
         self.await_whole()
         self.has_seeds = shape.has_seeds
@@ -124,20 +113,20 @@ class Grid(Cluster):
     @contextlib.contextmanager
     def stranger_at(self, dead: Node) -> Iterator[Node]:
         """An empty node with another id has the address of a dead one, as when a pod has lost its volume."""
-        stranger = Member(dead.name + "-stranger", dead.program, self.folder, [*dead.flags, "--cluster-seeds", ""],
-                          dead.port)
-        try:
+        stranger = Member(dead.program, [*dead.flags, "--cluster-seeds", ""], name=dead.name + "-stranger",
+                          parent=self.folder, port=dead.port)
+        with contextlib.closing(stranger):
+            stranger.start()
             assert stranger.id != dead.id
             yield stranger
-        finally:
-            stranger.kill()
+        stranger.check_log()
         shutil.rmtree(stranger.folder)
 
     def note(self, event: str) -> None:
         self.events.append(f"{history.clock(history.now())} {event}")
 
     def node_at(self, announced_port: int) -> Node:
-        name = self.network.relays[announced_port].name
+        name, _ = self.network.ports[announced_port]
         return next(node for node in self.nodes if node.name == name)
 
     def owner_of(self, slot: int) -> Node:
@@ -211,8 +200,6 @@ class Grid(Cluster):
         until(what, rests)
 
     def describe(self) -> str:
-        parts = [super().describe()]
-        for node in self.present():
-            with contextlib.suppress(OSError), contextlib.closing(resp.Client(node.port, timeout=1)) as client:
-                parts.append(f"--- INFO of {node.name}: {' '.join(client.call('INFO', 'cluster').decode().split())}")
-        return "\n".join(parts + ["--- what the test did", *self.events])
+        infos = [f"--- INFO of {node.name}: {' '.join(node.glance('INFO', 'cluster').split())}"
+                 for node in self.present()]
+        return "\n".join([super().describe(), *infos, "--- what the test did", *self.events])

@@ -3,8 +3,8 @@ import contextlib
 import random
 from collections.abc import Sequence
 
-import history
-from history import NEVER, STRIDE, Request
+from . import history
+from .history import NEVER, STRIDE, Request
 
 A, B = STRIDE, 2 * STRIDE
 RANDOM_HISTORIES = 3000

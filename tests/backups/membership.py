@@ -1,10 +1,12 @@
 """Scenarios in which nodes join, leave, change their groups, or disagree about the number of backups."""
 import os
 
-from grid import Grid, Shape
-from nodes import Node, until
-from scenarios import KEY, SLOT, WITNESSED_PAIR, fact, write
-from writers import Writers, value_of
+from tests.harness import until
+from tests.harness.cluster import Node
+
+from .grid import Grid, Shape
+from .scenarios import KEY, SLOT, WITNESSED_PAIR, fact, write
+from .writers import Writers, value_of
 
 SIX_NODES = Shape(3, [0, 1, 2], 1, has_seeds=True)
 EIGHT_NODES = Shape(4, [0, 1, 2, 3], 1, has_seeds=True)
@@ -112,13 +114,13 @@ def two_leave(grid: Grid) -> None:
 def other_backup_count(grid: Grid) -> None:
     """nodes that disagree about `backup-count` warn in their logs, and INFO counts them"""
     nodes = grid.build(WITNESSED_PAIR)
-    log_sizes = {node: os.path.getsize(f"{node.folder}.log") for node in nodes}
+    log_sizes = {node: os.path.getsize(node.log_path) for node in nodes}
 
     def counts() -> list[int]:
         return [int(fact(node, "nodes_with_other_backup_count")) for node in nodes]
 
     def has_warned(node: Node) -> bool:
-        with open(f"{node.folder}.log", "rb") as log:
+        with open(node.log_path, "rb") as log:
             log.seek(log_sizes[node])
             return any(b"backup-count" in line and b" warning " in line for line in log)
 

@@ -5,9 +5,11 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from grid import Grid, within
-from nodes import Node, until
-from resharding import KeyMigration, begin_migration
+from tests.harness import until, within
+from tests.harness.cluster import Node
+
+from .grid import Grid
+from .resharding import KeyMigration, begin_migration
 
 MOVE_PAUSE_SECONDS = 0.3  # at most, between two orders to migrate a slot
 STEP_PAUSE_SECONDS = 0.1  # at most, between two steps of a migration key by key

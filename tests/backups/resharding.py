@@ -4,9 +4,10 @@ import re
 import time
 from collections.abc import Sequence
 
-import resp
-from grid import Grid
-from nodes import WAIT_SECONDS, Node, until
+from tests.harness import WAIT_SECONDS, Client, resp, until
+from tests.harness.cluster import Node
+
+from .grid import Grid
 
 MIGRATE_TIMEOUT_MS = 60_000  # as in redis-cli
 KEYS_AT_ONCE = 2  # few, so that a slot with few keys is split for a while
@@ -26,11 +27,11 @@ class KeyMigration:
 
     def __init__(self, grid: Grid, slot: int, source: Node, target: Node) -> None:
         self.grid, self.slot, self.source, self.target = grid, slot, source, target
-        self.connections: dict[Node, resp.Client] = {}
+        self.connections: dict[Node, Client] = {}
 
     def call(self, node: Node, *words: object) -> object:
         if node not in self.connections:
-            self.connections[node] = resp.Client(node.port, timeout=WAIT_SECONDS)
+            self.connections[node] = Client(node.port, timeout=WAIT_SECONDS)
         reply = self.connections[node].call(*words)
         if isinstance(reply, resp.Error):
             raise Refused(f"{words} at {node.name}: {reply}")

@@ -1,12 +1,14 @@
 """Scenarios in which a node comes back empty, while another one has the only copy of its keys."""
 import contextlib
 
-import network
-import resp
-from grid import Grid, within
-from nodes import WAIT_SECONDS, Node, tag_of, until
-from scenarios import KEY, SLOT, WITNESSED_PAIR, replication_of, write
-from writers import value_of
+from tests.harness import Client, until, within
+from tests.harness.cluster import Node
+from tests.harness.slots import tag_of
+
+from . import network
+from .grid import Grid
+from .scenarios import KEY, SLOT, WITNESSED_PAIR, replication_of, write
+from .writers import value_of
 
 RECONNECT_SECONDS = 2.5  # in which a replica calls its master's address at least twice
 LOADED_KEYS, LOAD_DELAY_US = 400, 10_000  # a load takes 4 s, and a master that starts listens for 2 s
@@ -45,14 +47,14 @@ def only_copy_stops(grid: Grid) -> None:
         grid.absent.add(second)
         second.process.terminate()
         within(2, lambda: second.process.poll() is not None)  # longer than a graceful failover may take
-    assert second.process.wait(WAIT_SECONDS) == 0
+    assert second.await_exit() == 0
     grid.revive(second)
     grid.await_whole()
     assert value_of(grid, KEY) == b"kept", "the restarts have lost an acknowledged write"
 
 
 def is_loading(node: Node) -> bool:
-    with contextlib.suppress(OSError), contextlib.closing(resp.Client(node.port)) as client:
+    with contextlib.suppress(OSError), Client(node.port) as client:
         return b"\nloading:1" in client.call("INFO", "persistence")
     return False
 

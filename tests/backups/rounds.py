@@ -13,13 +13,15 @@ import random
 import time
 from typing import NamedTuple
 
-from faults import Faults
-from grid import DISKS, Grid, Shape
-from history import now
-from nodes import Node, until
-from operations import Join, Leave, Migrations
-from resharding import finish_open_slots
-from writers import Writers
+from tests.harness import until
+from tests.harness.cluster import Node
+
+from .faults import Faults
+from .grid import DISKS, Grid, Shape
+from .history import now
+from .operations import Join, Leave, Migrations
+from .resharding import finish_open_slots
+from .writers import Writers
 
 SHAPES = [Shape(3, [0], 1), Shape(3, [0, 0], 1, async_backups=1), Shape(3, [0, 0], 2), Shape(3, [0, 1], 1),
           Shape(1, [0, 0], 1), Shape(3, [0, 1, 2], 1, has_seeds=True), Shape(3, [0, 1, 2], 1, has_seeds=True)]

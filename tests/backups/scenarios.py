@@ -3,13 +3,13 @@ import contextlib
 import select
 import time
 
-import history
-import network
-import peers
-import resp
-from grid import Grid, Shape
-from nodes import Node, tag_of, until
-from writers import Writers, ledger
+from tests.harness import programs, resp, until
+from tests.harness.cluster import Node
+from tests.harness.slots import tag_of
+
+from . import history, network
+from .grid import Grid, Shape
+from .writers import Writers, ledger
 
 WITNESSED_PAIR = Shape(3, [0], 1)
 LONE_PAIR = Shape(1, [0], 1)
@@ -55,7 +55,7 @@ def replication_of(master: Node, replica: Node) -> set[network.Way]:
 def kill_with_unsent_writes(grid: Grid, master: Node, replica: Node) -> None:
     """The master hears the other masters until the end, but it can no longer tell them that it drops its replica."""
     cut = replication_of(master, replica) | network.ways([master.name], grid.others(master))
-    with grid.network.holding(cut), contextlib.closing(master.connect()) as client:
+    with grid.network.holding(cut), master.connect() as client:
         client.send_requests([("SET", OTHER_KEY, "unsent")])
         time.sleep(QUIET_SECONDS)
         grid.kill(master)
@@ -207,7 +207,7 @@ def waiting_read(grid: Grid) -> None:
     """a write waits for its backup, and so does a read that has seen it"""
     master, replica = grid.build(LONE_PAIR)
     write(master, "old")
-    with contextlib.closing(master.connect()) as writer, contextlib.closing(master.connect()) as reader:
+    with master.connect() as writer, master.connect() as reader:
         with grid.network.holding(replication_of(master, replica)):
             writer.send_requests([("SET", KEY, "new")])
             reply: object = b"old"
@@ -286,7 +286,7 @@ def redis_replica(grid: Grid) -> None:
     """a replica of Redis follows the group through a failover, and never counts as a backup"""
     master, _, _, replica = grid.build(WITNESSED_PAIR)
     grid.flags += ["--cluster-replica-no-failover", "yes"]
-    redis = grid.start_node(peers.program_of("redis", "", grid.folder))
+    redis = grid.start_node(programs.program_of("redis"))
     for node in grid.nodes[:-1]:
         redis.order("CLUSTER", "MEET", "127.0.0.1", node.port)
     until("Redis follows the master", lambda: redis.ask("CLUSTER", "REPLICATE", master.id) == b"OK")
@@ -300,7 +300,7 @@ def redis_replica(grid: Grid) -> None:
     writers.check()
     writers.stop()
     whole_ledger = ("LRANGE", ledger(SLOT), 0, -1)
-    with contextlib.closing(redis.connect()) as client:
+    with redis.connect() as client:
         until("Redis has all writes",
               lambda: client.call_all([["READONLY"], whole_ledger])[1] == replica.ask(*whole_ledger))
     grid.kill(redis)

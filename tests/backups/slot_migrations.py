@@ -4,13 +4,15 @@ import select
 import time
 from collections.abc import Callable, Iterator
 
-import network
-import resp
-from grid import Grid, Shape, within
-from nodes import WAIT_SECONDS, Node, tag_of, until
-from resharding import KeyMigration, begin_migration, finish_open_slots, open_slots
-from scenarios import KEY, OTHER_KEY, QUIET_SECONDS, SLOT, is_error, replication_of, reply_of, write
-from writers import Caller, value_of
+from tests.harness import WAIT_SECONDS, resp, until, within
+from tests.harness.cluster import Node
+from tests.harness.slots import tag_of
+
+from . import network
+from .grid import Grid, Shape
+from .resharding import KeyMigration, begin_migration, finish_open_slots, open_slots
+from .scenarios import KEY, OTHER_KEY, QUIET_SECONDS, SLOT, is_error, replication_of, reply_of, write
+from .writers import Caller, value_of
 
 TWO_PAIRS = Shape(3, [0, 1], 1)
 THIRD_KEY = tag_of(SLOT) + "third"
@@ -140,7 +142,7 @@ def fail_over_with_open_slot(grid: Grid, end: Callable[[Node], None], ends_sourc
     until(f"the slot is open at {successor.name}", lambda: SLOT in open_slots(successor))
     assert value_of(grid, KEY) == b"moved"
     with contextlib.closing(Caller(grid, WAIT_SECONDS)) as caller:
-        until("the migrated key takes a write", lambda: caller.call(SLOT, "SET", KEY, "new") == b"OK")
+        until("the migrated key takes a write", lambda: caller.call_once("SET", KEY, "new") == b"OK")
     grid.revive(victim)
     grid.await_whole()
     grid.cli("fix", source.address)
@@ -173,7 +175,7 @@ def waiting_ask(grid: Grid) -> None:
     """ASK and the reply to CLUSTER SETSLOT wait until the source's backup knows that the slot is open"""
     source, target, replica = grid.build(Shape(2, [0], 1))  # without witnesses the replica cannot be dropped
     target.order("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id)
-    with contextlib.closing(source.connect()) as operator, contextlib.closing(source.connect()) as reader:
+    with source.connect() as operator, source.connect() as reader:
         with grid.network.holding(replication_of(source, replica)):
             operator.send_requests([("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id)])
             until("the slot is open", lambda: "->-" in source.text("CLUSTER", "NODES"))

@@ -1,12 +1,15 @@
 """Scenarios in which a cluster of an earlier release is upgraded node by node."""
 import collections
 import itertools
+from unittest import SkipTest
 
-from grid import Grid, Shape
-from nodes import Node, until
-from resharding import KeyMigration, begin_migration
-from slot_migrations import fail_over
-from writers import Writers
+from tests.harness import until
+from tests.harness.cluster import Node
+
+from .grid import Grid, Shape
+from .resharding import KeyMigration, begin_migration
+from .slot_migrations import fail_over
+from .writers import Writers
 
 THREE_PAIRS = Shape(3, [0, 1, 2], 1)
 ATOMIC_SLOT, KEY_BY_KEY_SLOT, RESTING_SLOT = 0, 1, 2  # of the first group
@@ -22,6 +25,8 @@ def migrate(grid: Grid, slot: int, source: Node, target: Node) -> None:
 
 
 def upgrade_under_load(grid: Grid, disk: str) -> str:
+    if not grid.old_program:
+        raise SkipTest("it needs --old-binary")
     new_program, grid.programs = grid.programs[0], [grid.old_program]
     grid.build(THREE_PAIRS, disk)
     writers = Writers(grid, [ATOMIC_SLOT, KEY_BY_KEY_SLOT, RESTING_SLOT, *(one[0] for one in THREE_PAIRS.ranges()[1:])])

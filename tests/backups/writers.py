@@ -6,11 +6,14 @@ import random
 import threading
 from collections.abc import Sequence
 
-import history
-import resp
-from grid import Grid
-from history import Request, now
-from nodes import WAIT_SECONDS, Node, slot_of, tag_of, until
+from tests.harness import WAIT_SECONDS, Client, Router, resp, until
+from tests.harness.cluster import Node
+from tests.harness.router import Unsent
+from tests.harness.slots import tag_of
+
+from . import history
+from .grid import Grid
+from .history import Request, now
 
 PAUSE_SECONDS = 0.03  # between two requests of a client, on average
 MIXED = ["RPUSH", "RPUSH", "SET", "INCR", "GET"]
@@ -18,52 +21,24 @@ MIXED = ["RPUSH", "RPUSH", "SET", "INCR", "GET"]
 # still answers, while the others have found the new one. No write holds up the client that only reads.
 CLIENTS = [(MIXED, 0.2), (MIXED, 1.0), (MIXED, 10.0), (["RPUSH"], 10.0), (["GET"], 10.0)]
 REFUSALS = ("MOVED", "ASK", "CLUSTERDOWN", "NOREPLICAS", "LOADING", "TRYAGAIN")  # the request changed nothing
-UNSENT = resp.Error("the node takes no connection")
-UNANSWERED = resp.Error("INDETERMINATE no reply came")
 
 
-class Caller:
-    """Sends each request once, and to a node itself, not to its relay."""
+class Caller(Router):
+    """Talks to the nodes themselves, and not to the relay that their redirects name."""
 
     def __init__(self, grid: Grid, patience: float) -> None:
+        super().__init__([], patience)
         self.grid = grid
-        self.patience = patience
-        self.owners: dict[int, Node] = {}
-        self.connections: dict[Node, resp.Client] = {}
 
-    def owner(self, slot: int) -> Node:
-        return self.owners.setdefault(slot, random.choice(self.grid.members()))
+    def any_node(self) -> Node:
+        return random.choice(self.grid.members())
 
-    def call(self, slot: int, *words: object) -> object:
-        reply = self.exchange(self.owner(slot), [words])
-        if isinstance(reply, resp.Error) and reply.startswith("ASK"):
-            reply = self.exchange(self.named_in(reply), [("ASKING",), words])
-        if isinstance(reply, resp.Error):
-            del self.owners[slot]
-            if reply.startswith("MOVED"):
-                self.owners[slot] = self.named_in(reply)
-        return reply
-
-    def named_in(self, redirect: str) -> Node:
+    def node_at(self, host: str, port: int) -> Node:
         """A redirect has port 0 if another id has answered at the address of its node."""
-        port = int(redirect.rpartition(":")[2])
-        return self.grid.node_at(port) if port else random.choice(self.grid.members())
+        return self.grid.node_at(port) if port else self.any_node()
 
-    def exchange(self, node: Node, requests: Sequence[Sequence[object]]) -> object:
-        """Returns the reply to the last request."""
-        try:
-            if node not in self.connections:
-                self.connections[node] = resp.Client(node.port, timeout=self.patience)
-            reply = self.connections[node].call_all(requests)[-1]
-        except OSError:
-            reply = UNANSWERED if node in self.connections else UNSENT
-        if isinstance(reply, resp.Error) and reply.startswith("INDETERMINATE"):  # the node closes the connection
-            self.connections.pop(node).close()
-        return reply
-
-    def close(self) -> None:
-        while self.connections:
-            self.connections.popitem()[1].close()
+    def connect(self, node: Node) -> Client:
+        return super().connect(node.port)
 
 
 class Writers:
@@ -103,7 +78,7 @@ class Writers:
             argument = {"RPUSH": number, "SET": number * history.STRIDE}.get(command, 0)
             requests = self.histories[key]
             requests[number] = request = Request(command, argument, now(), node=caller.owner(slot).name)
-        reply = caller.call(slot, command, key, *([argument] if argument else []))
+        reply = caller.call_once(command, key, *([argument] if argument else []))
         with self.lock:
             if not isinstance(reply, resp.Error):
                 result = int(reply) if isinstance(reply, (int, bytes)) and command != "SET" else 0
@@ -112,7 +87,7 @@ class Writers:
                 if command == "RPUSH":
                     self.written[slot] = max(self.written[slot], request.sent)
                 return True
-            if reply is UNSENT or reply.startswith(REFUSALS):
+            if isinstance(reply, Unsent) or reply.startswith(REFUSALS):
                 del requests[number]
             elif reply.startswith("INDETERMINATE"):
                 self.counts["requests without a reply"] += 1
@@ -146,7 +121,7 @@ class Writers:
     def check_ledger(self, caller: Caller, slot: int) -> None:
         def was_checked() -> bool:
             sent = now()
-            items = caller.call(slot, "LRANGE", ledger(slot), 0, -1)
+            items = caller.call_once("LRANGE", ledger(slot), 0, -1)
             if isinstance(items, list):
                 history.check_ledger(ledger(slot), self.history_of(ledger(slot)), list(map(int, items)), sent)
             return isinstance(items, list)
@@ -168,7 +143,7 @@ def value_of(grid: Grid, key: str) -> object:
     replies: list[object] = []
     with contextlib.closing(Caller(grid, WAIT_SECONDS)) as caller:
         def is_answered() -> bool:
-            replies.append(caller.call(slot_of(key), "GET", key))
+            replies.append(caller.call_once("GET", key))
             return not isinstance(replies[-1], resp.Error)
 
         until(f"the cluster serves {key}", is_answered)

@@ -1,27 +1,26 @@
 """The cluster goes down, or the backups go missing, in the middle of a transaction (I36, I24, I28)."""
 import contextlib
-import select
-import tempfile
 import time
 from collections.abc import Iterator
 
-import network
-from flips import admin_of, flip_option
-from grid import Grid, Shape
-from nodes import SLOTS, reserved_ports
-from talk import Client, Node, as_text, eventually
-from transfers import (FREE_KEY, LIBRARY, SHAPES, SIDE_BY_SIDE, await_write_reply, check_answered, check_whole,
-                       half_done, load_scripts, port_of)
+from tests.backups import network
+from tests.backups.grid import Grid, Shape
+from tests.harness import Client, Scene, until
+from tests.harness.resp import as_text
+from tests.harness.slots import SLOTS
+
+from .flips import admin_of, flip_option
+from .transfers import (FREE_KEY, LIBRARY, SHAPES, SIDE_BY_SIDE, await_write_reply, beside, check_answered, check_whole,
+                        half_done, load_scripts)
 
 NODE_TIMEOUT_MS = 2000
 QUIET_SECONDS = 0.3  # for which a test listens for a reply that must not come
 
 
 @contextlib.contextmanager
-def lone_node(binary: str) -> Iterator[Client]:
+def lone_node(scene: Scene) -> Iterator[Client]:
     """It lacks the last slot, so it is down if it requires full coverage."""
-    with reserved_ports(1) as bus_port, Node(binary, [*SIDE_BY_SIDE, "--cluster-enabled", "yes", "--cluster-port",
-                                                      str(bus_port), "--cluster-require-full-coverage", "no"]) as node:
+    with scene.running([*SIDE_BY_SIDE, "--cluster-enabled", "yes", "--cluster-require-full-coverage", "no"]) as node:
         admin = admin_of(node)
         admin.ok(f"CLUSTER ADDSLOTSRANGE 0 {SLOTS - 2}")
         await_write_reply(admin, "QUEUED")
@@ -29,14 +28,14 @@ def lone_node(binary: str) -> Iterator[Client]:
 
 
 @contextlib.contextmanager
-def grid_of(binary: str, shape: Shape, timeout_ms: int) -> Iterator[Grid]:
-    with tempfile.TemporaryDirectory() as folder:
-        grid = Grid(binary, folder, timeout_ms)
-        with grid.endings:
-            grid.own_flags += SIDE_BY_SIDE
-            grid.build(shape, "none")
-            yield grid
-            grid.stop()
+def grid_of(scene: Scene, shape: Shape, timeout_ms: int) -> Iterator[Grid]:
+    grid = Grid(scene.binary, scene.folder, timeout_ms)
+    grid.servers = scene.servers  # so that the report of a failure shows them
+    scene.endings.enter_context(grid.endings)
+    grid.own_flags += SIDE_BY_SIDE
+    grid.build(shape, "none")
+    yield grid
+    grid.finish()
 
 
 def holding_replication(grid: Grid) -> contextlib.AbstractContextManager[None]:
@@ -44,8 +43,8 @@ def holding_replication(grid: Grid) -> contextlib.AbstractContextManager[None]:
     return grid.network.holding(network.both(network.ways([master.name], [replica.name], [network.DATA])))
 
 
-def test_cluster_down(binary: str) -> None:
-    with lone_node(binary) as admin:
+def test_cluster_down(scene: Scene) -> None:
+    with lone_node(scene) as admin:
         flip_option(admin, "cluster-require-full-coverage", "yes", "CLUSTERDOWN")
         # A write without keys runs while the cluster is down. It admits no write with keys.
         admin.ok("CONFIG SET script-keys all", "CONFIG SET cluster-require-full-coverage yes")
@@ -56,38 +55,37 @@ def test_cluster_down(binary: str) -> None:
         admin.expect("DBSIZE", "0")
 
 
-def test_slot_change_waits(binary: str) -> None:
-    with lone_node(binary) as admin, contextlib.closing(Client(port_of(admin))) as other:
+def test_slot_change_waits(scene: Scene) -> None:
+    with lone_node(scene) as admin, beside(admin) as other:
         with half_done(admin) as replies:
             other.send_requests([("CLUSTER", "DELSLOTSRANGE", 0, SLOTS - 2)])
-            eventually(lambda: "cmd=cluster|delslotsrange" in admin.ask("CLIENT LIST"), "the command has arrived")
+            until("the command has arrived", lambda: "cmd=cluster|delslotsrange" in admin.text("CLIENT LIST"))
         assert other.read() == b"OK"
         check_answered(replies)
 
 
-def test_lease_ends_while_down(binary: str) -> None:
+def test_lease_ends_while_down(scene: Scene) -> None:
     """The transactions are whole. They get no reply, since a replica may have taken over before they ended."""
-    with grid_of(binary, Shape(3, [], 0), NODE_TIMEOUT_MS) as grid:
+    with grid_of(scene, Shape(3, [], 0), NODE_TIMEOUT_MS) as grid:
         node, second, third = grid.nodes
         node.order("CONFIG", "SET", "cluster-require-full-coverage", "yes", "cluster-allow-reads-when-down", "yes")
-        admin = Client(node.port)
+        admin = node.client()
         load_scripts(admin)
         with half_done(admin, SHAPES[:5]) as replies:  # the slots of the others are not this node's
             grid.kill(third)
             await_write_reply(admin, "CLUSTERDOWN")
             grid.kill(second)
-            with open(f"{node.folder}.log", encoding="utf-8") as log:
-                eventually(lambda: "minority partition" in log.read(), "the lease has ended")
+            node.await_log("minority partition")  # the lease has ended
         check_whole(admin, replies)
         assert set(replies.values()) == {"closed"}, replies
 
 
-def test_missing_backups(binary: str) -> None:
-    with grid_of(binary, Shape(1, [0], 1), 30_000) as grid:
+def test_missing_backups(scene: Scene) -> None:
+    with grid_of(scene, Shape(1, [0], 1), 30_000) as grid:
         master, replica = grid.nodes
-        admin = Client(master.port)
+        admin = master.client()
         load_scripts(admin)
-        with contextlib.ExitStack() as cut, contextlib.closing(Client(master.port)) as writer:
+        with contextlib.ExitStack() as cut, master.client() as writer:
             with half_done(admin) as replies:
                 cut.enter_context(holding_replication(grid))
                 writer.send_requests([("SET", FREE_KEY, 1)])
@@ -97,22 +95,22 @@ def test_missing_backups(binary: str) -> None:
         check_whole(admin, replies)
 
 
-def test_counts_wait_for_backups(binary: str) -> None:
+def test_counts_wait_for_backups(scene: Scene) -> None:
     """No reply shows a key or a library that the backup lacks, except those of statistics."""
     lines = ["DBSIZE", "FUNCTION LIST", "FUNCTION DUMP", "KEYS *", "SCAN 0", "RANDOMKEY",
              "CLUSTER COUNTKEYSINSLOT 0", "CLUSTER GETKEYSINSLOT 0 1", "CLUSTER SLOT-STATS SLOTSRANGE 0 0"]
-    with grid_of(binary, Shape(1, [0], 1), 30_000) as grid:
-        admin, writer = Client(grid.nodes[0].port), Client(grid.nodes[0].port)
-        readers = {line: Client(grid.nodes[0].port) for line in lines}
+    with grid_of(scene, Shape(1, [0], 1), 30_000) as grid:
+        admin, writer = grid.nodes[0].client(), grid.nodes[0].client()
+        readers = {line: grid.nodes[0].client() for line in lines}
         with holding_replication(grid):
             writer.send_requests([("MULTI",), ("SET", FREE_KEY, 1), ("FUNCTION", "LOAD", LIBRARY), ("EXEC",)])
-            eventually(lambda: "libraries_count 1" in admin.ask("FUNCTION STATS"), "the transaction has run")
-            eventually(lambda: "keys=1" in admin.ask("INFO keyspace"), "INFO answers")
+            until("the transaction has run", lambda: "libraries_count 1" in admin.text("FUNCTION STATS"))
+            until("INFO answers", lambda: "keys=1" in admin.text("INFO keyspace"))
             for line, reader in readers.items():
                 reader.send_requests([line.split()])
             time.sleep(QUIET_SECONDS)
             early = {line: as_text(reader.read()) for line, reader in readers.items()
-                     if select.select([reader.socket], [], [], 0)[0]}
+                     if reader.has_input()}
             # On a very busy machine the master may have given up on its backup meanwhile.
             assert all(reply.startswith("INDETERMINATE") for reply in early.values()), early
         for line, wanted in (("DBSIZE", "1"), ("FUNCTION LIST", "[[library_name bank")):

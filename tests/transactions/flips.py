@@ -4,12 +4,12 @@ import os
 import struct
 import tempfile
 from collections.abc import Sequence
-from unittest import mock
 
-from nodes import reserved_ports
-from talk import Client, Node, as_text, eventually
-from transfers import (FREE_KEY, PATIENT, SHAPES, SIDE_BY_SIDE, WAIT, await_write_reply, begin, check_answered,
-                       check_whole, going_on, half_done, keys_of, load_scripts)
+from tests.harness import Client, Scene, Server, reserved_ports, until
+from tests.harness.resp import as_text
+
+from .transfers import (FREE_KEY, PATIENT, SHAPES, SIDE_BY_SIDE, WAIT, await_write_reply, begin, check_answered,
+                        check_whole, going_on, half_done, keys_of, load_scripts)
 
 LOG = ["--appendonly", "yes", "--min-free-disk", "0"]
 DISK_WORKS, WRITES_FAIL = 0, 2  # DiskFault of tests/disk_fault.h
@@ -27,85 +27,85 @@ def flip_option(admin: Client, option: str, value: str, error: str, shapes: Sequ
     check_answered(replies)
 
 
-def admin_of(node: Node) -> Client:
+def admin_of(node: Server) -> Client:
     admin = node.client()
     load_scripts(admin)
     return admin
 
 
-def test_too_few_replicas(binary: str) -> None:
-    with Node(binary, PATIENT) as node:
+def test_too_few_replicas(scene: Scene) -> None:
+    with scene.running(PATIENT) as node:
         admin = admin_of(node)
         for shape in SHAPES:  # each holds all shards
             flip_option(admin, "min-replicas-to-write", "1", "NOREPLICAS", [shape])
 
 
-def test_low_disk(binary: str) -> None:
-    with Node(binary, SIDE_BY_SIDE + LOG) as node:
+def test_low_disk(scene: Scene) -> None:
+    with scene.running(SIDE_BY_SIDE + LOG) as node:
         flip_option(admin_of(node), "min-free-disk", "1000000gb", "MISCONF")
 
 
-def test_failed_disk(binary: str) -> None:
+def test_failed_disk(scene: Scene) -> None:
     with tempfile.NamedTemporaryFile() as fault, contextlib.ExitStack() as stack:
         def set_disk(state: int) -> None:
             os.pwrite(fault.fileno(), struct.pack("q", state), 0)
 
         set_disk(DISK_WORKS)
-        library = os.environ.get("COBNUT_DISK_LIBRARY") or os.path.join(os.path.dirname(binary), "libdisk_faults.so")
+        beside_binary = os.path.join(os.path.dirname(scene.binary), "libdisk_faults.so")
+        library = os.environ.get("COBNUT_DISK_LIBRARY") or beside_binary
         assert os.path.exists(library), f"{library} is not built"
-        with mock.patch.dict(os.environ, LD_PRELOAD=library, COBNUT_DISK_FAULT=fault.name,
-                             ASAN_OPTIONS="verify_asan_link_order=0"):
-            admin = admin_of(stack.enter_context(Node(binary, SIDE_BY_SIDE + LOG)))
+        preloads = {"LD_PRELOAD": library, "COBNUT_DISK_FAULT": fault.name, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        admin = admin_of(stack.enter_context(scene.running(SIDE_BY_SIDE + LOG, environment=preloads)))
         with half_done(admin) as replies:
             set_disk(WRITES_FAIL)
-            admin.ask(f"SET {FREE_KEY} 1")
+            admin.text(f"SET {FREE_KEY} 1")
             await_write_reply(admin, "MISCONF")
         set_disk(DISK_WORKS)
-        admin.ask("BGREWRITEAOF")
+        admin.text("BGREWRITEAOF")
         await_write_reply(admin, "QUEUED")
         check_whole(admin, replies)
         check_answered(replies)
 
 
-def test_failed_save(binary: str) -> None:
-    with Node(binary, [*SIDE_BY_SIDE, "--save", "3600 1", "--stop-writes-on-bgsave-error", "no"]) as node:
+def test_failed_save(scene: Scene) -> None:
+    with scene.running([*SIDE_BY_SIDE, "--save", "3600 1", "--stop-writes-on-bgsave-error", "no"]) as node:
         admin = admin_of(node)
-        in_the_way = os.path.join(node.directory, "dump.rdb")
+        in_the_way = os.path.join(node.folder, "dump.rdb")
         os.mkdir(in_the_way)
-        admin.ask("BGSAVE")
-        eventually(lambda: "rdb_last_bgsave_status:err" in admin.ask("INFO persistence"), "the save has failed")
+        admin.text("BGSAVE")
+        until("the save has failed", lambda: "rdb_last_bgsave_status:err" in admin.text("INFO persistence"))
         os.rmdir(in_the_way)
         flip_option(admin, "stop-writes-on-bgsave-error", "yes", "MISCONF")
 
 
-def flip_on_writable_replica(binary: str, option: str, value: str, error: str) -> None:
-    with Node(binary, [*SIDE_BY_SIDE, "--replica-read-only", "no"]) as node, reserved_ports(1) as nobody:
+def flip_on_writable_replica(scene: Scene, option: str, value: str, error: str) -> None:
+    with scene.running([*SIDE_BY_SIDE, "--replica-read-only", "no"]) as node, reserved_ports(1) as nobody:
         admin = admin_of(node)
         admin.ok(f"REPLICAOF 127.0.0.1 {nobody}")
         flip_option(admin, option, value, error)
 
 
-def test_read_only_replica(binary: str) -> None:
-    flip_on_writable_replica(binary, "replica-read-only", "yes", "READONLY")
+def test_read_only_replica(scene: Scene) -> None:
+    flip_on_writable_replica(scene, "replica-read-only", "yes", "READONLY")
 
 
-def test_stale_replica(binary: str) -> None:
-    flip_on_writable_replica(binary, "replica-serve-stale-data", "no", "MASTERDOWN")
+def test_stale_replica(scene: Scene) -> None:
+    flip_on_writable_replica(scene, "replica-serve-stale-data", "no", "MASTERDOWN")
 
 
-def test_full_memory(binary: str) -> None:
-    with Node(binary, [*SIDE_BY_SIDE, "--maxmemory", "16mb", "--maxmemory-policy", "noeviction"]) as node:
+def test_full_memory(scene: Scene) -> None:
+    with scene.running([*SIDE_BY_SIDE, "--maxmemory", "16mb", "--maxmemory-policy", "noeviction"]) as node:
         admin = admin_of(node)
         with half_done(admin) as replies:
-            eventually(lambda: admin.ask(f"RPUSH {FREE_KEY}", "x" * 500_000).startswith("OOM"), "the memory is full")
+            until("the memory is full", lambda: admin.text(f"RPUSH {FREE_KEY}", "x" * 500_000).startswith("OOM"))
         check_whole(admin, replies)
         check_answered(replies)
 
 
-def test_commands_that_wait(binary: str) -> None:
+def test_commands_that_wait(scene: Scene) -> None:
     """These commands would refuse or stop the second half of a transfer, so they wait for its end."""
     shapes = ["EXEC of a command and a function", "EXEC of scripts"]
-    with Node(binary, SIDE_BY_SIDE) as node, reserved_ports(1) as nobody:
+    with scene.running(SIDE_BY_SIDE) as node, reserved_ports(1) as nobody:
         admin, other = node.client(), node.client()
         for line, undo in ((f"REPLICAOF 127.0.0.1 {nobody}", "REPLICAOF NO ONE"),
                            ("CLIENT PAUSE 100000 WRITE", "CLIENT UNPAUSE"),
@@ -113,18 +113,18 @@ def test_commands_that_wait(binary: str) -> None:
                            ("ACL SETUSER default -incr", "ACL SETUSER default +@all"),
                            ("SCRIPT FLUSH", ""), ("FUNCTION FLUSH", ""), ("FUNCTION DELETE bank", "")):
             load_scripts(admin)
-            number = other.ask("CLIENT ID")
+            number = other.text("CLIENT ID")
             with half_done(admin, shapes) as replies:
                 other.send_requests([line.split()])
-                eventually(lambda: "cmd=client|id" not in admin.ask(f"CLIENT LIST ID {number}"), f"{line} has come")
+                until(f"{line} has come", lambda: "cmd=client|id" not in admin.text(f"CLIENT LIST ID {number}"))
             assert other.read() == b"OK"
             check_whole(admin, replies)
             check_answered(replies)
             admin.ok(*filter(None, (undo, "FLUSHALL")))
 
 
-def test_flip_by_the_queue(binary: str) -> None:
-    with Node(binary) as node, reserved_ports(1) as nobody:
+def test_flip_by_the_queue(scene: Scene) -> None:
+    with scene.running() as node, reserved_ports(1) as nobody:
         client = node.client()
         for line, error in (("CONFIG SET min-replicas-to-write 1", "NOREPLICAS"), ("CONFIG SET maxmemory 1", "OOM"),
                             (f"REPLICAOF 127.0.0.1 {nobody}", "READONLY")):
@@ -135,27 +135,27 @@ def test_flip_by_the_queue(binary: str) -> None:
             client.expect("INCR b", error + " *")
 
 
-def test_demoted_by_the_queue(binary: str) -> None:
+def test_demoted_by_the_queue(scene: Scene) -> None:
     """The new master lacks the writes of the transaction, so the old one must drop them."""
-    with Node(binary, ["--repl-diskless-sync-delay", "0"]) as old, \
-            Node(binary, ["--repl-diskless-sync-delay", "0", "--replicaof", "127.0.0.1", str(old.port)]) as new:
+    with scene.running(["--repl-diskless-sync-delay", "0"]) as old, \
+            scene.running(["--repl-diskless-sync-delay", "0", "--replicaof", "127.0.0.1", str(old.port)]) as new:
         client, other = old.client(), new.client()
         client.ok("SET kept 1")
-        eventually(lambda: other.ask("GET kept") == "1", "the replica has the key")
+        until("the replica has the key", lambda: other.text("GET kept") == "1")
         client.ok("SET kept 2")
         client.expect("WAIT 1 0", "1")
         other.ok("REPLICAOF NO ONE", "SET later 3")
         requests = [("MULTI",), ("SET", "a", 1), ("REPLICAOF", "127.0.0.1", new.port),
                     ("EVAL", "for i = 1, 1e6 do end", 0), ("SET", "b", 1), ("EXEC",)]
         assert as_text(client.call_all(requests)[-1]) == "[OK OK None OK]"
-        eventually(lambda: client.ask("GET later") == "3", "the old master follows the new one")
+        until("the old master follows the new one", lambda: client.text("GET later") == "3")
         client.expect("MGET kept a b", "[2 None None]")
 
 
-def test_refused_first_write(binary: str) -> None:
+def test_refused_first_write(scene: Scene) -> None:
     """The first write decides also if it is refused, and a script that catches the error goes on."""
     a, b = keys_of(SHAPES[0])
-    with Node(binary, [*PATIENT, "--min-replicas-to-write", "1"]) as node:
+    with scene.running([*PATIENT, "--min-replicas-to-write", "1"]) as node:
         admin = node.client()
         script = f"redis.pcall('SET', KEYS[1], 1) {WAIT} redis.pcall('DEL', KEYS[1]) redis.call('SET', KEYS[2], 1)"
         client = begin(admin, [("EVAL", script, 2, a, b)])
@@ -166,9 +166,9 @@ def test_refused_first_write(binary: str) -> None:
         admin.expect(f"EXISTS {a} {b}", "0")
 
 
-def test_script_frees_memory(binary: str) -> None:
+def test_script_frees_memory(scene: Scene) -> None:
     """A refusal for lack of memory spares the writes that need none, as on Redis."""
-    with Node(binary) as node:
+    with scene.running() as node:
         client = node.client()
         client.ok("SET old 1", "CONFIG SET maxmemory 1")
         script = "return {redis.pcall('SET', 'new', 1).err, redis.call('DEL', 'old'), redis.call('SET', 'new', 1)}"

@@ -1,5 +1,6 @@
 """Scripts that would never end by themselves."""
-from talk import Node, as_text, eventually
+from tests.harness import Scene, until
+from tests.harness.resp import as_text
 
 SOON_BUSY = ["--busy-reply-threshold", "20"]
 SPIN = "function() while true do end end"
@@ -7,10 +8,10 @@ ENDLESS_HANDLERS = [f"xpcall(error, {SPIN})", f"xpcall({SPIN}, {SPIN})",
                     f"while true do coroutine.resume(coroutine.create(function() xpcall(error, {SPIN}) end)) end"]
 
 
-def test_time(binary: str) -> None:
+def test_time(scene: Scene) -> None:
     """TIME stands still until the script is busy. Keys never expire inside of a script."""
     now = "local function now() local t = redis.call('TIME') return t[1] * 1000 + t[2] / 1000 end "
-    with Node(binary, ["--busy-reply-threshold", "1000000"]) as node:
+    with scene.running(["--busy-reply-threshold", "1000000"]) as node:
         client = node.client()
         client.expect("EVAL", "0", now + "local began = now() for i = 1, 3e6 do end return now() - began", "0")
         client.ok("CONFIG SET busy-reply-threshold 20")
@@ -18,15 +19,15 @@ def test_time(binary: str) -> None:
         client.expect("EVAL", "[v 5]", now + waits + "return {redis.call('GET', 'k'), redis.call('PTTL', 'k')}", "0")
 
 
-def test_endless_handler_is_killed(binary: str) -> None:
-    with Node(binary, SOON_BUSY) as node:
+def test_endless_handler_is_killed(scene: Scene) -> None:
+    with scene.running(SOON_BUSY) as node:
         client, admin = node.client(), node.client()
         for code in ENDLESS_HANDLERS:
             client.expect("FUNCTION LOAD REPLACE", "lib",
                           f"#!lua name=lib\nredis.register_function('f', function() {code} end)")
             for request, kind in ((("EVAL", code, 0), "SCRIPT"), (("FCALL", "f", 0), "FUNCTION")):
                 client.send_requests([request])
-                eventually(lambda: admin.ask("PING").startswith("BUSY"), "the script is busy")
+                until("the script is busy", lambda: admin.text("PING").startswith("BUSY"))
                 admin.ok(f"{kind} KILL")
                 assert as_text(client.read()).startswith(f"ERR Script killed by user with {kind} KILL")
         client.expect("FUNCTION LOAD", "*timeout*", f"#!lua name=other\n{ENDLESS_HANDLERS[0]}")
@@ -34,10 +35,10 @@ def test_endless_handler_is_killed(binary: str) -> None:
                       "function(e) return 'handled ' .. e end)}", "0")
 
 
-def test_endless_handler_is_stopped(binary: str) -> None:
-    with Node(binary, SOON_BUSY) as node:
+def test_endless_handler_is_stopped(scene: Scene) -> None:
+    with scene.running(SOON_BUSY) as node:
         client, admin = node.client(), node.client()
         client.send_requests([("EVAL", ENDLESS_HANDLERS[0], 0)])
-        eventually(lambda: admin.ask("PING").startswith("BUSY"), "the script is busy")
+        until("the script is busy", lambda: admin.text("PING").startswith("BUSY"))
         node.process.terminate()
-        eventually(lambda: node.process.poll() == 0, "the server has stopped")
+        until("the server has stopped", lambda: node.process.poll() == 0)

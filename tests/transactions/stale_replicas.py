@@ -1,15 +1,15 @@
 """Scripts and transactions on a replica that has no link to its master, with `replica-serve-stale-data no`."""
-from nodes import reserved_ports
-from talk import Node, as_text
+from tests.harness import Scene, reserved_ports
+from tests.harness.resp import as_text
 
 
-def test_master_down(binary: str) -> None:
+def test_master_down(scene: Scene) -> None:
     library = ("#!lua name=lib\nredis.register_function{function_name = 'f', callback = function() return 1 end, "
                "flags = {'no-writes'}}")
-    with Node(binary, ["--replica-serve-stale-data", "no"]) as node, reserved_ports(1) as nobody:
+    with scene.running(["--replica-serve-stale-data", "no"]) as node, reserved_ports(1) as nobody:
         client, queueing = node.client(), node.client()
         client.expect("FUNCTION LOAD", "lib", library)
-        sha = client.ask("SCRIPT LOAD", "return 1")
+        sha = client.text("SCRIPT LOAD", "return 1")
         queueing.call_all([("MULTI",), ("GET", "k")])
         client.ok(f"REPLICAOF 127.0.0.1 {nobody}")
         queueing.expect("EXEC", "EXECABORT * MASTERDOWN *")

@@ -4,8 +4,9 @@ import hashlib
 import re
 from collections.abc import Iterator, Sequence
 
-from nodes import tag_of
-from talk import Client, as_text, eventually
+from tests.harness import WAIT_SECONDS, Client, until
+from tests.harness.resp import as_text
+from tests.harness.slots import tag_of
 
 # Other clients are served while the scripts wait. With `declared`, transfers on different shards wait side by side.
 PATIENT = ["--busy-reply-threshold", "0"]
@@ -59,26 +60,27 @@ def load_scripts(admin: Client) -> None:
 def begin(admin: Client, requests: Sequence[tuple[object, ...]]) -> Client:
     """Sends the requests on a new connection, and returns it when one of their scripts is in WAIT."""
     def waits() -> list[str]:
-        return re.findall(r"cmdstat_echo:calls=\d+", admin.ask("INFO commandstats"))
+        return re.findall(r"cmdstat_echo:calls=\d+", admin.text("INFO commandstats"))
 
     before = waits()
-    client = Client(port_of(admin))
+    client = beside(admin)
     client.send_requests(requests)
-    eventually(lambda: waits() != before, "the script waits")
+    until("the script waits", lambda: waits() != before)
     return client
 
 
-def port_of(client: Client) -> int:
-    return client.socket.getpeername()[1]
+def beside(client: Client) -> Client:
+    """Another connection to the same server."""
+    return Client(client.port, timeout=WAIT_SECONDS)
 
 
 @contextlib.contextmanager
 def going_on(admin: Client) -> Iterator[None]:
     """Inside, no script stays in WAIT."""
-    with contextlib.closing(Client(port_of(admin))) as subscriber:
+    with beside(admin) as subscriber:
         subscriber.expect("SUBSCRIBE go", "[subscribe go 1]")
         yield
-    eventually(lambda: admin.ask("PUBSUB NUMSUB go") == "[go 0]", "the subscriber has left")
+    until("the subscriber has left", lambda: admin.text("PUBSUB NUMSUB go") == "[go 0]")
 
 
 @contextlib.contextmanager
@@ -94,7 +96,7 @@ def half_done(admin: Client, shapes: Sequence[str] = tuple(SHAPES)) -> Iterator[
         with going_on(admin):
             for shape, client in clients.items():
                 replies[shape] = "closed"
-                with contextlib.closing(client), contextlib.suppress(ConnectionError):
+                with client, contextlib.suppress(ConnectionError):
                     replies[shape] = as_text([client.read() for _ in requests[shape]][-1])
 
 
@@ -115,4 +117,4 @@ def await_write_reply(admin: Client, start: str) -> None:
     def gets_it() -> bool:
         return as_text(admin.call_all([("MULTI",), ("SET", FREE_KEY, 1), ("DISCARD",)])[1]).startswith(start)
 
-    eventually(gets_it, f"a write gets {start}")
+    until(f"a write gets {start}", gets_it)

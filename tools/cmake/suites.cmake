@@ -30,7 +30,7 @@ add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/suite.py try_cl
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
-add_test(NAME backups COMMAND ${CMAKE_SOURCE_DIR}/tests/backups/suite.py crash replica_dies forced no_witnesses waiting_read
+add_test(NAME backups COMMAND ${suite} backups crash replica_dies forced no_witnesses waiting_read
          no_backups checks stranger only_copy_stops unheard_claim outvoted_claim unheard_setslot open_source_dies
          open_target_stops last_copy_leaves seventh_node other_backup_count waiting_ask
          --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
@@ -41,7 +41,7 @@ add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/suite.py --binary $<
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Transactions stay whole when a condition that refuses writes comes about in their middle. It preloads disk_faults.
-add_test(NAME transactions COMMAND ${CMAKE_SOURCE_DIR}/tests/transactions/suite.py --binary $<TARGET_FILE:cobnut>)
+add_test(NAME transactions COMMAND ${suite} transactions --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(transactions PROPERTIES TIMEOUT 600 LABELS integration
                      ENVIRONMENT COBNUT_DISK_LIBRARY=$<TARGET_FILE:disk_faults>)
 
