@@ -5,27 +5,28 @@ import re
 import subprocess
 from collections.abc import Iterator
 
-import servers
-from talk import NO_KEY, PATIENCE_SECONDS, Client, Node, eventually
+from tests.harness import ROOT, WAIT_SECONDS, Client, Scene, Server, until
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/USERS.md"
+from .rights import NO_KEY
+
+PAGE = pathlib.Path(ROOT, "docs/USERS.md")
 PASSWORD = "SECRET"
 
 
 @contextlib.contextmanager
-def set_up(binary: str, flags: str = "") -> Iterator[tuple[Node, Client]]:
+def set_up(scene: Scene, flags: str = "") -> Iterator[tuple[Server, Client]]:
     """A server that a shell has sent all commands of the page to, and its administrator."""
     lines = re.findall(r"^ +redis-cli (.*)$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
-    with Node(binary, ["--shutdown-timeout", "0", *flags.split()]) as node:
+    with scene.running(["--shutdown-timeout", "0", *flags.split()]) as node:
         for line in sorted(lines, key=lambda line: "--user" in line):  # the one that turns `default` off comes last
             run = subprocess.run(["bash", "-c", f"redis-cli -p {node.port} {line}"], input=PASSWORD + "\n",
-                                 capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+                                 capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
             assert run.stdout.split()[-1:] == ["OK"], f"{line}: {run}"
         yield node, node.client("admin", PASSWORD)
 
 
-def test_manual_applications(binary: str) -> None:
-    with set_up(binary) as (node, _):
+def test_manual_applications(scene: Scene) -> None:
+    with set_up(scene) as (node, _):
         node.client().expect("PING", "NOAUTH*")
         shop = node.client("shop", PASSWORD)
         shop.ok("SET shop:1 a")
@@ -33,37 +34,37 @@ def test_manual_applications(binary: str) -> None:
         shop.expect("FLUSHALL", "NOPERM*")
 
 
-def test_manual_replica_and_migrate(binary: str) -> None:
-    with set_up(binary) as (master, admin), set_up(binary, f"--masteruser replica --masterauth {PASSWORD}") as (_, other):
+def test_manual_replica_and_migrate(scene: Scene) -> None:
+    with set_up(scene) as (master, admin), set_up(scene, f"--masteruser replica --masterauth {PASSWORD}") as (_, other):
         other.ok("SET moved 1", f"MIGRATE 127.0.0.1 {master.port} moved 3 60000 AUTH2 mover {PASSWORD}",
                  f"REPLICAOF 127.0.0.1 {master.port}", "SELECT 3")
-        eventually(lambda: other.ask("GET moved") == "1", "the full sync")
+        until("the replica has synced", lambda: other.text("GET moved") == "1")
         admin.ok("SET late 2")
         admin.expect("WAIT 1 0", "1")
         admin.expect("ACL LOG", "[]")
 
 
-def test_manual_cluster(binary: str) -> None:
+def test_manual_cluster(scene: Scene) -> None:
     with contextlib.ExitStack() as stack:
         nodes, clients, bus_ports = [], [], []
         for _ in range(3):
-            bus_ports.append(servers.free_port())
-            node, client = stack.enter_context(set_up(
-                binary, f"--cluster-enabled yes --cluster-port {bus_ports[-1]} --masteruser node --masterauth {PASSWORD}"))
+            bus_ports.append(scene.free_port())
+            flags = f"--cluster-enabled yes --cluster-port {bus_ports[-1]} --masteruser node --masterauth {PASSWORD}"
+            node, client = stack.enter_context(set_up(scene, flags))
             nodes.append(node)
             clients.append(client)
         source, target, replica = clients
-        source_id, target_id = source.ask("CLUSTER MYID"), target.ask("CLUSTER MYID")
+        source_id, target_id = source.text("CLUSTER MYID"), target.text("CLUSTER MYID")
         source.ok("CLUSTER ADDSLOTSRANGE 0 16382", "CLUSTER SET-CONFIG-EPOCH 1")
         target.ok("CLUSTER ADDSLOTS 16383", "CLUSTER SET-CONFIG-EPOCH 2")
         for first, second in ((0, 1), (0, 2), (1, 2)):
             clients[first].ok(f"CLUSTER MEET 127.0.0.1 {nodes[second].port} {bus_ports[second]}")
-        eventually(lambda: replica.ask(f"CLUSTER REPLICATE {target_id}") == "OK", "the replica knows its master")
-        eventually(lambda: all("cluster_state:ok" in client.ask("CLUSTER INFO") for client in clients), "all serve")
+        until("the replica knows its master", lambda: replica.text(f"CLUSTER REPLICATE {target_id}") == "OK")
+        until("all serve", lambda: all("cluster_state:ok" in client.text("CLUSTER INFO") for client in clients))
         source.ok("MSET {a}1 1 {a}2 2", "MSET {b}1 1 {b}2 2")  # slots 15495 and 3300
 
         source.ok(f"CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE {target_id}")
-        eventually(lambda: target.ask("GET {a}1") == "1" or target.ask("ACL LOG") != "[]", "the slot has moved")
+        until("the slot has moved", lambda: target.text("GET {a}1") == "1" or target.text("ACL LOG") != "[]")
         target.expect("ACL LOG", "[]")
 
         # The source sends the key that MIGRATE has left by itself.
@@ -71,6 +72,6 @@ def test_manual_cluster(binary: str) -> None:
         source.ok(f"CLUSTER SETSLOT 3300 MIGRATING {target_id}",
                   f"MIGRATE 127.0.0.1 {nodes[1].port} {{b}}1 0 60000 AUTH2 mover {PASSWORD}")
         target.ok(f"CLUSTER SETSLOT 3300 NODE {target_id}")
-        eventually(lambda: replica.ask("DBSIZE") == "4" or target.ask("ACL LOG") != "[]", "all keys are at the replica")
+        until("all keys are at the replica", lambda: replica.text("DBSIZE") == "4" or target.text("ACL LOG") != "[]")
         target.expect("ACL LOG", "[]")
         nodes[1].client("node", PASSWORD).expect("CLUSTER MYID", target_id)

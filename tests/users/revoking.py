@@ -4,7 +4,10 @@ import pathlib
 import tempfile
 import threading
 
-from talk import NO_CHANNEL, Client, Node, as_text, eventually
+from tests.harness import Client, Scene, until
+from tests.harness.resp import as_text
+
+from .rights import NO_CHANNEL
 
 WRITERS = 8  # two on each loop
 ROUNDS = 12  # each grant with each way to take it away, alone and in a transaction
@@ -42,15 +45,16 @@ class Writer(threading.Thread):
 def await_two_more(writers: list[Writer], count: str) -> None:
     """The second of these pipelines was sent after now."""
     before = [getattr(writer, count) for writer in writers]
-    eventually(lambda: all(getattr(writer, count) >= old + 2 for writer, old in zip(writers, before)), count)
+    until(f"two more pipelines count as {count}",
+          lambda: all(getattr(writer, count) >= old + 2 for writer, old in zip(writers, before)))
 
 
-def test_under_load(binary: str) -> None:
+def test_under_load(scene: Scene) -> None:
     look = ["MGET", *KEYS, "k-bits", "k-copy"]
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")
         file.write_text("user w on >pw +@all\n")
-        with Node(binary, ["--aclfile", str(file), "--shards", "4"]) as node:
+        with scene.running(["--aclfile", str(file), "--shards", "4"]) as node:
             admin = node.client()
             admin.ok("SET k-bits x")
             writers = [Writer(node.client("w"), requests_of(i)) for i in range(WRITERS)]
@@ -71,9 +75,9 @@ def test_under_load(binary: str) -> None:
                 writer.join()
 
 
-def test_while_subscribing(binary: str) -> None:
+def test_while_subscribing(scene: Scene) -> None:
     """SUBSCRIBE and the loss of its channel begin at once. Whichever is first, the client is refused or closed."""
-    with Node(binary) as node:
+    with scene.running() as node:
         admin = node.client()
         for _ in range(ROUNDS):
             admin.ok("ACL SETUSER app on >pw +@all &news")

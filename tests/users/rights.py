@@ -1,6 +1,9 @@
 """What a user may do, in each way in which a command runs."""
-from talk import NO_CHANNEL, NO_KEY, Node, as_text, eventually
+from tests.harness import Client, Scene, Server, until
+from tests.harness.resp import as_text
 
+NO_KEY = "NOPERM No permissions to access a key"
+NO_CHANNEL = "NOPERM No permissions to access a channel"
 # Each names the key `out`, and must be refused for it.
 OTHER_KEYS = [
     "GET out", "MGET in out", "MSET in 1 out 1", "MSETEX 2 in 1 out 1", "COPY in out", "RENAME in out", "WATCH out",
@@ -12,9 +15,15 @@ OTHER_KEYS = [
 ]
 
 
-def test_keys(binary: str) -> None:
-    with Node(binary) as node:
-        app = node.user("app", "+@all ~in* %R~seen %W~filled")
+def new_user(node: Server, name: str, rules: str) -> Client:
+    """Makes the user anew, and logs in."""
+    node.client().ok(f"ACL SETUSER {name} reset on >pw {rules}")
+    return node.client(name)
+
+
+def test_keys(scene: Scene) -> None:
+    with scene.running() as node:
+        app = new_user(node, "app", "+@all ~in* %R~seen %W~filled")
         for line in OTHER_KEYS:
             app.expect(line, NO_KEY)
         app.ok("SET in 1", "SET filled 1")
@@ -24,15 +33,15 @@ def test_keys(binary: str) -> None:
             app.expect(line, NO_KEY)
         app.expect("SORT in2 BY out*", "ERR BY option of SORT denied*")
         app.expect("SORT_RO in2 GET out*", "ERR GET option of SORT denied*")
-        node.user("sorter", "+sort %R~*").expect("SORT in2 BY out*", "[]")
-        halves = node.user("halves", "(+mget ~a) (+mget ~b)")
+        new_user(node, "sorter", "+sort %R~*").expect("SORT in2 BY out*", "[]")
+        halves = new_user(node, "halves", "(+mget ~a) (+mget ~b)")
         halves.expect("MGET b", "[None]")
         halves.expect("MGET a b", NO_KEY)
 
 
-def test_logins(binary: str) -> None:
-    with Node(binary) as node:
-        admin = node.user("admin", "+@all ~*")
+def test_logins(scene: Scene) -> None:
+    with scene.running() as node:
+        admin = new_user(node, "admin", "+@all ~*")
         admin.ok("ACL SETUSER app >pw +acl|whoami +get ~*")
         client = node.client()
         client.expect("AUTH app pw", "WRONGPASS*")
@@ -54,9 +63,9 @@ def test_logins(binary: str) -> None:
         admin.expect("CLIENT KILL USER nobody", "ERR No such user 'nobody'")
 
 
-def test_transactions_and_scripts(binary: str) -> None:
-    with Node(binary) as node:
-        admin, app = node.client(), node.user("app", "+@all ~a ~b")
+def test_transactions_and_scripts(scene: Scene) -> None:
+    with scene.running() as node:
+        admin, app = node.client(), new_user(node, "app", "+@all ~a ~b")
         app.ok("MULTI")
         app.expect("SET c 1", NO_KEY)
         app.expect("EXEC", "EXECABORT*")
@@ -73,17 +82,17 @@ def test_transactions_and_scripts(binary: str) -> None:
         admin.expect("FUNCTION LOAD", "f", "#!lua name=f\nredis.register_function('f', function() "
                      "return redis.call('get', 'a') end)")
         app.expect("FCALL f 0", "ERR ACL failure in script*")
-        everything = node.user("all", "+@all ~* &*")
+        everything = new_user(node, "all", "+@all ~* &*")
         everything.ok("MULTI")
         everything.call_all([["ACL", "SETUSER", "all", "-get"], ["GET", "a"]])
         everything.expect("EXEC", "[OK NOPERM *]")
 
 
-def test_waiting_clients(binary: str) -> None:
-    with Node(binary) as node:
-        admin, app = node.client(), node.user("app", "+@all ~* &*")
+def test_waiting_clients(scene: Scene) -> None:
+    with scene.running() as node:
+        admin, app = node.client(), new_user(node, "app", "+@all ~* &*")
         app.send_requests([["BLPOP", "list", "0"]])
-        eventually(lambda: "blocked_clients:1" in admin.ask("INFO clients"), "BLPOP waits")
+        until("BLPOP waits", lambda: "blocked_clients:1" in admin.text("INFO clients"))
         admin.ok("ACL SETUSER app resetkeys")
         admin.expect("RPUSH list x", "1")
         assert as_text(app.read()) == NO_KEY
@@ -91,9 +100,9 @@ def test_waiting_clients(binary: str) -> None:
         admin.expect("INFO commandstats", "*cmdstat_blpop:calls=0,*rejected_calls=1,failed_calls=0*")
 
 
-def test_subscribers(binary: str) -> None:
-    with Node(binary) as node:
-        admin, stays = node.client(), node.user("app", "+@pubsub &a &b*")
+def test_subscribers(scene: Scene) -> None:
+    with scene.running() as node:
+        admin, stays = node.client(), new_user(node, "app", "+@pubsub &a &b*")
         stays.expect("PUBLISH c x", NO_CHANNEL)
         stays.expect("PSUBSCRIBE bb*", NO_CHANNEL)
         stays.expect("SUBSCRIBE a", "[subscribe a 1]")
@@ -102,25 +111,25 @@ def test_subscribers(binary: str) -> None:
             leaving.append(node.client("app"))
             leaving[-1].expect(line, "[* 1]")
         admin.ok("ACL SETUSER app resetchannels &a")
-        assert admin.ask("CLIENT LIST").count("user=app") == 1
-        admin.ask("PUBLISH bb unseen")
+        assert admin.text("CLIENT LIST").count("user=app") == 1
+        admin.text("PUBLISH bb unseen")
         assert all(client.is_closed() for client in leaving)
         admin.expect("PUBLISH a seen", "1")
         assert as_text(stays.read()) == "[message a seen]"
         admin.expect("ACL DELUSER app app nobody", "1")
-        assert "user=app" not in admin.ask("CLIENT LIST") and stays.is_closed()
+        assert "user=app" not in admin.text("CLIENT LIST") and stays.is_closed()
 
 
-def test_log_and_counters(binary: str) -> None:
-    with Node(binary, ["--slowlog-log-slower-than", "0"]) as node:
-        admin, app = node.client(), node.user("app", "+get +publish")
+def test_log_and_counters(scene: Scene) -> None:
+    with scene.running(["--slowlog-log-slower-than", "0"]) as node:
+        admin, app = node.client(), new_user(node, "app", "+get +publish")
         admin.expect("ACL DRYRUN app GET k", "User app has no permissions to access the 'k' key")
         admin.expect("ACL LOG", "[]")
         for line in ["AUTH app no"] + ["PING"] * 2 + ["GET k"] * 3 + ["PUBLISH c x"] * 4:
-            app.ask(line)
+            app.text(line)
         admin.expect("ACL LOG", "[[count 4 reason channel *] [count 3 reason key *] [count 2 reason command *] "
                      "[count 1 reason auth context toplevel object AUTH username app *]]")
         admin.expect("INFO stats", "*denied_auth:1\r*denied_cmd:2\r*denied_key:3\r*denied_channel:4\r*")
         admin.ok("CONFIG RESETSTAT", "ACL LOG RESET")
         admin.expect("INFO stats", "*denied_auth:0\r*denied_channel:0\r*")
-        assert ">pw" not in admin.ask("SLOWLOG GET 100")
+        assert ">pw" not in admin.text("SLOWLOG GET 100")

@@ -4,58 +4,60 @@ import pathlib
 import subprocess
 import tempfile
 
-from talk import NO_KEY, Node
+from tests.harness import Scene
+
+from .rights import NO_KEY
 
 HASH = hashlib.sha256(b"pw").hexdigest()
 CONF = "# ours\nuser kept on >pw +get ~k\nuser gone on\nuser app on >pw +@all ~app:*\nsave \"\"\n"
 TOML = '# ours\n[user]\nkept = "on >pw +get ~k"\napp = "on >pw +@all ~app:*"\ngone = """on\n  nopass"""\n'
 
 
-def problems(binary: str, *words: str) -> str:
-    run = subprocess.run([binary, "--check-config", *words], capture_output=True, text=True, check=False)
+def problems(scene: Scene, *words: str) -> str:
+    run = subprocess.run([scene.binary, "--check-config", *words], capture_output=True, text=True, check=False)
     assert run.returncode == 1, run
     return run.stderr
 
 
-def test_config_rewrite(binary: str) -> None:
+def test_config_rewrite(scene: Scene) -> None:
     for name, text in (("c.conf", CONF), ("c.toml", TOML)):
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, name)
             file.write_text(text)
-            with Node(binary, ["--dir", folder], str(file)) as node:
+            with scene.running(["--dir", folder], str(file)) as node:
                 admin = node.client()
                 node.client("app").expect("GET k", NO_KEY)
                 admin.expect("ACL DELUSER gone", "1")
                 admin.ok("ACL SETUSER app (+get ~k)", "ACL SETUSER a.\"b' on ~\"x\\y ~é &'", "CONFIG REWRITE")
-                before, written = admin.ask("ACL LIST"), file.read_text()
+                before, written = admin.text("ACL LIST"), file.read_text()
                 admin.ok("CONFIG REWRITE")
                 assert file.read_text() == written
             assert "# ours\n" in written and "on >pw +get ~k" in written and HASH in written, written
             assert "gone" not in written and "default" not in written, written
-            with Node(binary, ["--dir", folder], str(file)) as node:
-                assert node.client().ask("ACL LIST") == before
-            with Node(binary, "--user kept on >pw +get".split(), file=str(file)) as node:
+            with scene.running(["--dir", folder], str(file)) as node:
+                assert node.client().text("ACL LIST") == before
+            with scene.running("--user kept on >pw +get".split(), file=str(file)) as node:
                 node.client("kept").expect("GET k", NO_KEY)
 
 
-def test_flags(binary: str) -> None:
+def test_flags(scene: Scene) -> None:
     flags = "--user default off --user app on >pw -@all +get ~* --rename-command get fetch".split()
-    with Node(binary, flags) as node:
+    with scene.running(flags) as node:
         node.client().expect("PING", "NOAUTH*")
         node.client("app").expect("FETCH k", "None")
-    told = problems(binary, *"--user a +nosuch --user b <secret --user c --user c".split())
+    told = problems(scene, *"--user a +nosuch --user b <secret --user c --user c".split())
     assert "--user a: " in told and "--user b: " in told and "Duplicate user 'c'" in told and "secret" not in told, told
-    assert "keep them all in one place" in problems(binary, "--user", "a", "--aclfile", "users.acl")
+    assert "keep them all in one place" in problems(scene, "--user", "a", "--aclfile", "users.acl")
 
 
-def test_rules_of_other_servers(binary: str) -> None:
+def test_rules_of_other_servers(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")
         flags = ["--dir", folder, "--aclfile", "users.acl"]
         kept = "+@all -module|load -@array +hotkeys -json.set -get"
         file.write_text(f"user default on nopass sanitize-payload ~* &* alldbs +@all\n"
                         f"user app on >pw ~* alldbs {kept} (alldbs -@all +hotkeys|get)\n")
-        with Node(binary, flags) as node:
+        with scene.running(flags) as node:
             assert "have no effect: @array, hotkeys, hotkeys|get, json.set, module|load\n" in node.log(), node.log()
             admin, app = node.client(), node.client("app")
             app.ok("SET k 1")
@@ -66,35 +68,36 @@ def test_rules_of_other_servers(binary: str) -> None:
             file.write_text("user default on nopass +@all -@search\n")
             admin.ok("ACL LOAD")
             assert "have no effect: vadd\n" in node.log() and "have no effect: @search\n" in node.log(), node.log()
-        for rule, why in (("db=0,1", "single databases"), ("resetdbs", "single databases"), ("(db=0)", "single databases"),
-                          ("-flushal", "Unknown command"), ("-@dangerus", "Unknown command")):
+        for rule, why in (("db=0,1", "single databases"), ("resetdbs", "single databases"),
+                          ("(db=0)", "single databases"), ("-flushal", "Unknown command"),
+                          ("-@dangerus", "Unknown command")):
             file.write_text(f"user app on +@all {rule}\n")
-            assert why in problems(binary, *flags), rule
+            assert why in problems(scene, *flags), rule
 
 
-def test_slips_of_editors(binary: str) -> None:
+def test_slips_of_editors(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users")
         for text, why in (("user a on\n".encode("utf-16"), "save it as UTF-8"),
                           (b"user a on # ours\n", "a comment needs a line of its own"),
                           (b'user a on ">secret"\n', "without quotes")):
             file.write_bytes(text)
-            assert why in problems(binary, "--aclfile", str(file)), text
+            assert why in problems(scene, "--aclfile", str(file)), text
         file.write_text("user\u00a0a\u00a0on\u00a0>secret\n", encoding="utf-8")
-        assert ":1: user...: write user, a blank and the value\n" in problems(binary, str(file))
+        assert ":1: user...: write user, a blank and the value\n" in problems(scene, str(file))
         file.write_text("user a on +@all ~a\u00a0-flushall\n", encoding="utf-8")
-        with Node(binary, ["--aclfile", str(file)]) as node:
+        with scene.running(["--aclfile", str(file)]) as node:
             assert "it is part of a pattern of these users: a\n" in node.log(), node.log()
 
 
-def test_aclfile(binary: str) -> None:
+def test_aclfile(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")
         flags = ["--dir", folder, "--aclfile", "users.acl", "--requirepass", "pw"]
-        assert "cannot read the aclfile" in problems(binary, *flags)
+        assert "cannot read the aclfile" in problems(scene, *flags)
         file.write_text("# ours\r\nuser app on >pw +get ~a\r\n\r\nuser gone on >pw\r\n")
         file.chmod(0o600)
-        with Node(binary, flags) as node:
+        with scene.running(flags) as node:
             node.client().expect("PING", "NOAUTH*")
             admin, app, gone = node.client("default"), node.client("app"), node.client("gone")
             file.write_text("user app on ~b\nusr x\nuser b +nosuch\n")
@@ -105,12 +108,12 @@ def test_aclfile(binary: str) -> None:
             app.expect("GET a", NO_KEY)
             assert gone.is_closed()
             admin.ok("ACL SETUSER new on (+get %R~r*)", "ACL SAVE")
-            before, written = admin.ask("ACL LIST"), file.read_text()
+            before, written = admin.text("ACL LIST"), file.read_text()
             assert file.stat().st_mode & 0o777 == 0o600
             admin.ok("ACL LOAD")
-            assert admin.ask("ACL LIST") == before
+            assert admin.text("ACL LIST") == before
             # A folder has the name of the file that is written first.
-            pathlib.Path(f"{file}.{node.process.pid}.tmp").mkdir()
+            pathlib.Path(f"{file}.{node.pid}.tmp").mkdir()
             admin.ok("ACL SETUSER later")
             admin.expect("ACL SAVE", "ERR cannot write the aclfile*")
             assert file.read_text() == written

@@ -1,19 +1,19 @@
 """Users between servers, and changes that are repeated whatever the users may do."""
 import tempfile
 
-from talk import Node, eventually
+from tests.harness import Scene, until
 
 LOCKED = "--user default off --user admin on >pw +@all ~* &*".split()
 
 
-def test_replica(binary: str) -> None:
-    with Node(binary, LOCKED + "--user copy on >pw +psync +replconf +ping".split()) as master:
+def test_replica(scene: Scene) -> None:
+    with scene.running(LOCKED + "--user copy on >pw +psync +replconf +ping".split()) as master:
         admin = master.client("admin")
         admin.ok("SET early 1")
         follows = f"--masteruser copy --masterauth pw --replicaof 127.0.0.1 {master.port}".split()
-        with Node(binary, LOCKED + follows) as replica:
+        with scene.running(LOCKED + follows) as replica:
             reader = replica.client("admin")
-            eventually(lambda: reader.ask("GET early") == "1", "the full sync")
+            until("the replica has synced", lambda: reader.text("GET early") == "1")
             admin.ok("SET late 2")
             admin.expect("WAIT 1 0", "1")
             reader.expect("GET late", "2")
@@ -23,12 +23,13 @@ def test_replica(binary: str) -> None:
             admin.expect("ACL DELUSER copy", "1")
             admin.expect("CLIENT LIST TYPE replica", "")
             admin.ok("SET unseen 3")
-            eventually(lambda: "master_link_status:down" in reader.ask("INFO replication"), "the link ends")
+            until("the link ends", lambda: "master_link_status:down" in reader.text("INFO replication"))
             reader.expect("GET unseen", "None")
 
 
-def test_migrate(binary: str) -> None:
-    with Node(binary) as source, Node(binary, LOCKED + "--user mover on >pw +select +restore ~m*".split()) as target:
+def test_migrate(scene: Scene) -> None:
+    mover = "--user mover on >pw +select +restore ~m*".split()
+    with scene.running() as source, scene.running(LOCKED + mover) as target:
         client = source.client()
         client.ok("MSET m 1 x 2")
         move = f"MIGRATE 127.0.0.1 {target.port} %s 0 60000 AUTH2 mover %s"
@@ -39,10 +40,10 @@ def test_migrate(binary: str) -> None:
         target.client("admin").expect("MGET m x", "[1 None]")
 
 
-def test_data_log(binary: str) -> None:
+def test_data_log(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         flags = ["--dir", folder, "--appendonly", "yes", "--min-free-disk", "0"]
-        with Node(binary, flags) as node:
+        with scene.running(flags) as node:
             node.client().expect("RPUSH list a b", "2")
-        with Node(binary, flags + LOCKED) as node:
+        with scene.running(flags + LOCKED) as node:
             node.client("admin").expect("LRANGE list 0 -1", "[a b]")

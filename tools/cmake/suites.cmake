@@ -37,7 +37,7 @@ add_test(NAME backups COMMAND ${suite} backups crash replica_dies forced no_witn
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Users and their rights: in files, between servers, and taken away under load.
-add_test(NAME users COMMAND ${CMAKE_SOURCE_DIR}/tests/users/suite.py --binary $<TARGET_FILE:cobnut>)
+add_test(NAME users COMMAND ${suite} users --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Transactions stay whole when a condition that refuses writes comes about in their middle. It preloads disk_faults.
