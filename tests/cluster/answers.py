@@ -1,13 +1,12 @@
 """Scenarios about what the clients of a healthy cluster are told."""
-import contextlib
 import os
 import re
 import shlex
 import socket
 
-import peers
-import resp
-from nodes import THIRDS, Cluster, Node, tag_of, until
+from tests.harness import programs, resp, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.slots import THIRDS, tag_of
 
 REPLIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "replies.txt")
 MESSAGES = [b"", b"\0\r\n\xff", b"long" * 100_000, *(b"%d" % n for n in range(20))]
@@ -28,21 +27,17 @@ def fits(reply: object, expected: str) -> bool:
                for one in expected.split(" | "))
 
 
-def connect(cluster: Cluster, node: Node) -> resp.Client:
-    return cluster.endings.enter_context(contextlib.closing(node.connect()))
-
-
 def replies(cluster: Cluster) -> str:
     """redirects, a moving slot and wrong requests get the replies of a real cluster: replies.txt"""
     nodes = dict(zip("ABCR", cluster.form(replicas=1)))
     # Newer servers word some errors differently.
-    judged = [name for name, node in nodes.items() if node.is_cobnut or "Redis 7" in peers.version(node.program)]
+    judged = [name for name, node in nodes.items() if node.is_cobnut or "Redis 7" in programs.version(node.program)]
     with open(REPLIES, encoding="utf-8") as file:
         text = file.read()
     for name, node in nodes.items():
         text = text.replace(f"<{name}>", node.id).replace(f"<{name}-port>", str(node.port))
     steps = re.findall(r"^(\w+)([?~]?) (.*?) *=> (.*)$", text, re.MULTILINE)
-    connections = {who: connect(cluster, nodes[who[0]]) for who in {step[0] for step in steps}}
+    connections = {who: cluster.connect(nodes[who[0]]) for who in {step[0] for step in steps}}
     wrong = []
     for who, mark, request, expected in steps:
         client, words = connections[who], shlex.split(request.replace("\\n", "\n"))
@@ -63,12 +58,12 @@ def descriptions(cluster: Cluster) -> None:
     nodes = cluster.form(replicas=1)
 
     def hello(node: Node) -> dict[bytes, object]:
-        reply = connect(cluster, node).call("HELLO")
+        reply = cluster.connect(node).call("HELLO")
         return dict(zip(reply[::2], reply[1::2]))
 
     assert [hello(node)[b"role"] for node in nodes] == [b"master"] * 3 + [b"replica"]
     for node in nodes:
-        client = connect(cluster, node)
+        client = cluster.connect(node)
         until("all links are up", lambda: len(client.call("CLUSTER", "LINKS")) == 6)
         links = [(link[1], link[3]) for link in client.call("CLUSTER", "LINKS")]
         assert links == [(way, peer) for _, peer in links[::2] for way in (b"to", b"from")], f"{node.name}: {links}"
@@ -91,11 +86,11 @@ def messages(cluster: Cluster) -> None:
     until("all links are up", lambda: all("disconnected" not in node.text("CLUSTER", "NODES") for node in nodes))
     channel = tag_of(0).encode()
     for prefix, senders, receivers in ((b"", nodes, nodes), (b"s", nodes[:1], [nodes[0], nodes[3]])):
-        listeners = {node.name: connect(cluster, node) for node in receivers}
+        listeners = {node.name: cluster.connect(node) for node in receivers}
         for listener in listeners.values():
             assert listener.call(prefix + b"subscribe", channel) == [prefix + b"subscribe", channel, 1]
         for sender in senders:
-            counts = connect(cluster, sender).call_all([(prefix + b"publish", channel, one) for one in MESSAGES])
+            counts = cluster.connect(sender).call_all([(prefix + b"publish", channel, one) for one in MESSAGES])
             assert set(counts) == {1}, f"{sender.name} has one subscriber, but counts {counts}"
             for name, listener in listeners.items():
                 for message in MESSAGES:

@@ -1,11 +1,12 @@
 """Scenarios in which an operator changes a cluster with `redis-cli --cluster`."""
-import contextlib
 import itertools
 
-import peers
-import resp
-import traffic
-from nodes import THIRDS, Cluster, Node, until
+from tests.harness import resp, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.programs import is_cobnut
+from tests.harness.slots import THIRDS
+
+from . import traffic
 
 
 def reshard(cluster: Cluster, source: Node, target: Node, slots: int) -> None:
@@ -45,7 +46,7 @@ def grow(cluster: Cluster) -> str:
 
 def replace(cluster: Cluster) -> str:
     """a cluster of the other server becomes one of Cobnut, node by node and under load, without one error"""
-    programs = sorted(cluster.programs, key=peers.is_cobnut)
+    programs = sorted(cluster.programs, key=is_cobnut)
     cluster.programs = programs[:1]
     masters = cluster.form()
     stock = traffic.Stock(cluster)
@@ -74,7 +75,7 @@ def broken_move(cluster: Cluster) -> None:
         keys = source.ask("CLUSTER", "GETKEYSINSLOT", slot, 5)
         migrate = ["MIGRATE", "127.0.0.1", target.port, "", 0, 60000, "KEYS"]
         source.order(*migrate, *keys[:3])
-        with contextlib.closing(source.connect()) as client:
+        with source.connect() as client:
             with cluster.paused(target):
                 client.send_requests([migrate + keys[3:]])
                 until("the keys are on their way", lambda: has_unread_bytes(target))

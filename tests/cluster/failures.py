@@ -4,14 +4,14 @@ import os
 import shutil
 import time
 
-import changes
-import clients
-import resp
-import traffic
-from nodes import THIRDS, Cluster, tag_of, until
+from tests.harness import resp, until
+from tests.harness.cluster import Cluster
+from tests.harness.libraries import FOLDER, PYTHON, install
+from tests.harness.slots import THIRDS, tag_of
+
+from . import changes, traffic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-PACKAGES = os.path.join(HERE, "..", "..", "build", "compat", "clients")  # those of `make compat`
 QUICK_FAILOVER = ["--cluster-node-timeout", "2000"]
 LEARNING_SECONDS = 1.0  # after a failover a client may need this long to ask for the new master
 WAITING_WRITES = 200
@@ -43,7 +43,7 @@ def pause(cluster: Cluster) -> str:
     until("the master takes a write", lambda: master.ask("SET", key, "before") == b"OK")
     master.await_replica(0)
     taken = 0
-    with contextlib.closing(master.connect()) as client:
+    with master.connect() as client:
         with cluster.paused(master):
             client.send_requests([("SET", key, n) for n in range(WAITING_WRITES)])
             until("the replica has taken over", replica.is_master)
@@ -71,17 +71,17 @@ def libraries(cluster: Cluster) -> str:
     nodes = cluster.form(replicas=3)
     for master, third in zip(nodes, THIRDS):
         master.await_replica(third[0])
-    script = os.path.join(PACKAGES, "node_client.mjs")
+    script = os.path.join(FOLDER, "node_client.mjs")
     programs = {"ioredis": ["node", script, "ioredis"], "node-redis": ["node", script, "redis"],
-                "redis-py": [clients.PYTHON, os.path.join(HERE, "python_client.py")]}
+                "redis-py": [PYTHON, os.path.join(HERE, "python_client.py")]}
     ports = [node.port for node in nodes]
     return disturb(cluster, [cluster.endings.enter_context(contextlib.closing(traffic.Library(name, words, ports)))
                              for name, words in programs.items()])
 
 
 def install_libraries() -> None:
-    clients.prepare(PACKAGES)
-    shutil.copy(os.path.join(HERE, "node_client.mjs"), PACKAGES)
+    install()
+    shutil.copy(os.path.join(HERE, "node_client.mjs"), FOLDER)
 
 
 def disturb(cluster: Cluster, callers: list[traffic.Router | traffic.Library]) -> str:

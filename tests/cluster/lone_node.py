@@ -1,9 +1,12 @@
 """One node of Cobnut: what stops its start, orders in transactions, a disk that fails, and a stop amid orders."""
-import contextlib
 import os
 import subprocess
 
-from nodes import BUS_PORT_ABOVE, SANITIZER_REPORT, SLOTS, WAIT_SECONDS, Cluster, Node, reserved_ports, until
+from tests.harness import WAIT_SECONDS, reserved_ports, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.ports import BUS_PORT_ABOVE
+from tests.harness.server import SANITIZER_REPORT
+from tests.harness.slots import SLOTS
 
 
 def check_refused(node: Node, reason: str, *flags: object) -> None:
@@ -20,7 +23,7 @@ def check_second_node(node: Node) -> None:
 
 
 def check_orders(node: Node) -> None:
-    with contextlib.closing(node.connect()) as client:
+    with node.connect() as client:
         replies = client.call_all([("MULTI",), ("CLUSTER", "DELSLOTS", 1), ("CLUSTER", "ADDSLOTS", 1),
                                    ("CLUSTER", "ADDSLOTS", 1), ("EXEC",)])
         assert replies[-1] == [b"OK", b"OK", "ERR Slot 1 is already busy"], replies
@@ -31,7 +34,7 @@ def check_orders(node: Node) -> None:
 
 
 def check_stop_amid_orders(node: Node) -> None:
-    with contextlib.closing(node.connect()) as client:
+    with node.connect() as client:
         client.socket.sendall(b"CLUSTER SAVECONFIG\r\nPUBLISH a b\r\nMULTI\r\nCLUSTER BUMPEPOCH\r\nEXEC\r\n" * 100)
         assert client.socket.recv(1) == b"+"
         node.stop()
@@ -54,7 +57,7 @@ def check_other_database(node: Node) -> None:
     node.flags += ["--cluster-enabled", "no"]
     node.start()
     assert node.ask("CLUSTER", "INFO") == "ERR This instance has cluster support disabled"
-    with contextlib.closing(node.connect()) as client:
+    with node.connect() as client:
         assert client.call_all([("SELECT", 3), ("SET", "key", "value"), ("SAVE",)]) == [b"OK"] * 3
     node.stop()
     check_refused(node, "database 3 has keys", "--cluster-enabled", "yes")

@@ -1,33 +1,24 @@
 """Scenarios at the edges of atomic slot migration: a target without memory, functions, and valkey-cli's words."""
-import contextlib
 import resource
 
-import resp
-from moves import await_end, moves_of
-from nodes import THIRDS, Cluster, Node, tag_of, until
+from tests.harness import resp, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.slots import THIRDS, tag_of
+
+from .moves import await_end, moves_of
 
 MB = 1 << 20
 MAXMEMORY_MB = 8
 OVERHEAD_MB = 32  # that the manual allows beside maxmemory
 
 
-def log_of(node: Node) -> str:
-    with open(f"{node.folder}.log", encoding="utf-8", errors="replace") as file:
-        return file.read()
-
-
-def status_mb(node: Node, field: str) -> int:
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith(field + ":")) // 1024
-
-
 def cap_memory(node: Node) -> bool:
     """False: the server has a sanitizer, which needs addresses and memory of its own."""
-    with open(f"/proc/{node.process.pid}/maps", encoding="utf-8") as maps:
+    with open(f"/proc/{node.pid}/maps", encoding="utf-8") as maps:
         if "san.so" in maps.read():
             return False
-    cap = (status_mb(node, "VmSize") + 256) * MB
-    resource.prlimit(node.process.pid, resource.RLIMIT_AS, (cap, cap))
+    cap = node.memory_bytes("VmSize") + 256 * MB
+    resource.prlimit(node.pid, resource.RLIMIT_AS, (cap, cap))
     return True
 
 
@@ -37,21 +28,21 @@ def full_target(cluster: Cluster) -> None:
     target.order("CONFIG", "SET", "maxmemory", f"{MAXMEMORY_MB}mb", "maxmemory-policy", "volatile-lru")
     is_capped = cap_memory(target)
     keys = [f"{tag_of(n % 10)}{n}" for n in range(600)]
-    with contextlib.closing(source.connect()) as client:
+    with source.connect() as client:
         assert set(client.call_all([("SETRANGE", key, 100_000, "x") for key in keys])) == {100_001}
 
     source.order("CLUSTER", "LEAVE")
     until("the migration has failed", lambda: any(move[b"state"] == b"failed" for move in moves_of(source)))
     source.order("CLUSTER", "LEAVE", "CANCEL")
     assert "not leaving" in source.ask("CLUSTER", "LEAVE", "CANCEL")
-    until("the target has logged the cause", lambda: "Ran out of memory (OOM)" in log_of(target))
+    until("the target has logged the cause", lambda: "Ran out of memory (OOM)" in target.log())
     # The target closes the link while keys still arrive, so the reset may overtake its last words.
     causes = ("Ran out of memory (OOM)", "Connection lost to target")
-    until("the source has logged the failure", lambda: any(cause in log_of(source) for cause in causes))
+    until("the source has logged the failure", lambda: any(cause in source.log() for cause in causes))
     until("the target takes writes again", lambda: target.ask("SET", tag_of(200), 1) == b"OK")
     cluster.settle()
     assert source.entry().slots == ["0-99"] and source.ask("DBSIZE") == len(keys)
-    assert not is_capped or status_mb(target, "VmHWM") <= MAXMEMORY_MB + OVERHEAD_MB
+    assert not is_capped or target.memory_bytes("VmHWM") // MB <= MAXMEMORY_MB + OVERHEAD_MB
 
 
 def library(name: str, answer: int) -> str:
@@ -70,5 +61,5 @@ def moved_functions(cluster: Cluster) -> None:
     cluster.fail_over(replica)
     reply = replica.ask("FCALL", "lacking", 1, tag_of(slot))
     assert reply == 1, reply
-    assert "cannot be loaded" not in log_of(target)
+    assert "cannot be loaded" not in target.log()
     assert isinstance(replica.ask("CLUSTER", "LEAVE", "NOW"), resp.Error)

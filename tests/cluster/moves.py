@@ -1,14 +1,15 @@
 """Scenarios in which whole slots move, by CLUSTER MIGRATESLOTS."""
-import contextlib
 import itertools
 import threading
 import time
 
-import resp
-import traffic
-from failures import QUICK_FAILOVER
-from gate import Gate
-from nodes import Cluster, Node, tag_of, until
+from tests.harness import resp, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.slots import tag_of
+
+from . import traffic
+from .failures import QUICK_FAILOVER
+from .gate import Gate
 
 SLOTS = range(0, 10)  # the busy ones of the first master
 FILLERS = 2000  # keys in one slot, so that the walk takes many slices
@@ -31,7 +32,7 @@ def is_idle(node: Node) -> bool:
 
 
 def keys_in_slots(node: Node) -> int:
-    with contextlib.closing(node.connect()) as client:
+    with node.connect() as client:
         return sum(client.call_all([("CLUSTER", "COUNTKEYSINSLOT", slot) for slot in SLOTS]))
 
 
@@ -89,7 +90,7 @@ class Counter(threading.Thread):
 
 def there_and_back(cluster: Cluster, first: Node, second: Node, values: list[tuple[str, str]]) -> None:
     stock = traffic.Stock(cluster)
-    with contextlib.closing(first.connect()) as client:
+    with first.connect() as client:
         client.call_all([("SET", f"{tag_of(5)}filler:{n}", n) for n in range(FILLERS)])
     lines = [[line.replace("@", tag_of(1)).split() for line in pair] for pair in values]
     replies = [[first.ask(*words) for words in pair][1] for pair in lines]

@@ -2,9 +2,12 @@
 import collections
 import time
 
-import traffic
-from failures import LEARNING_SECONDS, QUICK_FAILOVER
-from nodes import SLOTS, Cluster, Node, reserved_ports, until
+from tests.harness import until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.slots import SLOTS
+
+from . import traffic
+from .failures import LEARNING_SECONDS, QUICK_FAILOVER
 
 SEEDS = 3
 
@@ -16,7 +19,7 @@ def seed_flags(first_port: int) -> list[str]:
 
 
 def start_seeds(cluster: Cluster) -> list[Node]:
-    first = cluster.endings.enter_context(reserved_ports(SEEDS))
+    first = cluster.free_port(SEEDS)
     cluster.flags += seed_flags(first)
     return [cluster.start_node(port=first + number) for number in range(SEEDS)]
 
@@ -85,7 +88,7 @@ def balance(cluster: Cluster) -> str:
     before = seeds[0].table()
     for node in cluster.present():
         node.stop()
-    first = cluster.endings.enter_context(reserved_ports(len(before)))
+    first = cluster.free_port(len(before))
     for port, node in enumerate(cluster.present(), first):
         node.port = port
         node.flags += seed_flags(first)

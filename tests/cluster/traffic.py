@@ -2,63 +2,24 @@
 import contextlib
 import json
 import random
-import select
 import subprocess
 import threading
 import time
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-import resp
-from nodes import THIRDS, WAIT_SECONDS, Cluster, slot_of, tag_of, until
+from tests.harness import WAIT_SECONDS, Router, resp, until
+from tests.harness.cluster import Cluster
+from tests.harness.slots import THIRDS, slot_of, tag_of
 
 # redis-cli moves the lowest slots of a master first. So the keys are there, and a short reshard moves most of them.
 BUSY_SLOTS = [slot for third in THIRDS for slot in third[:10]]
 KEYS_PER_SLOT = 2
 PAUSE_SECONDS = 0.01  # after each write
-REDIRECTS_MAX = 100
 # A command that makes a key of each type, and one that reads it.
 VALUES = [("SET @ value PXAT 33000000000000", "PEXPIRETIME @"), ("SET @ " + "long" * 5000, "GET @"),
           ("RPUSH @ a b c", "LRANGE @ 0 -1"), ("SADD @ a b", "SMISMEMBER @ a b c"), ("HSET @ a 1 b 2", "HMGET @ a b"),
           ("ZADD @ 0.5 a 2 b", "ZRANGE @ 0 -1 WITHSCORES"), ("XADD @ 5-1 a b", "XRANGE @ - +")]
-
-
-class Router:
-    """The smallest cluster client: it follows MOVED and ASK, and hides no error."""
-
-    name = "plain"
-
-    def __init__(self, ports: Sequence[int]) -> None:
-        self.ports = ports
-        self.last_port = 0  # the node that answered last is asked about unknown slots
-        self.owners: dict[int, int] = {}
-        self.connections: dict[int, resp.Client] = {}
-
-    def call(self, command: str, key: str, *rest: str) -> object:
-        slot, asking = slot_of(key), False
-        port = self.owners.get(slot) or self.last_port or random.choice(self.ports)
-        for redirects in range(REDIRECTS_MAX):
-            try:
-                if port in self.connections and select.select([self.connections[port].socket], [], [], 0)[0]:
-                    self.connections.pop(port).close()  # its node has ended since the last request
-                if port not in self.connections:
-                    self.connections[port] = resp.Client(port, timeout=WAIT_SECONDS)
-                reply = self.connections[port].call_all([["ASKING"]] * asking + [[command, key, *rest]])[-1]
-            except OSError as error:
-                self.close()
-                return resp.Error(f"port {port}: {error}")
-            if not isinstance(reply, resp.Error) or not reply.startswith(("MOVED", "ASK")):
-                self.owners[slot] = self.last_port = port
-                break
-            port, asking = int(reply.rpartition(":")[2]), reply.startswith("ASK")
-            time.sleep(0.002 * redirects)  # two nodes may point at each other until the news has reached both
-        return reply
-
-    def close(self) -> None:
-        self.owners.clear()
-        self.last_port = 0
-        while self.connections:
-            self.connections.popitem()[1].close()
 
 
 class Library:
@@ -105,7 +66,8 @@ class Load(threading.Thread):
     def __init__(self, client: Router | Library) -> None:
         super().__init__(daemon=True)
         self.client = client
-        self.keys = [f"{tag_of(slot)}{client.name}:{n}" for slot in BUSY_SLOTS for n in range(KEYS_PER_SLOT)]
+        self.name = client.name if isinstance(client, Library) else "plain"
+        self.keys = [f"{tag_of(slot)}{self.name}:{n}" for slot in BUSY_SLOTS for n in range(KEYS_PER_SLOT)]
         random.shuffle(self.keys)
         self.history: list[Request] = []
         self.stopped = False
@@ -127,7 +89,7 @@ class Load(threading.Thread):
     def await_round(self) -> None:
         """Returns when each key has been read and written once more."""
         wanted = len(self.history) + 2 * len(self.keys) + 2
-        until(f"the client {self.client.name} gets on", lambda: len(self.history) >= wanted)
+        until(f"the client {self.name} gets on", lambda: len(self.history) >= wanted)
 
     def check(self, outages: Sequence[Outage] = ()) -> str:
         """Fails at a wrong value, and at an error outside of the outages. Returns what happened in a few words."""
@@ -135,7 +97,7 @@ class Load(threading.Thread):
         errors = 0
         for request in self.history:
             command, key, *value = request.words
-            about = f"{self.client.name}: {' '.join(request.words)} (slot {slot_of(key)}) gave {request.reply!r}"
+            about = f"{self.name}: {' '.join(request.words)} (slot {slot_of(key)}) gave {request.reply!r}"
             failed = isinstance(request.reply, resp.Error)
             errors += failed
             assert not failed or any(one.killed <= request.answered and request.sent <= one.over
@@ -150,7 +112,7 @@ class Load(threading.Thread):
                 seen = request.reply
                 assert seen in possible[key], f"{about}, and not one of {possible[key]}"
             possible[key] = possible[key] | {seen} if failed or may_be_lost else {seen}
-        return f"{self.client.name} {len(self.history)} requests, {errors} errors"
+        return f"{self.name} {len(self.history)} requests, {errors} errors"
 
 
 @contextlib.contextmanager

@@ -7,17 +7,17 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-import resp
-import servers
-from nodes import NODE_TIMEOUT_MS, THIRDS, WAIT_SECONDS, Cluster, check_log, reserved_ports, tag_of
-from traffic import Router
+from tests.harness import WAIT_SECONDS, Client, Router, programs
+from tests.harness.cluster import NODE_TIMEOUT_MS, Cluster
+from tests.harness.server import check_log
+from tests.harness.slots import THIRDS, tag_of
 
 
 @contextlib.contextmanager
 def started(words: list[str], folder: str) -> Iterator[str]:
     """What the program prints until the cluster is ready. After the block it gets a Ctrl-C, and must leave no node."""
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, env=dict(os.environ, TMPDIR=folder),
-                          preexec_fn=servers.belong_to_parent_only) as process:
+                          preexec_fn=programs.belong_to_parent_only) as process:
         try:
             said = ""
             while "redis-cli -c" not in said:
@@ -40,7 +40,7 @@ def check_refused(words: list[str], why: str) -> None:
 
 def try_cluster(cluster: Cluster) -> None:
     """`cobnut --try-cluster` serves when it says so, and keeps its data only in --dir"""
-    port = cluster.endings.enter_context(reserved_ports(6))
+    port = cluster.free_port(6)
     folder = os.path.join(cluster.folder, "kept")
     single = [cluster.programs[0], "--try-cluster", "1", "--port", str(port)]
     kept = [cluster.programs[0], "--try-cluster", "3", "--replicas", "1", "--port", str(port), "--dir", folder,
@@ -56,6 +56,6 @@ def try_cluster(cluster: Cluster) -> None:
     check_refused([*single, "--dir", folder], "holds another cluster")
     for log in glob.glob(os.path.join(folder, "*", "cobnut.log")):
         check_log(log)
-    with started([*single, "--maxclients", "77"], cluster.folder), contextlib.closing(resp.Client(port)) as client:
+    with started([*single, "--maxclients", "77"], cluster.folder), Client(port) as client:
         assert client.call("CONFIG", "GET", "maxclients") == [b"maxclients", b"77"]
     assert os.listdir(cluster.folder) == ["kept"], "the temporary folder is still there"

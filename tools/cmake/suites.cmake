@@ -24,7 +24,7 @@ add_test(NAME links COMMAND ${suite} links --binary $<TARGET_FILE:cobnut>
 set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
-add_test(NAME clusters COMMAND ${CMAKE_SOURCE_DIR}/tests/cluster/suite.py try_cluster lone_node grow pause replies messages
+add_test(NAME clusters COMMAND ${suite} cluster try_cluster lone_node grow pause replies messages
          descriptions move_slots move_granted full_target moved_functions balance --binary $<TARGET_FILE:cobnut>
          --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
