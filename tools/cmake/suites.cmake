@@ -78,11 +78,11 @@ if(NOT SANITIZE)
 endif()
 
 # tools/setup, with stand-ins for apt.
-add_test(NAME setup COMMAND ${CMAKE_SOURCE_DIR}/tests/setup_test.py)
+add_test(NAME setup COMMAND ${suite} setup)
 set_tests_properties(setup PROPERTIES LABELS install)
 
 # Installs and packages the built server, and starts what came out. Sanitized servers are not for installing.
 if(NOT SANITIZE)
-  add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/tests/install_test.py $<TARGET_FILE:cobnut>)
+  add_test(NAME install COMMAND ${suite} install --binary $<TARGET_FILE:cobnut>)
   set_tests_properties(install PROPERTIES TIMEOUT 600 LABELS install)
 endif()
