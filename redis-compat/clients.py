@@ -1,19 +1,17 @@
 """Real clients, and programs that use them, against a server: each script prints `ok NAME` or `not ok NAME: why`."""
 
 import collections
-import json
 import os
-import shutil
 import subprocess
 import time
 
-import suite  # first: it puts the folder of certificates on the path
-import certificates
+import suite
+from tests.harness.certificates import Authority
+from tests.harness.libraries import PYTHON
+from tests.harness.programs import fetched
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 CLIENT_SECONDS_MAX = 300
 
-PYTHON = "/usr/bin/python3"  # Debian's, which python3-redis and its like belong to
 SCRIPTS = {
     "python3-redis": [PYTHON, "python_redis.py"],
     "python3-redis-together": [PYTHON, "python_redis_together.py"],
@@ -43,32 +41,16 @@ class SecuredServer(suite.TestedServer):
 
     def __init__(self, binary: str) -> None:
         super().__init__(binary)
-        self.authority = certificates.Authority(os.path.join(self.directory, "certificates"))
-
-    def arguments(self) -> list[str]:
-        return [*super().arguments(), "--port", "0", "--tls-port", str(self.port), *self.authority.server_flags()]
+        self.authority = Authority(os.path.join(self.folder, "certificates"))
+        self.flags += ["--port", "0", "--tls-port", str(self.port), *self.authority.server_flags()]
 
 
 def compile_hiredis(folder: str) -> None:
     """Debian 12's hiredis has no TLS, so this is the one in the sources of the suite."""
-    sources = os.path.join(suite.servers.fetched("suite"), "deps", "hiredis")
+    sources = os.path.join(fetched("suite"), "deps", "hiredis")
     parts = [os.path.join(sources, f"{name}.c") for name in ("alloc", "async", "hiredis", "net", "read", "sds", "ssl")]
     subprocess.run(["gcc", "-I", sources, "-o", "tls_hiredis", "tls_hiredis.c", *parts, "-lssl", "-lcrypto"],
                    cwd=folder, check=True)
-
-
-def prepare(folder):
-    """A copy of the scripts with npm's packages beside them; npm runs when they are not there yet."""
-    os.makedirs(folder, exist_ok=True)
-    for name in os.listdir(os.path.join(HERE, "clients")):
-        path = os.path.join(HERE, "clients", name)
-        if os.path.isfile(path):
-            shutil.copy(path, folder)
-    with open(os.path.join(folder, "package.json"), encoding="utf-8") as file:
-        packages = json.load(file)["dependencies"]
-    if not all(os.path.isdir(os.path.join(folder, "node_modules", name)) for name in packages):
-        command = ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"]
-        subprocess.run(command, cwd=folder, check=True)
 
 
 def outcome_of(name, binary, folder):

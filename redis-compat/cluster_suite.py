@@ -1,14 +1,12 @@
 """Valkey's suite in cluster mode: the units of tests/unit/cluster, and the other units against one node."""
 
-import contextlib
 import os
 import shlex
-import time
 from collections.abc import Callable
 
-import suite  # first: it puts the folder of resp on the path
-import resp
 import spawn_suite
+import suite
+from tests.harness import until
 
 # The suite starts this script as its server. It gives out ports in a row, so the two programs take turns. With TLS
 # each server has two ports.
@@ -41,18 +39,14 @@ class ClusterSuite(spawn_suite.SpawnSuite):
 class LoneNode(suite.TestedServer):
     """A cluster of one node, which owns all slots."""
 
-    def arguments(self) -> list[str]:
-        return [*super().arguments(), "--cluster-enabled", "yes", "--cluster-port", str(suite.servers.free_port())]
+    def __init__(self, program: str) -> None:
+        super().__init__(program)
+        self.flags += ["--cluster-enabled", "yes"]
 
     def start(self) -> None:
         super().start()
-        deadline = time.monotonic() + 60
-        with contextlib.closing(resp.Client(self.port)) as client:
-            while "cluster_state:ok" not in str(client.call("CLUSTER", "INFO")):
-                reply = client.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-                if time.monotonic() > deadline:
-                    raise RuntimeError(f"{self.name} does not serve its slots: {reply}")
-                time.sleep(0.1)
+        self.order("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        until("the node serves its slots", lambda: "cluster_state:ok" in self.text("CLUSTER", "INFO"))
 
 
 class LoneNodeSuite(suite.Suite):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Valkey's own test suite and real clients against a server; ends with one table.
 
 usage: redis-compat/run [--binary build/cobnut] [--mode external|spawn|cluster] [--units "UNIT ..."] [--update] [--tls]
@@ -31,8 +30,9 @@ import spawn_suite
 import suite
 import table
 import tls_suite
+from tests.harness import ROOT, libraries
+from tests.harness.programs import fetched
 
-ROOT = os.path.dirname(suite.HERE)
 FOLDER = os.path.join(ROOT, "build", "compat")
 
 
@@ -85,9 +85,9 @@ def run_client(name, binary, folder):
 
 def run_clients(names: List[str], binary: str, server: str) -> List[table.Row]:
     """Their rows. What the reference server passes of our own scripts is found now."""
-    folder = os.path.join(FOLDER, "clients")
+    folder = libraries.FOLDER
     if names:
-        clients.prepare(folder)
+        libraries.install()
     if "tls-hiredis" in names:
         clients.compile_hiredis(folder)
     rows = []
@@ -120,7 +120,7 @@ def update_results(rows, known, order, mode):
 
 def arguments():
     parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+        prog="redis-compat/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"))
     parser.add_argument("--mode", choices=["external", "spawn", "cluster"], default="external")
@@ -145,7 +145,7 @@ def arguments():
 
 def suite_of(options, binary, server, name):
     """A copy of the suite in the folder `name`, which tests `binary`. `server` is the reference."""
-    places = (suite.servers.fetched("suite"), os.path.dirname(server), os.path.join(FOLDER, name))
+    places = (fetched("suite"), os.path.dirname(server), os.path.join(FOLDER, name))
     if options.mode == "cluster":
         other = server if options.mixed_with == "valkey" else options.mixed_with
         return cluster_suite.ClusterSuite(*places, binary, other, options.jobs)
@@ -171,7 +171,7 @@ def passed_of(tests, options, units):
 
 def compare_with_tls(options, plain, secured, units):
     """Runs the units in both copies of the suite. Returns the exit status."""
-    secured.certificates = tls_suite.certificates(suite.servers.fetched("suite"), os.path.join(FOLDER, "certificates"))
+    secured.certificates = tls_suite.certificates(fetched("suite"), os.path.join(FOLDER, "certificates"))
     print("Without TLS:")
     without = outcomes_of(plain, options, units)
     print("With TLS:")
@@ -191,7 +191,7 @@ def main():
     except BlockingIOError:
         print(f"redis-compat/run: another run in {options.mode} mode uses {FOLDER}", file=sys.stderr)
         return 2
-    server = suite.servers.fetched("server")
+    server = fetched("server")
     binary = server if options.binary == "valkey" else options.binary
     tests = suite_of(options, binary, server, options.mode)
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)

@@ -7,13 +7,9 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tools", "differ"))
-
-import servers  # noqa: E402
+from tests.harness import Server
 
 # Seconds without a word from a unit after which it is ended. The suite's own limit is 20 minutes.
 SILENCE_MAX = 300
@@ -128,7 +124,7 @@ class Suite:
                 if status is not None:
                     outcome.ended_early = f"the server ended with status {status}"
                 self.keep_log(unit, "server", server.log())
-        except RuntimeError as problem:
+        except AssertionError as problem:
             outcome.ended_early = str(problem).split("\n")[0]  # its log follows
         return outcome
 
@@ -166,14 +162,12 @@ class Suite:
             file.write(text)
 
 
-class TestedServer(servers.Program):
-    """Ours or the reference, with the options that the suite needs and no others."""
+class TestedServer(Server):
+    """Ours or the reference, with the options that the suite needs."""
 
-    name = "the server"
-
-    def arguments(self):
-        options = ["--enable-debug-command", "yes", "--enable-protected-configs", "yes", "--appendonly", "yes"]
-        return [self.binary, "--port", str(self.port), "--bind", "127.0.0.1"] + options
+    def __init__(self, program: str) -> None:
+        flags = ["--enable-debug-command", "yes", "--enable-protected-configs", "yes", "--appendonly", "yes"]
+        super().__init__(program, flags, name="server")
 
 
 def base_port():
