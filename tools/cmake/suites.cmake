@@ -60,8 +60,8 @@ add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
-add_test(NAME differ COMMAND ${CMAKE_SOURCE_DIR}/tools/differ/differ.py --binary $<TARGET_FILE:cobnut> --count 50000
-         --types string,key,hash,set,stream,list,zset,geo,bitmap,hll)
+add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
+         --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(differ PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Generated text is checked in; this fails when it is stale (make docs).

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Differential tester: the same random commands to a reference server and to ours, reply by reply.
 
-usage: differ.py [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N] [--count N]
-                 [--resp 2|3|both] [--all]
+usage: python3 -m tools.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
+                               [--count N] [--resp 2|3|both] [--all]
 
 The reference is valkey-server 8.0.1, which answers as Redis 7.2 (redis-compat/fetch gets it); `redis` is Debian's
 redis-server 7.0.15.
@@ -31,13 +30,11 @@ import signal
 import sys
 import time
 
-import generators
-import resp
-import rules
-import servers
-import state
-import sweeps
-from generators.arguments import line
+from tests.harness import Client, Server, resp
+
+from . import generators, rules, state, sweeps
+from .generators.arguments import line
+from .reference import reference_server
 
 ROUND = 5000  # commands between two comparisons of the keyspace; then both start empty: trails stay short
 BATCH = 50  # requests of one round trip
@@ -60,7 +57,7 @@ class Side:
         self.changed = set()  # options that may not be as they were
 
     def connect(self):
-        self.client = resp.Client(self.server.port)
+        self.client = Client(self.server.port)
         if self.protocol == 3:
             self.client.call("HELLO", 3)
 
@@ -80,7 +77,7 @@ class Side:
         except OSError as error:  # closed, or nothing comes
             problem = str(error)
         words = "\n  ".join(clip(line(words), 200) for words in batch[max(0, len(replies) - 3) : len(replies) + 1])
-        sys.exit(f"{self.server.name}: {problem}; at the last of\n  {words}\n{self.server.log()}")
+        sys.exit(f"{self.server.name}: {problem}; at the last of\n  {words}\n{self.server.describe()}")
 
     def reset(self):
         self.reconnect()
@@ -322,7 +319,7 @@ def run(pair, generator, options, protocol):
 
 
 def sweep(pair):
-    clients = [resp.Client(side.server.port) for side in pair.sides]
+    clients = [Client(side.server.port) for side in pair.sides]
     found, asked = sweeps.differences(*clients, pair.ours.commands & pair.theirs.commands)
     for client in clients:
         client.close()
@@ -333,7 +330,7 @@ def sweep(pair):
 
 
 def documents(server):
-    client = resp.Client(server.port)
+    client = Client(server.port)
     found = generators.grammar.documents(client)
     client.close()
     return found
@@ -341,7 +338,7 @@ def documents(server):
 
 def arguments():
     parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+        prog="python3 -m tools.differ", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--binary", default="build/cobnut")
     parser.add_argument("--reference", default="valkey", help="valkey, redis, or the path of a server")
@@ -362,13 +359,13 @@ def arguments():
 def main():
     options = arguments()
     if options.binary == "reference":
-        ours_server = servers.Reference(options.reference, FLAGS)
+        ours_server = reference_server(options.reference, FLAGS)
     else:
-        ours_server = servers.Program(options.binary, FLAGS)
+        ours_server = Server(options.binary, FLAGS, name="ours")
     protocols = [2, 3] if options.resp == "both" else [int(options.resp)]
     for number in (signal.SIGTERM, signal.SIGHUP):  # an end of this program, which ends the servers
         signal.signal(number, lambda number, _: sys.exit(128 + number))
-    with ours_server, servers.Reference(options.reference, FLAGS) as theirs_server:
+    with ours_server, reference_server(options.reference, FLAGS) as theirs_server:
         for protocol in protocols:
             rng = random.Random("%d/%d" % (options.seed, protocol))
             generator = generators.Generator(rng, options.types, documents(theirs_server))

@@ -1,20 +1,17 @@
-#!/usr/bin/env python3
 """Prints what redis-server tells of commands as rows of our command table (src/command/command.h).
 
-usage: command_rows.py NAME...        e.g. hset "client|kill" xgroup
+usage: python3 -m tools.differ.command_rows NAME...        e.g. hset "client|kill" xgroup
 
 The facts are all there: arity, flags, keys, categories, versions, arguments (CommandSpec::syntax),
 tips. The sentences are not, because ours are our own: summary, complexity and the notes of the
 history are to be written, and the function and the route to be filled in.
 """
 
-import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "tools", "differ"))
+from tests.harness import Client, resp
 
-import resp  # noqa: E402
-import servers  # noqa: E402
+from .reference import reference_server
 
 FLAGS = {
     "denyoom": "kDenyOom",
@@ -144,8 +141,8 @@ def row_of(name, info, docs):
 def main():
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    with servers.Reference() as redis:
-        client = resp.Client(redis.port)
+    with reference_server() as redis:
+        client = Client(redis.port)
         client.call("HELLO", 3)
         for name in (word.lower() for word in sys.argv[1:]):
             info = plain(client.call("COMMAND", "INFO", name))[0]

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Compares what COMMAND tells of every command that we have with valkey-server 8.0.1, RESP2 and RESP3.
 
-usage: command_table.py [--binary build/cobnut]
+usage: python3 -m tools.differ.command_table [--binary build/cobnut]
 
 COMMAND INFO: name, arity, flags, key positions, ACL categories, tips and key specifications must be
 equal, in their order too; not the notes of key specifications, which are sentences for readers.
@@ -13,13 +12,11 @@ Exit status 1 when something differs.
 """
 
 import argparse
-import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "tools", "differ"))
+from tests.harness import Client, Server, resp
 
-import resp  # noqa: E402
-import servers  # noqa: E402
+from .reference import reference_server
 
 INFO_FIELDS = "name arity flags first last step categories tips keys subcommands".split()
 SENTENCES = {b"summary", b"complexity", b"replaced_by"}
@@ -137,9 +134,9 @@ def main():
     parser.add_argument("--binary", default="build/cobnut")
     options = parser.parse_args()
     compared, later, different = 0, set(), 0
-    with servers.Program(options.binary) as program, servers.Reference() as redis:
+    with Server(options.binary) as program, reference_server() as redis:
         for protocol in (2, 3):
-            ours, theirs = resp.Client(program.port), resp.Client(redis.port)
+            ours, theirs = Client(program.port), Client(redis.port)
             for side in (ours, theirs):
                 side.call("HELLO", protocol)
             names = set(ours.call("COMMAND", "LIST"))

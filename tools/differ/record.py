@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Records what redis-server answers, as the steps of an in-process test (src/commands/testing.h).
 
-usage: record.py [--resp 3] < lines > steps
+usage: python3 -m tools.differ.record [--resp 3] < lines > steps
 
 Each line is a request in testing.h's notation. The output is one C++ initializer a line. Time moves
 on a real server: record no PTTL of a relative expiry.
@@ -10,8 +9,9 @@ on a real server: record no PTTL of a relative expiry.
 import argparse
 import sys
 
-import resp
-import servers
+from tests.harness import Client, resp
+
+from .reference import reference_server
 
 
 def split(line):
@@ -74,8 +74,8 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--resp", type=int, default=2)
     options = parser.parse_args()
-    with servers.Reference() as server:
-        client = resp.Client(server.port)
+    with reference_server() as server:
+        client = Client(server.port)
         if options.resp == 3:
             client.call("HELLO", 3)
         for line in sys.stdin:

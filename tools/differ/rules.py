@@ -4,7 +4,7 @@ Interactive, whose function talks to both servers itself."""
 import math
 import re
 
-import resp
+from tests.harness import resp
 
 
 class Interactive:

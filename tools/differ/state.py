@@ -1,9 +1,10 @@
 """The whole keyspace of two servers, compared: type, encoding, time to live and contents of each key; and values
 carried over, dumped by one and restored by the other."""
 
-import resp
-import rules
-from generators import streams
+from tests.harness import Client, resp
+
+from . import rules
+from .generators import streams
 
 DATABASES = 16
 TOLERANCE_MS = 5000  # of relative times to live: the two servers run a command at different moments
@@ -23,7 +24,7 @@ class Inspector:
     """A connection beside the tested one, always in RESP2."""
 
     def __init__(self, port):
-        self.client = resp.Client(port)
+        self.client = Client(port)
         self.database = 0
 
     def select(self, database):

@@ -1,7 +1,7 @@
 """Geo: positions kept as sorted sets. Answers without ASC or DESC have no defined order, and with COUNT ... ANY no
 defined choice either."""
 
-import rules
+from .. import rules
 
 KEYS = [b"geo1", b"geo2", b"geo3", b"{t}geo4"]
 PLACES = [b"p%d" % i for i in range(12)] + [b"", b"\x00\xff"]

@@ -1,6 +1,6 @@
 """Hashes."""
 
-import rules
+from .. import rules
 
 KEYS = [b"h1", b"h2", b"h3", b"{t}h4"]
 FIELDS = [b"f", b"n", b"a", b"b", b"c", b"", b"1", b"\x00", b"F" * 64, b"G" * 65]

@@ -2,9 +2,9 @@
 
 import time
 
-import resp
-import rules
+from tests.harness import resp
 
+from .. import rules
 from .arguments import PATTERNS
 
 KEYS = [b"k1", b"k2", b"w_1", b"w_2", b"w_a"]

@@ -1,8 +1,8 @@
 """The server's and the connection's own commands: CONFIG, CLIENT, COMMAND, HELLO, DEBUG, inline requests."""
 
-import resp
-import rules
+from tests.harness import resp
 
+from .. import rules
 from .arguments import PATTERNS
 
 KEYS = []

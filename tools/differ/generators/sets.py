@@ -1,6 +1,6 @@
 """Sets."""
 
-import rules
+from .. import rules
 
 KEYS = [b"s1", b"s2", b"s3", b"{t}s4", b"s5"]
 # A set of integers is never left sooner than a listpack. Otherwise the encoding of what SUNIONSTORE and its like make

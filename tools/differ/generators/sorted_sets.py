@@ -1,6 +1,6 @@
 """Sorted sets. BYLEX goes to keys of its own, where all scores are equal: elsewhere it has no defined answer."""
 
-import rules
+from .. import rules
 
 KEYS = [b"z1", b"z2", b"z3", b"{t}z4"]
 LEXICAL_KEYS = [b"zlex1", b"zlex2"]  # not in KEYS: others must not write scores there

@@ -1,8 +1,9 @@
 """Streams and consumer groups. Ids are our own, not the clock's; idle times are 0 or hours, so that what a claim
 takes does not depend on the moment."""
 
-import resp
-import rules
+from tests.harness import resp
+
+from .. import rules
 
 KEYS = [b"x1", b"x2", b"x3"]
 GROUPS = [b"g1", b"g2", b"g3"]
