@@ -1,28 +1,18 @@
-#!/usr/bin/env python3
 """All that the server can do at once, by clients that get in each other's way: `make mixed`.
 
-usage: tests/mixed/run [--binary build/cobnut] [--rounds 50] [--requests 4000] [--seed N]
-
 In each round a server gets random options. Some clients send the random requests of tools/differ: one by one, in
-transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what operators
-do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the server may not end.
-Then the server is stopped, and the next one has to bring back the same keys from the data log.
-
-COBNUT_TEST_BINARY names another server than --binary.
+transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what
+operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
+server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
 """
-import argparse
-import os
+import functools
 import random
-import signal
-import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import generators  # noqa: E402
-import resp  # noqa: E402
-import servers  # noqa: E402
+from tests.harness import Client, Play, Runner, Scene, Server, until
+from tools.differ import generators
 
 Words = list[bytes]
 WORKERS = 4
@@ -43,19 +33,21 @@ WAITS = [words_of(line) for line in [
     "XREADGROUP GROUP g me BLOCK 20 STREAMS K >", "WAITAOF 1 0 20", "WAIT 0 10"]]
 # What clients do who want to hear of changes.
 FOLLOWS = [words_of(line) for line in [
-    "HELLO 3", "HELLO 3", "HELLO 2", "CLIENT TRACKING ON", "CLIENT TRACKING ON BCAST", "CLIENT TRACKING ON BCAST PREFIX s PREFIX l NOLOOP",
-    "CLIENT TRACKING ON OPTIN", "CLIENT TRACKING ON OPTOUT NOLOOP", "CLIENT TRACKING OFF", "CLIENT CACHING YES",
-    "PSUBSCRIBE *", "PUNSUBSCRIBE", "SUBSCRIBE news", "SSUBSCRIBE news", "SUNSUBSCRIBE", "PUBLISH news x", "SPUBLISH news x",
-    "GET K", "MGET K K K", "HGETALL K", "TYPE K", "SUNION K K", "WATCH K K", "UNWATCH", "MONITOR", "RESET",
-    "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "CLIENT REPLY ON", "CLIENT NO-TOUCH ON", "SELECT 1"]]
+    "HELLO 3", "HELLO 3", "HELLO 2", "CLIENT TRACKING ON", "CLIENT TRACKING ON BCAST",
+    "CLIENT TRACKING ON BCAST PREFIX s PREFIX l NOLOOP", "CLIENT TRACKING ON OPTIN", "CLIENT TRACKING ON OPTOUT NOLOOP",
+    "CLIENT TRACKING OFF", "CLIENT CACHING YES", "PSUBSCRIBE *", "PUNSUBSCRIBE", "SUBSCRIBE news", "SSUBSCRIBE news",
+    "SUNSUBSCRIBE", "PUBLISH news x", "SPUBLISH news x", "GET K", "MGET K K K", "HGETALL K", "TYPE K", "SUNION K K",
+    "WATCH K K", "UNWATCH", "MONITOR", "RESET", "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "CLIENT REPLY ON",
+    "CLIENT NO-TOUCH ON", "SELECT 1"]]
 OPERATES = [words_of(line) for line in [
     "SAVE", "BGSAVE", "BGSAVE SCHEDULE", "BGSAVE CANCEL", "BGREWRITEAOF", "LASTSAVE", "BACKUP N", "DEBUG RELOAD",
-    "DEBUG RELOAD NOSAVE", "DEBUG LOADAOF", "DEBUG SLEEP 0.01", "DEBUG SET-ACTIVE-EXPIRE 0", "DEBUG SET-ACTIVE-EXPIRE 1",
-    "CLIENT PAUSE 20", "CLIENT PAUSE 20 WRITE", "CLIENT UNPAUSE", "CLIENT KILL TYPE normal SKIPME yes",
-    "CLIENT KILL TYPE pubsub", "CLIENT LIST", "CLIENT NO-EVICT ON", "INFO everything", "MEMORY STATS", "MEMORY PURGE",
-    "FLUSHALL ASYNC", "FLUSHDB SYNC", "SWAPDB 0 1", "SCRIPT FLUSH", "SCRIPT KILL", "FUNCTION FLUSH", "FUNCTION KILL", "FUNCTION LOAD REPLACE F",
-    "FUNCTION STATS", "LATENCY LATEST", "SLOWLOG GET", "SLOWLOG RESET", "CONFIG RESETSTAT", "KEYS *", "DBSIZE",
-    "CONFIG SET appendonly no", "CONFIG SET appendonly yes", "CONFIG SET appendonly yes", "CONFIG SET appendfsync always",
+    "DEBUG RELOAD NOSAVE", "DEBUG LOADAOF", "DEBUG SLEEP 0.01", "DEBUG SET-ACTIVE-EXPIRE 0",
+    "DEBUG SET-ACTIVE-EXPIRE 1", "CLIENT PAUSE 20", "CLIENT PAUSE 20 WRITE", "CLIENT UNPAUSE",
+    "CLIENT KILL TYPE normal SKIPME yes", "CLIENT KILL TYPE pubsub", "CLIENT LIST", "CLIENT NO-EVICT ON",
+    "INFO everything", "MEMORY STATS", "MEMORY PURGE", "FLUSHALL ASYNC", "FLUSHDB SYNC", "SWAPDB 0 1", "SCRIPT FLUSH",
+    "SCRIPT KILL", "FUNCTION FLUSH", "FUNCTION KILL", "FUNCTION LOAD REPLACE F", "FUNCTION STATS", "LATENCY LATEST",
+    "SLOWLOG GET", "SLOWLOG RESET", "CONFIG RESETSTAT", "KEYS *", "DBSIZE", "CONFIG SET appendonly no",
+    "CONFIG SET appendonly yes", "CONFIG SET appendonly yes", "CONFIG SET appendfsync always",
     "CONFIG SET appendfsync everysec", "CONFIG SET appendfsync no", "CONFIG SET notify-keyspace-events KEA",
     "CONFIG SET notify-keyspace-events K$n", "CONFIG SET notify-keyspace-events none", "CONFIG SET maxmemory 3mb",
     "CONFIG SET maxmemory 0", "CONFIG SET maxmemory-policy allkeys-lru", "CONFIG SET maxmemory-policy volatile-ttl",
@@ -67,13 +59,13 @@ OPERATES = [words_of(line) for line in [
     "CONFIG SET script-keys all"]]
 
 
-class Client:
+class Player:
     """Connects again when it was killed, which may happen to every one."""
 
     def __init__(self, port: int, chance: random.Random) -> None:
         self.port = port
         self.chance = chance
-        self.connection = resp.Client(port)
+        self.connection = Client(port)
         self.asked = 0
 
     def ask(self, requests: list[Words]) -> None:
@@ -88,7 +80,7 @@ class Client:
             raise AssertionError(f"no answer to {requests!r}") from None
         except ConnectionError:
             self.connection.close()
-            self.connection = resp.Client(self.port)
+            self.connection = Client(self.port)
 
     def close(self) -> None:
         self.connection.close()
@@ -99,7 +91,7 @@ class Round:
         self.port = port
         self.seed = seed
         self.requests = requests
-        client = resp.Client(port)
+        client = Client(port)
         self.documents = generators.grammar.documents(client)
         client.close()
         self.keys = self.generator(random.Random(0)).arguments.all_keys
@@ -110,7 +102,7 @@ class Round:
         return generators.Generator(chance, list(generators.TYPES), self.documents)
 
     def run(self) -> None:
-        parts: Sequence[Callable[[Client], None]] = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate]
+        parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate]
         threads = [threading.Thread(target=self.play, args=(i, part), daemon=True) for i, part in enumerate(parts)]
         for thread in threads:
             thread.start()
@@ -118,9 +110,9 @@ class Round:
             thread.join()
         assert not self.problems, "\n".join(self.problems)
 
-    def play(self, number: int, part: Callable[[Client], None]) -> None:
+    def play(self, number: int, part: Callable[[Player], None]) -> None:
         try:
-            client = Client(self.port, random.Random(f"{self.seed}/{number}"))
+            client = Player(self.port, random.Random(f"{self.seed}/{number}"))
             part(client)
             client.close()
         except (AssertionError, OSError, ValueError) as error:
@@ -128,7 +120,7 @@ class Round:
         finally:
             self.working -= part == self.work
 
-    def work(self, client: Client) -> None:
+    def work(self, client: Player) -> None:
         chance, generator = client.chance, self.generator(client.chance)
         left = self.requests
         while left > 0 and not self.problems:
@@ -142,31 +134,32 @@ class Round:
                 batch = [[b"EVAL", SCRIPT, b"1", words[1], *words] if len(words) > 1 else words for words in arrays]
             client.ask(batch)
 
-    def others(self, client: Client, rows: list[Words], most: int) -> None:
+    def others(self, client: Player, rows: list[Words], most: int) -> None:
         """Random rows until the workers are done."""
         while self.working > 0 and not self.problems:
             client.ask([self.filled(client.chance, client.chance.choice(rows))
                         for _ in range(client.chance.randint(1, most))])
 
     def filled(self, chance: random.Random, words: Words) -> Words:
-        values = {b"K": lambda: chance.choice(self.keys), b"T": lambda: b"0.02", b"N": lambda: b"%x" % chance.getrandbits(60),
+        values = {b"K": lambda: chance.choice(self.keys), b"T": lambda: b"0.02",
+                  b"N": lambda: b"%x" % chance.getrandbits(60),
                   b"F": lambda: LIBRARY % (chance.randrange(3), chance.randrange(9), chance.getrandbits(20))}
         return [values[word]() if word in values else word for word in words]
 
-    def wait(self, client: Client) -> None:
+    def wait(self, client: Player) -> None:
         self.others(client, WAITS, 2)
 
-    def follow(self, client: Client) -> None:
+    def follow(self, client: Player) -> None:
         self.others(client, FOLLOWS, 20)
 
-    def operate(self, client: Client) -> None:
+    def operate(self, client: Player) -> None:
         self.others(client, OPERATES, 2)
 
 
 Contents = dict[tuple[int, bytes], tuple[object, int]]
 
 
-def contents(client: resp.Client) -> Contents:
+def contents(client: Client) -> Contents:
     """Digest and deadline of each key, by database and name; and all functions."""
     found: Contents = {}
     for database in range(16):
@@ -177,7 +170,7 @@ def contents(client: resp.Client) -> Contents:
     return found
 
 
-def member_deadlines(client: resp.Client, key: bytes) -> list[int]:
+def member_deadlines(client: Client, key: bytes) -> list[int]:
     """When its members expire; negative numbers stand for those that do not."""
     kind = client.call(b"TYPE", key)
     requests = {b"hash": [b"HKEYS", key], b"set": [b"SMEMBERS", key], b"zset": [b"ZRANGE", key, b"0", b"-1"]}
@@ -190,12 +183,11 @@ def member_deadlines(client: resp.Client, key: bytes) -> list[int]:
     return client.call(kind[:1] + b"PEXPIRETIME", key, what, b"%d" % len(members), *members)
 
 
-def settle(client: resp.Client) -> Contents:
+def settle(client: Client) -> Contents:
     """Waits until all keys are in the data log, and deletes what expires soon, wholly or in part."""
     for line in ["CLIENT UNPAUSE", "CONFIG SET maxmemory 0", "CONFIG SET appendonly yes", "DEBUG SET-ACTIVE-EXPIRE 1"]:
         assert client.call(*words_of(line)) == b"OK", line
-    while b"aof_rewrite_in_progress:1" in client.call(b"INFO", b"persistence"):
-        time.sleep(0.01)  # between two looks
+    until("the log is rewritten", lambda: b"aof_rewrite_in_progress:1" not in client.call(b"INFO", b"persistence"))
     soon = (time.time() + 60) * 1000
     for (database, key), (_, deadline) in contents(client).items():
         if database < 0:
@@ -206,53 +198,31 @@ def settle(client: resp.Client) -> Contents:
     return contents(client)
 
 
-def connect(server: servers.Server) -> resp.Client:
-    """A client, as soon as all keys are loaded."""
-    while True:
-        client = resp.Client(server.port)
-        if client.call(b"PING") == b"PONG":
-            return client
-        client.close()
-        time.sleep(0.01)  # between two looks
-
-
-def play_round(binary: str, seed: str, requests: int) -> None:
+def play_round(scene: Scene, seed: str, requests: int) -> None:
     chance = random.Random(seed)
-    flags = ["--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb", "--threads", str(chance.randint(1, 3)),
-             "--appendonly", chance.choice(["yes", "no"]), "--auto-aof-rewrite-min-size", chance.choice(["64mb", "100kb"])]
-    server = servers.Program(binary, flags)
-    with server:
-        Round(server.port, seed, requests).run()
-        before = settle(resp.Client(server.port))
-        server.process.send_signal(signal.SIGTERM)
-        assert server.process.wait(60) == 0, f"the server ended badly: {server.log()}"
-        said = server.log()
-        server.flags += ["--appendonly", "yes"]
-        server.start()
-        after = contents(connect(server))
-        differ = [f"{key}: {before.get(key)} before, {after.get(key)} after"
-                  for key in sorted(before.keys() | after.keys()) if before.get(key) != after.get(key)]
-        said += server.log()
-        assert not differ, "the data log did not bring back all keys as they were:\n" + "\n".join([*differ, said])
+    server = scene.add(Server(scene.binary, [
+        "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb", "--threads", chance.randint(1, 3),
+        "--appendonly", chance.choice(["yes", "no"]), "--auto-aof-rewrite-min-size", chance.choice(["64mb", "100kb"]),
+    ], parent=scene.folder))
+    server.connect().close()
+    Round(server.port, seed, requests).run()
+    before = settle(server.client())
+    server.terminate()
+    server.flags += ["--appendonly", "yes"]
+    server.start()
+    after = contents(scene.connect(server))
+    differ = [f"{key}: {before.get(key)} before, {after.get(key)} after"
+              for key in sorted(before.keys() | after.keys()) if before.get(key) != after.get(key)]
+    assert not differ, "the data log did not bring back all keys as they were:\n" + "\n".join(differ)
+    server.terminate()
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("--rounds", type=int, default=50)
-    parser.add_argument("--requests", type=int, default=4000, help="of each of %d clients in a round" % WORKERS)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
-    asked = parser.parse_args()
-    binary = os.environ.get("COBNUT_TEST_BINARY", asked.binary)
-    for number in range(asked.rounds):
-        try:
-            play_round(binary, f"{asked.seed}/{number}", asked.requests)
-        except (AssertionError, RuntimeError, OSError) as error:
-            print(f"round {number} of seed {asked.seed}: {error}")
-            return 1
-    print(f"{asked.rounds} rounds, seed {asked.seed}")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    runner = Runner(__doc__)
+    runner.add_argument("--rounds", type=int, default=50)
+    runner.add_argument("--requests", type=int, default=4000, help=f"of each of {WORKERS} clients in a round")
+    runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    options = runner.parse()
+    plays = [Play(f"round {number} of seed {options.seed}", play_round, functools.partial(Scene, options.binary),
+                  [f"{options.seed}/{number}", options.requests]) for number in range(options.rounds)]
+    return runner.run(plays, stops_at_failure=True)

@@ -6,7 +6,7 @@ add_test(NAME crash COMMAND ${suite} crash --binary $<TARGET_FILE:cobnut> --roun
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
 # All features at once, by clients that get in each other's way; longer: `make mixed`.
-add_test(NAME mixed COMMAND ${CMAKE_SOURCE_DIR}/tests/mixed/suite.py --binary $<TARGET_FILE:cobnut> --rounds 5)
+add_test(NAME mixed COMMAND ${suite} mixed --binary $<TARGET_FILE:cobnut> --rounds 5)
 set_tests_properties(mixed PROPERTIES TIMEOUT 600 LABELS integration)
 
 # A replica of redis-server under load, with cut links and kills; longer, and with other servers: `make replicas`.
