@@ -1,33 +1,20 @@
-#!/usr/bin/env python3
 """What Redis and Valkey send to a replica and expect from a master, command by command.
 
-usage: tests/replicas/dialects [--binary build/cobnut] [--peers PROGRAM ...] [CASE ...]
-
-PROGRAM is `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of another server, from
-Redis 6.2 on. The default is every server on this machine. Some cases run once, with a scripted peer in the place of
-servers that may be missing here. The others run for each real server.
+A peer is `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of another server, from
+Redis 6.2 on. The default is every server on this machine. Some scenarios run once, with a scripted peer in the place
+of servers that may be missing here. The others run for each real server.
 """
-import argparse
 import contextlib
 import os
 import random
-import shutil
 import socket
-import sys
-import tempfile
-import time
 from collections.abc import Callable, Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import contents  # noqa: E402
-import generators  # noqa: E402
-import load  # noqa: E402
-import peers  # noqa: E402
-import resp  # noqa: E402
-import servers  # noqa: E402
-from peers import Server  # noqa: E402
+from tests.harness import WAIT_SECONDS, Client, Runner, Scene, Server, programs, resp, until
+from tests.harness.runner import named
+from tests.replicas import contents, load
+from tools.differ import generators
 
-WAIT_SECONDS = 60.0
 LATER = 33_000_000_000_000  # Unix time in ms
 RANDOM_REQUESTS = 2000
 POLYGON = "BYPOLYGON 4 10 35 16 35 16 39 13 40"
@@ -68,25 +55,21 @@ SCRIPTS = ["for i = 1, 5 do redis.call('rpush', KEYS[1], math.random(1000000)) e
            "redis.call('select', 3); redis.call('publish', 'news', 'x'); redis.call('set', 'k', ARGV[1])"]
 
 
-class Bench:
-    """The servers of one case. They all end with it."""
-
-    def __init__(self, binary: str, folder: str, stack: contextlib.ExitStack) -> None:
-        self.binary, self.folder, self.stack = binary, folder, stack
+class Bench(Scene):
+    """Starts real servers, and plays scripted ones."""
 
     def start(self, name: str, program: str = "", flags: str = "", master: int = 0) -> Server:
         program = program or self.binary
         words = ["--save", "", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600", *flags.split()]
-        words += ["--threads", "2"] if peers.is_cobnut(program) else []
+        words += ["--threads", "2"] if programs.is_cobnut(program) else []
         words += ["--replicaof", "127.0.0.1", str(master)] if master else []
-        server = Server(name, program, self.folder, words, servers.free_port())
-        self.stack.callback(server.kill)
+        server = self.add(Server(program, words, name=name, parent=self.folder))
         server.connect().close()
         return server
 
-    def scripted_replica(self, master: Server, *said: str) -> resp.Client:
+    def scripted_replica(self, master: Server, *said: str) -> Client:
         """A connection that has said this of itself, has got its snapshot, and reads the stream."""
-        client = self.stack.enter_context(contextlib.closing(master.connect()))
+        client = self.connect(master)
         assert client.call("REPLCONF", *said) == b"OK"
         client.send_requests([("PSYNC", "?", -1)])
         while not (line := client.file.readline()).startswith(b"$"):
@@ -97,10 +80,10 @@ class Bench:
     def replica_of_script(self, flags: str = "",
                           snapshot: bytes = b"REDIS0004\xff") -> tuple[Server, Callable[[list[list[object]]], None]]:
         """A replica of a scripted master, and a function that sends it requests and waits until it has run them."""
-        listener = self.stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        listener = self.endings.enter_context(socket.create_server(("127.0.0.1", 0)))
         listener.settimeout(WAIT_SECONDS)
         replica = self.start("replica", flags=flags, master=listener.getsockname()[1])
-        link = self.stack.enter_context(listener.accept()[0])
+        link = self.endings.enter_context(listener.accept()[0])
         for line in link.makefile("rb"):
             if line == b"PSYNC\r\n":
                 break
@@ -113,15 +96,9 @@ class Bench:
             data = b"".join(map(resp.encode, requests))
             link.sendall(data)
             sent.extend(data)
-            until(lambda: replica.info("replication")["slave_repl_offset"] == str(len(sent)), "the replica lags")
+            until("the replica has run the requests",
+                  lambda: replica.info("replication")["slave_repl_offset"] == str(len(sent)))
         return replica, send
-
-
-def until(holds: Callable[[], object], what: str) -> None:
-    end = time.monotonic() + WAIT_SECONDS
-    while not holds():
-        assert time.monotonic() < end, what
-        time.sleep(0.01)  # between two looks
 
 
 def do(server: Server, *lines: str) -> None:
@@ -138,32 +115,28 @@ def catch_up(master: Server, *replicas: Server) -> None:
     def has_all(replica: Server) -> bool:
         return replica.info("replication")["slave_repl_offset"] == master.info("replication")["master_repl_offset"]
 
-    until(lambda: all(map(is_up, replicas)), "a replica does not sync")
+    until("the replicas have synced", lambda: all(map(is_up, replicas)))
     mark = b"%d" % random.getrandbits(60)
     master.ask("SET", "{mark}", mark)
-    until(lambda: all(replica.ask("GET", "{mark}") == mark and has_all(replica) for replica in replicas),
-          "a replica lags")
+    until("the replicas have caught up",
+          lambda: all(replica.ask("GET", "{mark}") == mark and has_all(replica) for replica in replicas))
 
 
 def assert_failures(replica: Server, count: int) -> None:
     errors = {name: int(about.removeprefix("count=")) for name, about in replica.info("errorstats").items()}
     errors.pop("errorstat_LOADING", None)  # the test itself has got those
-    assert sum(errors.values()) == count, [line for line in log_of(replica).splitlines() if "CRITICAL" in line][:10]
-    until(lambda: replica.info("replication")["cobnut_master_commands_failed"] == str(count), "a count is wrong")
+    assert sum(errors.values()) == count, [line for line in replica.log().splitlines() if "CRITICAL" in line][:10]
+    until("the failures are counted",
+          lambda: replica.info("replication")["cobnut_master_commands_failed"] == str(count))
 
 
 def assert_equal(one: Server, other: Server, after: str) -> None:
     both = []
     for server in (one, other):
-        with contextlib.closing(server.connect()) as client:
+        with server.connect() as client:
             both.append(contents.Reader(client, {name.upper().encode() for name in flags_of(server)}, False).read())
     found = contents.differences(*both)
     assert not found, f"after {after}: {list(found.items())[:3]}"
-
-
-def log_of(server: Server) -> str:
-    with open(f"{server.folder}.log", encoding="utf-8", errors="replace") as file:
-        return file.read()
 
 
 def flags_of(server: Server) -> dict[str, set[bytes]]:
@@ -172,11 +145,11 @@ def flags_of(server: Server) -> dict[str, set[bytes]]:
         for row in rows:
             yield row[0].decode().lower(), set(row[2])
             yield from walk(row[9] if len(row) > 9 else [])
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         return dict(walk(client.call("COMMAND")))
 
 
-def options_of(client: resp.Client, command: str) -> set[str]:
+def options_of(client: Client, command: str) -> set[str]:
     """The keywords that COMMAND DOCS lists. Redis 6.2 has none."""
     def walk(pairs: list) -> Iterator[str]:
         about = dict(zip(pairs[::2], pairs[1::2], strict=True))
@@ -188,18 +161,18 @@ def options_of(client: resp.Client, command: str) -> set[str]:
     return set(walk(documents[1])) if isinstance(documents, list) and documents else set()
 
 
-def commands_until(client: resp.Client, last: bytes) -> list[bytes]:
+def commands_until(client: Client, last: bytes) -> list[bytes]:
     """The names of the next commands that a scripted replica gets."""
     names: list[bytes] = []
     while last not in names:
-        while client.file.peek(1)[:1] == b"\n":  # type: ignore[attr-defined]
+        while client.file.peek(1)[:1] == b"\n":
             client.file.read(1)
         names.append(client.read()[0].upper())
     return names
 
 
 def version_of(program: str) -> tuple[int, ...]:
-    return tuple(map(int, peers.version(program).split()[1].split(".")))
+    return tuple(map(int, programs.version(program).split()[1].split(".")))
 
 
 # -- with scripted peers
@@ -230,7 +203,7 @@ def script_requests() -> list[list[object]]:
 def assert_scripts_ran(server: Server) -> None:
     """The values are those that redis-server 6.2.6 has made."""
     assert server.ask("LRANGE", "list", 0, -1) == b"170829 749902 96372 870466 577304 b d p x".split()
-    with contextlib.closing(server.connect()) as client:
+    with server.connect() as client:
         assert client.call_all([("SELECT", 3), ("GET", "k")])[1] == b"argument"
 
 
@@ -268,7 +241,7 @@ def snapshot_of_redis_810(bench: Bench) -> None:
     send([["RESTORE", "b", 0, b"\x1f\x01" + names + b"\x012\x03Bob\x0f\x00" + bytes(8)]])
     assert replica.ask("HGETALL", "a") == b"id 1 name Ann".split()
     assert replica.ask("HGETALL", "b") == b"id 2 name Bob".split()
-    assert log_of(replica).count("auxiliary data of the module type vectorset are left out") == 1
+    assert replica.log().count("auxiliary data of the module type vectorset are left out") == 1
 
 
 def field_ttls_for_each_kind(bench: Bench) -> None:
@@ -287,17 +260,17 @@ def field_ttls_for_each_kind(bench: Bench) -> None:
         for link, knows in links:
             names = commands_until(link, b"DEL")
             assert (b"HPERSIST" in names) == knows and (b"ECHO" in names) != knows, names
-        assert "replica 127.0.0.1:7000 gets no TTLs of hash fields" in log_of(source)
-        assert "replica 127.0.0.1:7400 gets no TTLs" not in log_of(source)
+        assert "replica 127.0.0.1:7000 gets no TTLs of hash fields" in source.log()
+        assert "replica 127.0.0.1:7400 gets no TTLs" not in source.log()
 
     check(master, master)
     check(middle, master)
     do(middle, "REPLICAOF NO ONE")
-    until(lambda: middle.info("replication")["connected_slaves"] == "0", "the replicas stay after a promotion")
+    until("the promotion has closed the replicas", lambda: middle.info("replication")["connected_slaves"] == "0")
     check(middle, middle)
     do(master, f"HSETEX h PXAT {LATER} FIELDS 1 f v")
     bench.scripted_replica(master, "rdb-only", "1")
-    assert "a snapshot leaves out the field TTLs of 1 hashes" in log_of(master)
+    assert "a snapshot leaves out the field TTLs of 1 hashes" in master.log()
 
 
 # -- with a real server
@@ -308,7 +281,7 @@ def command_list(bench: Bench, program: str) -> None:
     replica = bench.start("replica", master=master.port)
     theirs, ours = flags_of(master), flags_of(replica)
     unlisted = set()
-    with contextlib.closing(master.connect()) as real, contextlib.closing(replica.connect()) as own:
+    with master.connect() as real, replica.connect() as own:
         for name in [name for name, flags in theirs.items() if flags & {b"write", b"may_replicate"}]:
             options = options_of(real, name) - options_of(own, name)
             unlisted |= {f"{name} {option}" for option in options} if name in ours else {name}
@@ -344,7 +317,7 @@ def random_requests(bench: Bench, program: str) -> None:
     requests = load.Requests(random.Random(1), documents, commands, False)
     if is_old:
         requests.not_taken = {b"ZRANGESTORE"}  # some of those requests end redis-server 6.2.6
-    with contextlib.closing(master.connect()) as client:
+    with master.connect() as client:
         for _ in range(RANDOM_REQUESTS):
             client.call(*requests.one())
     catch_up(master, replica)
@@ -370,24 +343,24 @@ def slots_of_a_cluster(bench: Bench, program: str) -> None:
     known = flags_of(bench.start("asked", program))
     if "trimslots" not in known and "cluster|flushslot" not in known:
         return
-    bus_ports = [servers.free_port(), servers.free_port()]
+    bus_ports = [bench.free_port(), bench.free_port()]
     source, target = (bench.start(name, program, f"--cluster-enabled yes --cluster-port {port}")
                       for name, port in zip(("source", "target"), bus_ports, strict=True))
     do(source, "CLUSTER ADDSLOTSRANGE 4000 16383")
     do(target, "CLUSTER ADDSLOTSRANGE 0 3999", f"CLUSTER MEET 127.0.0.1 {source.port} {bus_ports[0]}")
-    until(lambda: source.ask("MSET", "{a}1", 1, "{a}2", 2) == b"OK" == target.ask("SET", "{b}", 1),
-          "the cluster is down")
+    until("the cluster serves",
+          lambda: source.ask("MSET", "{a}1", 1, "{a}2", 2) == b"OK" == target.ask("SET", "{b}", 1))
     do(source, "SET {c} 1")
     of_source, of_target = (bench.start(f"of-{master.name}", master=master.port) for master in (source, target))
-    until(lambda: of_source.ask("DBSIZE") == 3 and of_target.ask("DBSIZE") == 1, "a replica does not sync")
+    until("the replicas have synced", lambda: of_source.ask("DBSIZE") == 3 and of_target.ask("DBSIZE") == 1)
     if "trimslots" in known:
         do(target, "CLUSTER MIGRATION IMPORT 15495 15495")
     else:
         source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 15495, 15495, "NODE", target.ask("CLUSTER", "MYID"))
-    until(lambda: of_source.ask("DBSIZE") == 1 and of_target.ask("DBSIZE") == 3, "the keys do not move")
+    until("the keys have moved", lambda: of_source.ask("DBSIZE") == 1 and of_target.ask("DBSIZE") == 3)
     if "cluster|flushslot" in known:
         do(source, "CLUSTER FLUSHSLOT 7365")
-        until(lambda: of_source.ask("DBSIZE") == 0, "the keys of a flushed slot stay")
+        until("the keys of the flushed slot are gone", lambda: of_source.ask("DBSIZE") == 0)
     assert_failures(of_source, 0)
     assert_failures(of_target, 0)
 
@@ -402,7 +375,7 @@ def renamed_commands(bench: Bench, program: str) -> None:
             chain.append(bench.start(f"{name}{number}", each, flags, chain[-1].port if chain else 0))
             catch_up(*chain)
         for _ in range(2):
-            with contextlib.closing(chain[0].connect()) as client:
+            with chain[0].connect() as client:
                 client.call_all([("SET", "old", 1), ("MULTI",), ("wipe",), ("push" * 10, "list", "a"), ("EXEC",),
                                  ("push" * 10, "list", "b")])
             catch_up(*chain)
@@ -430,42 +403,21 @@ def field_ttls_of_real_replica(bench: Bench, program: str) -> None:
     catch_up(master, *replicas)
     for replica in replicas:
         assert_equal(master, replica, "HSETEX")
-        assert "CRITICAL" not in log_of(replica)
+        assert "CRITICAL" not in replica.log()
     assert middle.info("stats")["sync_full"] == "1"
 
 
-ONCE = [slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind]
-FOR_EACH_PEER = [command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
-                 field_ttls_of_real_replica]
+ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind])
+FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
+                       field_ttls_of_real_replica])
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("cases", nargs="*", help=", ".join(case.__name__ for case in [*ONCE, *FOR_EACH_PEER]))
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("--peers", nargs="+", default=[])
-    asked = parser.parse_args()
-    binary = os.path.abspath(os.environ.get("COBNUT_TEST_BINARY", asked.binary))
-    folder = tempfile.mkdtemp(prefix="cobnut-dialects-")
-    programs = [peers.program_of(name, binary, folder) for name in asked.peers] or peers.real_servers(folder)
-    runs: list[tuple[Callable[..., None], list[str]]] = [(case, []) for case in ONCE]
-    runs += [(case, [program]) for program in programs for case in FOR_EACH_PEER]
-    runs = [run for run in runs if not asked.cases or run[0].__name__ in asked.cases]
-    failed = 0
-    for number, (case, program) in enumerate(runs):
-        name, place = " with ".join([case.__name__, *map(peers.version, program)]), os.path.join(folder, str(number))
-        os.mkdir(place)
-        try:
-            with contextlib.ExitStack() as stack:
-                case(Bench(binary, place, stack), *program)
-            print(f"ok: {name}", flush=True)
-        except (AssertionError, OSError) as error:
-            failed += 1
-            print(f"FAILED: {name}: {error!r}\nthe logs are in {place}", flush=True)
-    if not failed:
-        shutil.rmtree(folder, ignore_errors=True)  # a child of a killed server may still write there
-    return 1 if failed or not runs else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    runner = Runner(__doc__, ONCE | FOR_EACH_PEER)
+    runner.add_argument("--peers", nargs="+", default=[], metavar="PROGRAM")
+    options = runner.parse()
+    peers = [programs.program_of(name, options.binary) for name in options.peers] or programs.real_servers()
+    plays = runner.plays(Bench)
+    return runner.run([play for play in plays if play.title in ONCE] +
+                      [play._replace(title=f"{play.title} with {programs.version(peer)}", arguments=[peer])
+                       for peer in peers for play in plays if play.title in FOR_EACH_PEER])

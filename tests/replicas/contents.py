@@ -3,7 +3,7 @@ import struct
 import time
 from dataclasses import dataclass
 
-import resp
+from tests.harness import Client
 
 DATABASES = 16
 # {type: how its elements are read, the command for the deadlines of its members, the word before their number}
@@ -56,7 +56,7 @@ Contents = dict[Key, Value]
 class Reader:
     """Reads one server, which has those commands. `exact`: whether master and replica are Cobnut."""
 
-    def __init__(self, client: resp.Client, commands: set[bytes], exact: bool) -> None:
+    def __init__(self, client: Client, commands: set[bytes], exact: bool) -> None:
         self.client = client
         self.commands = commands
         self.exact = exact

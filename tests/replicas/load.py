@@ -4,9 +4,10 @@ import threading
 import time
 from collections.abc import Callable
 
-import generators
-import resp
-from peers import Peer
+from tests.harness import Client
+from tools.differ import generators
+
+from .peers import Peer
 
 Words = list[bytes]
 DATABASES = [0, 0, 0, 0, 1, 2, 9, 15]
@@ -143,7 +144,7 @@ def transfer(chance: random.Random) -> list[Words]:
     return [[b"SELECT", b"5"], [b"MULTI"], [b"DECRBY", one, amount], [b"INCRBY", other, amount], [b"EXEC"]]
 
 
-class Client(threading.Thread):
+class Sender(threading.Thread):
     """Sends batches to the server that `peer` tells, until it is stopped. Connections may break at any time."""
 
     def __init__(self, peer: Callable[[], Peer], batch: Callable[[], list[Words]]) -> None:
@@ -159,7 +160,7 @@ class Client(threading.Thread):
         while not self.stopped and not self.problem:
             peer = self.peer()
             try:
-                client = resp.Client(peer.port)
+                client = Client(peer.port)
                 while not self.stopped and peer is self.peer():
                     self.ask(client)
                 client.close()
@@ -171,7 +172,7 @@ class Client(threading.Thread):
             except OSError:
                 time.sleep(0.01)  # the server is gone, or has ended the connection
 
-    def ask(self, client: resp.Client) -> None:
+    def ask(self, client: Client) -> None:
         self.last = self.batch()
         mark = b"after %d" % self.requests
         client.send_requests([*self.last, [b"RESET"], [b"ECHO", mark]])
@@ -188,7 +189,7 @@ class Client(threading.Thread):
         """Random requests may get any answer."""
 
 
-class Auditor(Client):
+class Auditor(Sender):
     """Reads the accounts between which transfers() move amounts. Together they hold nothing, or one moment is torn."""
 
     def check(self, replies: list[object]) -> None:

@@ -1,344 +1,48 @@
-#!/usr/bin/env python3
 """Replication under random load, with real servers on either side: `make replicas`.
 
-usage: tests/replicas/run [--binary build/cobnut] [--master PROGRAM ...] [--replica PROGRAM ...] [--rounds N] [--seed N]
+A PROGRAM is `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of a server.
+Without --master and --replica, Cobnut is the replica of each server on this machine, then its master, and last its own.
+The first failure ends the run.
 
-PROGRAM is `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of another server.
-Without them Cobnut is the replica of each server that is on this machine, then its master, and last its own.
-
-In each round clients change a master in all ways that they have, while others read and write at its replica. Meanwhile
-links are cut and held up, and servers are killed, stopped and frozen; they save, flush, evict and change their roles.
-Then the load ends, and both must hold the same: every value, deadline and function. What the master has sent is kept,
-and the last commands about a key that differs are shown. The first round of each pair also changes keys at the replica
-on purpose, to see that this is found.
+    tests/run replicas rounds --master /path/to/redis-server --rounds 20
 """
 import argparse
-import os
+import functools
 import random
-import shutil
-import sys
-import tempfile
-import time
-from collections.abc import Callable
+from collections.abc import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import contents  # noqa: E402
-import generators  # noqa: E402
-import load  # noqa: E402
-import peers  # noqa: E402
-import resp  # noqa: E402
-import stream  # noqa: E402
-from peers import Peer  # noqa: E402
+from tests.harness import Play, Runner, programs
+from tests.harness.runner import named
 
-SETTLE_SECONDS = 60.0
-DUE_SECONDS = 15.0  # until the master has removed all keys that are due
-WRITERS = 3
-CHAINS = 0.3  # how often a replica has one of its own
-BACKLOGS = ["16kb", "1mb", "50mb"]
-# Options that may change at any time, at both sides.
-SETTINGS = [("maxmemory", ["0", "0", "3mb"]), ("maxmemory-policy", ["allkeys-lru", "volatile-ttl", "noeviction"]),
-            ("repl-backlog-size", BACKLOGS), ("appendonly", ["yes", "no"]), ("repl-timeout", ["2", "60"]),
-            ("repl-diskless-sync", ["yes", "no"]), ("replica-serve-stale-data", ["yes", "no"])]
-RELOAD = "DEBUG RELOAD"  # Redis does not tell its replicas which keys have expired meanwhile
-# What operators do; refusals are answers, too.
-COMMANDS = ["FLUSHALL", "FLUSHALL ASYNC", "SWAPDB 0 2", "BGSAVE", "SAVE", "BGREWRITEAOF", "SCRIPT FLUSH", "ROLE",
-            "CLIENT KILL TYPE replica", "CLIENT KILL TYPE master", "CLIENT KILL TYPE normal", "INFO everything",
-            "CLIENT PAUSE 100 WRITE", "CLIENT PAUSE 50", "FUNCTION FLUSH", RELOAD]
-# What a probe holds at the master, and a small change of it that the comparison must find.
-PROBES = [("SET @ value PXAT 33000000000000", "PEXPIREAT @ 33000000000001"), ("RPUSH @ a b", "LSET @ 1 c"),
-          ("SADD @ a b", "SREM @ a"), ("HSET @ a 1", "HSET @ a 2"), ("ZADD @ 0.1 a", "ZINCRBY @ 1e-16 a"),
-          ("XADD @ 5-1 a b", "XSETID @ 5-2"), ("XGROUP CREATE @ g 0 MKSTREAM", "XGROUP SETID @ g 5-1"),
-          ("PFADD @ a b c", "PFADD @ d"), ("SET @ 1", "DEL @"),
-          ("HSET @ a 1 b 2", "HPEXPIREAT @ 33000000000001 FIELDS 1 a")]
+from .rounds import Round, rounds
 
 
-class Round:
-    """A master with a replica, which may have one of its own, and what happens to them."""
-
-    def __init__(self, programs: tuple[str, str], chance: random.Random, folder: str) -> None:
-        self.chance = chance
-        self.folder = folder
-        self.peers: list[Peer] = []
-        try:
-            for name, program in zip("ab", programs, strict=True):
-                self.peers.append(Peer(name, program, folder, self.flags(program)))
-            self.master, self.replica = self.peers
-            self.start()
-        except BaseException:
-            self.close()
-            raise
-
-    def flags(self, program: str) -> list[str]:
-        chance = self.chance
-        flags = ["--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1",
-                 "--proto-max-bulk-len", "1mb", "--save", chance.choice(["", "1 1"]),
-                 "--appendonly", chance.choice(["yes", "no"]), "--repl-backlog-size", chance.choice(BACKLOGS)]
-        return flags + (["--threads", str(chance.randint(1, 3))] if peers.is_cobnut(program) else [])
-
-    def start(self) -> None:
-        client = self.master.connect()
-        documents = generators.grammar.documents(client)
-        lists = [set(peer.ask("COMMAND", "LIST")) for peer in self.peers]  # type: ignore[call-overload]
-        commands = {name.upper() for name in lists[0]}
-        self.shared = commands & {name.upper() for name in lists[1]}
-        # A real server that takes over does not know all deadlines of members, and does not send every change. So
-        # Cobnut stays the master in some rounds, and only these have such requests.
-        self.swaps = self.replica.is_cobnut or self.chance.random() < 0.5
-        all_sent = self.master.is_cobnut and (self.replica.is_cobnut or not self.swaps)
-        self.evicts = self.chance.random() < 0.5
-        client.close()
-        seeds = [self.chance.random() for _ in range(WRITERS + 2)]
-        if self.master.is_cobnut and not all_sent:
-            commands = self.shared
-        self.requests = [load.Requests(random.Random(seed), documents, commands, all_sent) for seed in seeds]
-        if any(peers.version(peer.program).startswith("Redis 8") for peer in self.peers[1:]):
-            for requests in self.requests:
-                requests.not_taken = {b"HPERSIST", b"HGETEX"}  # it drops a field whose deadline is taken back late
-
-    def play(self, seconds: float) -> None:
-        """Load, and a random event from time to time."""
-        def lead() -> Peer:
-            return self.master
-
-        def follow() -> Peer:
-            return self.replica
-
-        clients = [load.Client(lead, requests.batch) for requests in self.requests[:WRITERS]]
-        clients += [load.Client(lead, self.requests[WRITERS].waiting),
-                    load.Client(follow, self.requests[WRITERS + 1].batch),
-                    load.Client(follow, self.requests[WRITERS + 1].waiting)]
-        if not self.evicts:
-            clients += [load.Client(lead, lambda: load.transfer(self.chance)),
-                        load.Auditor(follow, lambda: load.AUDIT)]
-        self.wait(0.3)
-        self.replica.follow(self.master)
-        if self.chance.random() < CHAINS:
-            self.peers.append(Peer("c", self.replica.program, self.folder, self.flags(self.replica.program)))
-            self.peers[2].follow(self.replica)
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            self.wait(0.4)
-            event = self.chance.choice(EVENTS)
-            self.note(event.__name__)
-            event(self)
-        for client in clients:
-            client.stopped = True
-        for client in clients:
-            client.join(30)
-            assert not client.problem and not client.is_alive(), client.problem or "a client does not end"
-        self.answered = sum(client.requests for client in clients)
-
-    def wait(self, most: float) -> None:
-        time.sleep(self.chance.random() * most)
-
-    def note(self, text: str) -> None:
-        with open(os.path.join(self.folder, "events"), "a", encoding="utf-8") as file:
-            file.write(f"{time.time():.3f} {text}\n")
-
-    # -- what happens meanwhile
-
-    def cut_link(self) -> None:
-        self.master.relay.cut()
-
-    def hold_link(self) -> None:
-        self.master.relay.flows.clear()
-        self.wait(1)
-        self.master.relay.flows.set()
-
-    def refuse_links(self) -> None:
-        self.master.relay.refuses = True
-        self.master.relay.cut()
-        self.wait(1)
-        self.master.relay.refuses = False
-
-    def freeze(self) -> None:
-        self.chance.choice(self.peers).freeze(self.chance.random())
-
-    def kill(self) -> None:
-        peer = self.chance.choice(self.peers)
-        peer.kill()
-        self.wait(0.2)
-        peer.start()
-
-    def restart(self) -> None:
-        peer = self.chance.choice(self.peers)
-        peer.stop()
-        peer.start()
-
-    def command(self) -> None:
-        line, peer = self.chance.choice(COMMANDS), self.chance.choice(self.peers)
-        if line != RELOAD or peer.is_cobnut:
-            self.note(f"{peer.name}: {line}")
-            peer.ask(*line.split())
-
-    def configure(self) -> None:
-        name, values = self.chance.choice(SETTINGS)
-        if name == "maxmemory" and not self.evicts:
-            return
-        self.chance.choice(self.peers).ask("CONFIG", "SET", name, self.chance.choice(values))
-
-    def leave_and_return(self) -> None:
-        """The replica gets a history of its own for a while."""
-        self.replica.follow(None)
-        self.wait(0.3)
-        self.replica.follow(self.master)
-
-    def swap_roles(self) -> None:
-        if not self.swaps:
-            return self.leave_and_return()
-        old, new = self.master, self.replica
-        new.follow(None)
-        self.master, self.replica = new, old
-        self.wait(0.1)
-        old.follow(new)
-
-    def fail_over(self) -> None:
-        """The servers swap their roles themselves, if the replica is there in time."""
-        if not self.swaps or isinstance(self.master.ask(
-                "FAILOVER", "TO", "127.0.0.1", self.replica.relay.port, "TIMEOUT", 500), resp.Error):
-            return
-        end = time.monotonic() + SETTLE_SECONDS
-        while self.master.info("replication")["master_failover_state"] != "no-failover":
-            assert time.monotonic() < end, "FAILOVER does not end"
-            time.sleep(0.01)  # between two looks
-        if self.master.info("replication")["role"] == "slave":
-            self.master, self.replica = self.replica, self.master
-            self.master.master, self.replica.master = None, self.master
-
-    # -- the end
-
-    def settle(self) -> str:
-        """Nothing disturbs them any more. Waits until the replicas have all that the master has. Returns what is wrong
-        even if all values are the same."""
-        for peer in self.peers:
-            peer.relay.heal()
-            for name, value in (("maxmemory", "0"), ("repl-timeout", "60"), ("replica-serve-stale-data", "yes")):
-                peer.ask("CONFIG", "SET", name, value)
-            peer.ask("CLIENT", "UNPAUSE")
-        end = time.monotonic() + SETTLE_SECONDS
-        sizes: list[dict[str, str]] = []
-        while time.monotonic() < end:
-            about = {peer.name: peer.info("replication") for peer in self.peers}
-            offset = about[self.master.name]["master_repl_offset"]
-            if all(one.get("master_link_status") == "up" and one["slave_repl_offset"] == offset
-                   for name, one in about.items() if name != self.master.name):
-                sizes = [self.sizes(peer) for peer in self.peers]
-                if sizes.count(sizes[0]) == len(sizes):
-                    return ""  # what is due has left all of them or none
-                if time.monotonic() > end - SETTLE_SECONDS + DUE_SECONDS:
-                    return f"keys that are due stay at some of them: {sizes}"
-            time.sleep(0.02)  # between two looks
-        raise AssertionError(f"no replica of {self.master.name} may lag: {about}")
-
-    @staticmethod
-    def sizes(peer: Peer) -> dict[str, str]:
-        """How many keys each database holds, with those that are due."""
-        return {name: about.split(",")[0] for name, about in peer.info("keyspace").items()}
-
-    def differences(self, replica: Peer) -> dict[contents.Key, str]:
-        both = []
-        for peer in (self.master, replica):
-            client = peer.connect()
-            commands = {name.upper() for name in client.call("COMMAND", "LIST")}
-            both.append(contents.Reader(client, commands, all(peer.is_cobnut for peer in self.peers)).read())
-            client.close()
-        return contents.differences(*both)
-
-    def compare(self) -> None:
-        problem = self.settle()
-        for replica in self.peers:
-            found = self.differences(replica) if replica is not self.master else {}
-            if not found:
-                continue
-            text = [f"{len(found)} keys differ between master {self.master.name} and replica {replica.name}"]
-            sent = f"{replica.master.name if replica.master else ''}.sent"
-            for (database, key), what in list(found.items())[:5]:
-                text.append(f"database {database}, key {key!r}: {what}")
-                text += [f"    {line}" for line in stream.about(self.folder, sent, database, key)]
-            raise AssertionError("\n".join(text))
-        assert not problem, problem
-
-    def compare_probes(self) -> None:
-        """Changes keys at the replica, each a little, and checks that just these are found."""
-        probes = [pair for pair in PROBES if all(line.split()[0].encode() in self.shared for line in pair)]
-        for at, (make, _) in enumerate(probes):
-            reply = self.master.ask(*make.replace("@", f"probe:{at}").split())
-            assert not isinstance(reply, resp.Error), f"{make}: {reply}"
-        self.compare()
-        self.replica.follow(None)
-        for at, (_, change) in enumerate(probes):
-            reply = self.replica.ask(*change.replace("@", f"probe:{at}").split())
-            assert not isinstance(reply, resp.Error), f"{change}: {reply}"
-        found = self.differences(self.replica)
-        wanted = {(0, b"probe:%d" % at) for at in range(len(probes))}
-        assert found.keys() == wanted, f"changed at the replica: {sorted(wanted)}; found: {found}"
-
-    def close(self) -> None:
-        for peer in self.peers:
-            peer.close()
+def pairs_of(options: argparse.Namespace) -> list[tuple[str, str]]:
+    """The programs of master and replica."""
+    if options.master or options.replica:
+        masters, replicas = ([programs.program_of(name, options.binary) for name in names or ["cobnut"]]
+                             for names in (options.master, options.replica))
+        return [(master, replica) for master in masters for replica in replicas]
+    ours, real = options.binary, programs.real_servers()
+    return [*((other, ours) for other in real), *((ours, other) for other in real), (ours, ours)]
 
 
-EVENTS: list[Callable[[Round], None]] = [
-    Round.cut_link, Round.cut_link, Round.hold_link, Round.refuse_links, Round.freeze, Round.kill, Round.restart,
-    Round.command, Round.command, Round.command, Round.configure, Round.configure, Round.leave_and_return,
-    Round.swap_roles, Round.fail_over]
-
-
-def play_round(programs: tuple[str, str], seed: str, seconds: float, first: bool, folder: str) -> str:
-    """What happened, in a few words."""
-    game = Round(programs, random.Random(seed), folder)
-    try:
-        game.play(seconds)
-        if first:
-            game.compare_probes()
-        else:
-            game.compare()
-        stats = game.master.info("stats")
-        return f"{game.answered} requests, {stats['sync_full']} full and {stats['sync_partial_ok']} partial syncs"
-    finally:
-        game.close()
+def plays_of_rounds(options: argparse.Namespace) -> Iterator[Play]:
+    pairs = pairs_of(options)
+    for number in range(options.first, options.rounds):
+        pair, seed = pairs[number % len(pairs)], f"{options.seed}/{number}"
+        yield Play(f"round {number} of seed {options.seed}, {' to '.join(map(programs.version, pair))}", rounds,
+                   functools.partial(Round, pair, seed),
+                   [options.seconds * random.Random(seed).random(), number < len(pairs)])
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("--master", nargs="+", default=[])
-    parser.add_argument("--replica", nargs="+", default=[])
-    parser.add_argument("--rounds", type=int, default=200)
-    parser.add_argument("--seconds", type=float, default=4, help="of load in a round, at most")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
-    parser.add_argument("--first", type=int, default=0, help="the round to begin with")
-    parser.add_argument("--keep", action="store_true", help="do not remove the folders of rounds")
-    asked = parser.parse_args()
-    binary = os.environ.get("COBNUT_TEST_BINARY", asked.binary)
-    folder = tempfile.mkdtemp(prefix="cobnut-replicas-")
-    if asked.master or asked.replica:
-        masters, replicas = ([peers.program_of(name, binary, folder) for name in names or ["cobnut"]]
-                             for names in (asked.master, asked.replica))
-        pairs = [(master, replica) for master in masters for replica in replicas]
-    else:
-        ours, real = peers.program_of("cobnut", binary, folder), peers.real_servers(folder)
-        pairs = [*((other, ours) for other in real), *((ours, other) for other in real), (ours, ours)]
-    for number in range(asked.first, asked.rounds):
-        programs = pairs[number % len(pairs)]
-        seed = f"{asked.seed}/{number}"
-        names = " to ".join(map(peers.version, programs))
-        place = os.path.join(folder, str(number))
-        os.mkdir(place)
-        seconds = asked.seconds * random.Random(seed).random()
-        try:
-            done = play_round(programs, seed, seconds, number < len(pairs), place)
-        except (AssertionError, OSError, ValueError) as error:
-            print(f"round {number} of seed {asked.seed}, {names}: {error}\nlogs and what was sent are in {place}")
-            return 1
-        print(f"{number}: {names}: {done}", flush=True)
-        if not asked.keep:
-            shutil.rmtree(place, ignore_errors=True)  # a child of a killed server may still write there
-    if not asked.keep:
-        shutil.rmtree(folder, ignore_errors=True)
-    print(f"{asked.rounds} rounds, seed {asked.seed}")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    runner = Runner(__doc__, named([rounds]))
+    runner.add_argument("--master", nargs="+", default=[], metavar="PROGRAM")
+    runner.add_argument("--replica", nargs="+", default=[], metavar="PROGRAM")
+    runner.add_argument("--rounds", type=int, default=200)
+    runner.add_argument("--seconds", type=float, default=4, help="of load in a round, at most")
+    runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    runner.add_argument("--first", type=int, default=0, help="the round to begin with")
+    options = runner.parse()
+    return runner.run(list(plays_of_rounds(options)), stops_at_failure=True)

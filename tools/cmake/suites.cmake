@@ -10,12 +10,12 @@ add_test(NAME mixed COMMAND ${suite} mixed --binary $<TARGET_FILE:cobnut> --roun
 set_tests_properties(mixed PROPERTIES TIMEOUT 600 LABELS integration)
 
 # A replica of redis-server under load, with cut links and kills; longer, and with other servers: `make replicas`.
-add_test(NAME replicas COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/suite.py --binary $<TARGET_FILE:cobnut> --master redis
+add_test(NAME replicas COMMAND ${suite} replicas rounds --binary $<TARGET_FILE:cobnut> --master redis
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
 # What real servers send to a replica, and expect from a master; with newer ones: `make replicas`.
-add_test(NAME dialects COMMAND ${CMAKE_SOURCE_DIR}/tests/replicas/dialects --binary $<TARGET_FILE:cobnut> --peers redis)
+add_test(NAME dialects COMMAND ${suite} dialects --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Whom a replica trusts, and the bounds of master and replica under a cap on memory.
@@ -59,7 +59,7 @@ set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
-# The same random commands to valkey-server and to ours; longer runs by hand: tools/differ/differ.py --count 1000000.
+# The same random commands to valkey-server and to ours; longer runs by hand: python3 -m tools.differ --count 1000000.
 add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(differ PROPERTIES TIMEOUT 300 LABELS integration)
@@ -70,7 +70,7 @@ add_test(NAME docs_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/docs --check $<TARGET
 set_tests_properties(docs_fresh PROPERTIES LABELS integration)
 
 # The Helm chart, and its pod as a process; with clusters and schemas: `make chart`. The pods get a preloaded library,
-# which sanitizers do not allow.
+# which sanitizers do not allow. PyYAML belongs to Debian's Python.
 add_test(NAME kubernetes_yaml_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/kubernetes_yaml --check)
 if(NOT SANITIZE)
   add_test(NAME chart COMMAND /usr/bin/python3 ${suite} chart --quick --binary $<TARGET_FILE:cobnut>)
