@@ -1,4 +1,4 @@
-"""Replication under random load, with real servers on either side: `make replicas`.
+"""Replication under random load, with real servers on either side, and under Sentinel: `make replicas`.
 
 A PROGRAM is `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of a server.
 Without --master and --replica, Cobnut is the replica of each server on this machine, then its master, and last its own.
@@ -11,10 +11,11 @@ import functools
 import random
 from collections.abc import Iterator
 
-from tests.harness import Play, Runner, programs
+from tests.harness import Play, Runner, Scene, programs
 from tests.harness.runner import named
 
 from .rounds import Round, rounds
+from .sentinel import sentinel
 
 
 def pairs_of(options: argparse.Namespace) -> list[tuple[str, str]]:
@@ -37,12 +38,20 @@ def plays_of_rounds(options: argparse.Namespace) -> Iterator[Play]:
 
 
 def main() -> int:
-    runner = Runner(__doc__, named([rounds]))
+    runner = Runner(__doc__, named([sentinel, rounds]))
     runner.add_argument("--master", nargs="+", default=[], metavar="PROGRAM")
     runner.add_argument("--replica", nargs="+", default=[], metavar="PROGRAM")
     runner.add_argument("--rounds", type=int, default=200)
     runner.add_argument("--seconds", type=float, default=4, help="of load in a round, at most")
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     runner.add_argument("--first", type=int, default=0, help="the round to begin with")
+    runner.add_argument("--sentinel", default="redis", metavar="PROGRAM", help="runs the Sentinels; default: redis")
     options = runner.parse()
-    return runner.run(list(plays_of_rounds(options)), stops_at_failure=True)
+    plays = []
+    if "sentinel" in runner.chosen():
+        program = programs.program_of(options.sentinel)
+        plays.append(Play(f"sentinel of {programs.version(program)}", sentinel,
+                          functools.partial(Scene, options.binary), [program]))
+    if "rounds" in runner.chosen():
+        plays += plays_of_rounds(options)
+    return runner.run(plays, stops_at_failure=True)
