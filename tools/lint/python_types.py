@@ -12,6 +12,7 @@ import sys
 import files
 
 UNTYPED = "tools/lint/untyped.txt"
+PACKAGES = ("tests/", "tools/differ/", "tools/__init__.py")
 
 
 def is_python(path: str) -> bool:
@@ -30,16 +31,17 @@ def main() -> int:
         if not os.path.exists(os.path.join(files.ROOT, path)):
             print(f"{UNTYPED}: {path} does not exist")
             failed = True
-    # One run a folder: two folders may have modules of one name.
-    folders = collections.defaultdict(list)
-    for path in files.ours("*"):
-        if path not in left_alone and is_python(path):
-            folders[os.path.dirname(path)].append(os.path.basename(path))
-    for folder, names in sorted(folders.items()):
+    paths = [path for path in files.ours("*") if path not in left_alone and is_python(path)]
+    # The modules of the packages `tests` and `tools` are checked at once. Scripts import their neighbours, so they get
+    # one run for each directory.
+    runs = collections.defaultdict(list)
+    for path in paths:
+        runs["" if path.startswith(PACKAGES) else os.path.dirname(path)].append(path)
+    for folder, checked in sorted(runs.items()):
         run = subprocess.run(["mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs",
                               "--follow-imports=silent", "--disable-error-code=import", "--scripts-are-modules",
-                              "--no-error-summary", f"--cache-dir={files.ROOT}/.cache/mypy", *names],
-                             cwd=os.path.join(files.ROOT, folder), check=False)
+                              "--explicit-package-bases", "--no-error-summary", "--cache-dir=.cache/mypy", *checked],
+                             cwd=files.ROOT, env={**os.environ, "MYPYPATH": folder}, check=False)
         failed |= run.returncode != 0
     return 1 if failed else 0
 
