@@ -141,9 +141,10 @@ def check_text(path, text):
 def main():
     allowed, used, problems = allowed_lengths(), set(), []
     ourselves = "tools/lint/style.py"  # names what it bans
-    for path in files.ours("src/*.h", "src/*.cc", "tests/*.h", "tests/*.cc", "tools/*.py", "tools/*.sh", "tools/setup",
-                           "tools/run_tests", "tools/fuzz", "tools/docs", ".ci/run", "redis-compat/*.py", "redis-compat/run",
-                           "redis-compat/fetch", "redis-compat/clients/*.mjs", "src/http/console/*"):
+    for path in files.ours("src/*.h", "src/*.cc", "tests/*.h", "tests/*.cc", "tests/*.py", "tests/run",
+                           "tools/*.py", "tools/*.sh", "tools/setup", "tools/run_tests", "tools/fuzz", "tools/docs",
+                           ".ci/run", "redis-compat/*.py", "redis-compat/run", "redis-compat/fetch",
+                           "redis-compat/clients/*.mjs", "src/http/console/*"):
         text = files.read(path)
         if path != ourselves:
             problems += check_text(path, text)
