@@ -118,7 +118,7 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory build
 	@redis-compat/run --mode $(MODE) --units "$(UNITS)" $(if $(UPDATE),--update) $(COMPAT)
-	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/http/run prometheus browser
+	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus browser
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
 	@tools/setup run test
@@ -128,38 +128,38 @@ peer-files:     ## files with every type from another server, and back; PEER=/pa
 crash:          ## kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
 	@tools/setup run
 	@$(MAKE) --no-print-directory program
-	@tests/crash/run $(CRASH)
+	@tests/run crash $(CRASH)
 
 mixed:          ## 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
 	@tools/setup run
 	@$(MAKE) --no-print-directory program
-	@tests/mixed/run $(MIXED)
+	@tests/run mixed $(MIXED)
 
 replicas:       ## 200 rounds of replication with Redis and Valkey, under load; REPLICAS="--master /path/to/redis-server"
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
-	@tests/replicas/dialects
-	@tests/replicas/run $(REPLICAS)
+	@tests/run dialects
+	@tests/run replicas $(REPLICAS)
 
 cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory program
-	@tests/cluster/run $(CLUSTER)
+	@tests/run cluster $(CLUSTER)
 
 tls:            ## TLS with clients, replicas and clusters, also beside Redis and Valkey; TLS=--help
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
-	@tests/tls/run $(TLS)
+	@tests/run tls $(TLS)
 
 backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
-	@tests/backups/run $(BACKUPS)
+	@tests/run backups $(BACKUPS)
 
 chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 	@tools/setup run test npm
 	@$(MAKE) --no-print-directory program
-	@tests/chart/run $(CHART)
+	@/usr/bin/python3 tests/run chart $(CHART)
 
 simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters with data, one of 1,000 nodes, a million walks of backups
 	@tools/setup run
