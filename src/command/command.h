@@ -132,8 +132,8 @@ struct KeyUse {
   std::string_view flags;  // as CommandSpec::key_flags
 };
 
-// A row. `redis-compat/command_rows.py NAME` prints most of it for any command of redis-server 7.0,
-// except the function, the route and the sentences. `redis-compat/command_table.py` compares the
+// A row. tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
+// except the function, the route and the sentences. tools/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
 struct CommandSpec {
   std::string_view name;                  // lower case; of a subcommand: "client|list"
