@@ -1,10 +1,4 @@
-#!/usr/bin/env python3
-"""Replication under random load, with real servers on either side: `make replicas`.
-
-usage: tests/replicas/run [--binary build/cobnut] [--master PROGRAM ...] [--replica PROGRAM ...] [--rounds N] [--seed N]
-
-PROGRAM is `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or the path of another server.
-Without them Cobnut is the replica of each server that is on this machine, then its master, and last its own.
+"""Rounds of replication under random load and faults.
 
 In each round clients change a master in all ways that they have, while others read and write at its replica. Meanwhile
 links are cut and held up, and servers are killed, stopped and frozen; they save, flush, evict and change their roles.
@@ -12,23 +6,16 @@ Then the load ends, and both must hold the same: every value, deadline and funct
 and the last commands about a key that differs are shown. The first round of each pair also changes keys at the replica
 on purpose, to see that this is found.
 """
-import argparse
 import os
 import random
-import shutil
-import sys
-import tempfile
 import time
 from collections.abc import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "differ"))
-import contents  # noqa: E402
-import generators  # noqa: E402
-import load  # noqa: E402
-import peers  # noqa: E402
-import resp  # noqa: E402
-import stream  # noqa: E402
-from peers import Peer  # noqa: E402
+from tests.harness import Scene, programs, resp, until
+from tools.differ import generators
+
+from . import contents, load, stream
+from .peers import Peer
 
 SETTLE_SECONDS = 60.0
 DUE_SECONDS = 15.0  # until the master has removed all keys that are due
@@ -52,33 +39,31 @@ PROBES = [("SET @ value PXAT 33000000000000", "PEXPIREAT @ 33000000000001"), ("R
           ("HSET @ a 1 b 2", "HPEXPIREAT @ 33000000000001 FIELDS 1 a")]
 
 
-class Round:
+class Round(Scene):
     """A master with a replica, which may have one of its own, and what happens to them."""
 
-    def __init__(self, programs: tuple[str, str], chance: random.Random, folder: str) -> None:
-        self.chance = chance
-        self.folder = folder
+    def __init__(self, pair: tuple[str, str], seed: str, folder: str) -> None:
+        super().__init__(pair[0], folder)
+        self.pair = pair
+        self.chance = random.Random(seed)
         self.peers: list[Peer] = []
-        try:
-            for name, program in zip("ab", programs, strict=True):
-                self.peers.append(Peer(name, program, folder, self.flags(program)))
-            self.master, self.replica = self.peers
-            self.start()
-        except BaseException:
-            self.close()
-            raise
+
+    def start_peer(self, program: str) -> Peer:
+        self.peers.append(self.add(Peer(program, self.flags(program), self.next_name(), self.folder)))
+        return self.peers[-1]
 
     def flags(self, program: str) -> list[str]:
         chance = self.chance
         flags = ["--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1",
                  "--proto-max-bulk-len", "1mb", "--save", chance.choice(["", "1 1"]),
                  "--appendonly", chance.choice(["yes", "no"]), "--repl-backlog-size", chance.choice(BACKLOGS)]
-        return flags + (["--threads", str(chance.randint(1, 3))] if peers.is_cobnut(program) else [])
+        return flags + (["--threads", str(chance.randint(1, 3))] if programs.is_cobnut(program) else [])
 
     def start(self) -> None:
+        self.master, self.replica = map(self.start_peer, self.pair)
         client = self.master.connect()
         documents = generators.grammar.documents(client)
-        lists = [set(peer.ask("COMMAND", "LIST")) for peer in self.peers]  # type: ignore[call-overload]
+        lists = [set(peer.ask("COMMAND", "LIST")) for peer in self.peers]
         commands = {name.upper() for name in lists[0]}
         self.shared = commands & {name.upper() for name in lists[1]}
         # A real server that takes over does not know all deadlines of members, and does not send every change. So
@@ -91,7 +76,7 @@ class Round:
         if self.master.is_cobnut and not all_sent:
             commands = self.shared
         self.requests = [load.Requests(random.Random(seed), documents, commands, all_sent) for seed in seeds]
-        if any(peers.version(peer.program).startswith("Redis 8") for peer in self.peers[1:]):
+        if any(programs.version(peer.program).startswith("Redis 8") for peer in self.peers[1:]):
             for requests in self.requests:
                 requests.not_taken = {b"HPERSIST", b"HGETEX"}  # it drops a field whose deadline is taken back late
 
@@ -103,18 +88,17 @@ class Round:
         def follow() -> Peer:
             return self.replica
 
-        clients = [load.Client(lead, requests.batch) for requests in self.requests[:WRITERS]]
-        clients += [load.Client(lead, self.requests[WRITERS].waiting),
-                    load.Client(follow, self.requests[WRITERS + 1].batch),
-                    load.Client(follow, self.requests[WRITERS + 1].waiting)]
+        clients = [load.Sender(lead, requests.batch) for requests in self.requests[:WRITERS]]
+        clients += [load.Sender(lead, self.requests[WRITERS].waiting),
+                    load.Sender(follow, self.requests[WRITERS + 1].batch),
+                    load.Sender(follow, self.requests[WRITERS + 1].waiting)]
         if not self.evicts:
-            clients += [load.Client(lead, lambda: load.transfer(self.chance)),
+            clients += [load.Sender(lead, lambda: load.transfer(self.chance)),
                         load.Auditor(follow, lambda: load.AUDIT)]
         self.wait(0.3)
         self.replica.follow(self.master)
         if self.chance.random() < CHAINS:
-            self.peers.append(Peer("c", self.replica.program, self.folder, self.flags(self.replica.program)))
-            self.peers[2].follow(self.replica)
+            self.start_peer(self.replica.program).follow(self.replica)
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.wait(0.4)
@@ -141,18 +125,18 @@ class Round:
         self.master.relay.cut()
 
     def hold_link(self) -> None:
-        self.master.relay.flows.clear()
-        self.wait(1)
-        self.master.relay.flows.set()
+        with self.master.relay.holding():
+            self.wait(1)
 
     def refuse_links(self) -> None:
-        self.master.relay.refuses = True
-        self.master.relay.cut()
-        self.wait(1)
-        self.master.relay.refuses = False
+        with self.master.relay.refusing():
+            self.wait(1)
 
     def freeze(self) -> None:
-        self.chance.choice(self.peers).freeze(self.chance.random())
+        peer = self.chance.choice(self.peers)
+        peer.pause()
+        self.wait(1)
+        peer.resume()
 
     def kill(self) -> None:
         peer = self.chance.choice(self.peers)
@@ -195,12 +179,9 @@ class Round:
     def fail_over(self) -> None:
         """The servers swap their roles themselves, if the replica is there in time."""
         if not self.swaps or isinstance(self.master.ask(
-                "FAILOVER", "TO", "127.0.0.1", self.replica.relay.port, "TIMEOUT", 500), resp.Error):
+                "FAILOVER", "TO", "127.0.0.1", self.replica.relay_port, "TIMEOUT", 500), resp.Error):
             return
-        end = time.monotonic() + SETTLE_SECONDS
-        while self.master.info("replication")["master_failover_state"] != "no-failover":
-            assert time.monotonic() < end, "FAILOVER does not end"
-            time.sleep(0.01)  # between two looks
+        until("FAILOVER has ended", lambda: self.master.info("replication")["master_failover_state"] == "no-failover")
         if self.master.info("replication")["role"] == "slave":
             self.master, self.replica = self.replica, self.master
             self.master.master, self.replica.master = None, self.master
@@ -211,7 +192,6 @@ class Round:
         """Nothing disturbs them any more. Waits until the replicas have all that the master has. Returns what is wrong
         even if all values are the same."""
         for peer in self.peers:
-            peer.relay.heal()
             for name, value in (("maxmemory", "0"), ("repl-timeout", "60"), ("replica-serve-stale-data", "yes")):
                 peer.ask("CONFIG", "SET", name, value)
             peer.ask("CLIENT", "UNPAUSE")
@@ -273,10 +253,6 @@ class Round:
         wanted = {(0, b"probe:%d" % at) for at in range(len(probes))}
         assert found.keys() == wanted, f"changed at the replica: {sorted(wanted)}; found: {found}"
 
-    def close(self) -> None:
-        for peer in self.peers:
-            peer.close()
-
 
 EVENTS: list[Callable[[Round], None]] = [
     Round.cut_link, Round.cut_link, Round.hold_link, Round.refuse_links, Round.freeze, Round.kill, Round.restart,
@@ -284,61 +260,13 @@ EVENTS: list[Callable[[Round], None]] = [
     Round.swap_roles, Round.fail_over]
 
 
-def play_round(programs: tuple[str, str], seed: str, seconds: float, first: bool, folder: str) -> str:
-    """What happened, in a few words."""
-    game = Round(programs, random.Random(seed), folder)
-    try:
-        game.play(seconds)
-        if first:
-            game.compare_probes()
-        else:
-            game.compare()
-        stats = game.master.info("stats")
-        return f"{game.answered} requests, {stats['sync_full']} full and {stats['sync_partial_ok']} partial syncs"
-    finally:
-        game.close()
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default="build/cobnut")
-    parser.add_argument("--master", nargs="+", default=[])
-    parser.add_argument("--replica", nargs="+", default=[])
-    parser.add_argument("--rounds", type=int, default=200)
-    parser.add_argument("--seconds", type=float, default=4, help="of load in a round, at most")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
-    parser.add_argument("--first", type=int, default=0, help="the round to begin with")
-    parser.add_argument("--keep", action="store_true", help="do not remove the folders of rounds")
-    asked = parser.parse_args()
-    binary = os.environ.get("COBNUT_TEST_BINARY", asked.binary)
-    folder = tempfile.mkdtemp(prefix="cobnut-replicas-")
-    if asked.master or asked.replica:
-        masters, replicas = ([peers.program_of(name, binary, folder) for name in names or ["cobnut"]]
-                             for names in (asked.master, asked.replica))
-        pairs = [(master, replica) for master in masters for replica in replicas]
+def rounds(game: Round, seconds: float, has_probes: bool) -> str:
+    """a master and its replica under load and faults; then both must hold the same"""
+    game.start()
+    game.play(seconds)
+    if has_probes:
+        game.compare_probes()
     else:
-        ours, real = peers.program_of("cobnut", binary, folder), peers.real_servers(folder)
-        pairs = [*((other, ours) for other in real), *((ours, other) for other in real), (ours, ours)]
-    for number in range(asked.first, asked.rounds):
-        programs = pairs[number % len(pairs)]
-        seed = f"{asked.seed}/{number}"
-        names = " to ".join(map(peers.version, programs))
-        place = os.path.join(folder, str(number))
-        os.mkdir(place)
-        seconds = asked.seconds * random.Random(seed).random()
-        try:
-            done = play_round(programs, seed, seconds, number < len(pairs), place)
-        except (AssertionError, OSError, ValueError) as error:
-            print(f"round {number} of seed {asked.seed}, {names}: {error}\nlogs and what was sent are in {place}")
-            return 1
-        print(f"{number}: {names}: {done}", flush=True)
-        if not asked.keep:
-            shutil.rmtree(place, ignore_errors=True)  # a child of a killed server may still write there
-    if not asked.keep:
-        shutil.rmtree(folder, ignore_errors=True)
-    print(f"{asked.rounds} rounds, seed {asked.seed}")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+        game.compare()
+    stats = game.master.info("stats")
+    return f"{game.answered} requests, {stats['sync_full']} full and {stats['sync_partial_ok']} partial syncs"

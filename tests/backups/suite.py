@@ -1,0 +1,115 @@
+"""Whether backups keep their promise when real processes fail: `make backups`.
+
+`crash` is the crash test. Clusters of 3 to 8 nodes get a light load, and rounds of random faults: kill -9, power cuts,
+graceful restarts, an empty node at a dead one's address, SIGSTOP, cut links, partitions, CLUSTER FAILOVER. Meanwhile
+slots migrate, atomically or key by key, and nodes join and leave. No acknowledged write may be missing, and the
+histories of single keys must be linearizable. Each cluster has a seed of its own, which chooses its shape and its
+faults, but cannot repeat their timing. The other scenarios show one promise each.
+
+    tests/run backups crash --rounds 500 --seed 7
+    tests/run backups crash --backup-count 0 --expect-losses        # shows that the test can fail
+    tests/run backups upgrade upgrade_no_log --old-binary /usr/bin/cobnut
+"""
+import argparse
+import collections
+import functools
+import os
+import random
+from collections.abc import Callable
+
+from tests.harness import Play, Runner
+from tests.harness.runner import Scenario, named, positive
+
+from . import history, history_test, membership, restarts, scenarios, slot_migrations, upgrades
+from .grid import Grid
+from .rounds import EVENTS, Plan, Rounds
+
+CALM: list[Scenario] = [
+    scenarios.config_set, scenarios.no_witnesses, scenarios.answers_anyway, scenarios.replica_dies,
+    scenarios.stale_replica, scenarios.forced, scenarios.impatient, scenarios.forgotten,
+    scenarios.empty_master,
+    scenarios.redis_replica, scenarios.all_stop, scenarios.all_die, scenarios.all_lose_data, scenarios.waiting_read,
+    scenarios.no_backups, history_test.checks,
+    membership.last_copy_leaves, slot_migrations.waiting_ask]
+# These wait for several failures to be noticed, so they get a shorter node timeout.
+BRISK: list[Scenario] = [
+    restarts.stranger, restarts.only_copy_stops, restarts.loading_replica,
+    slot_migrations.unheard_claim, slot_migrations.outvoted_claim,
+    slot_migrations.unheard_setslot, slot_migrations.outvoted_setslot,
+    slot_migrations.open_source_dies, slot_migrations.open_source_stops,
+    slot_migrations.open_target_dies, slot_migrations.open_target_stops,
+    membership.migrating_replica, membership.seventh_node, membership.eighth_node, membership.two_leave,
+    membership.other_backup_count]
+ROUNDS_OF_CLUSTER = 20
+# A scenario knows which node is the master, so no node may fail only because the machine is busy.
+CALM_TIMEOUT_MS, BRISK_TIMEOUT_MS = 2000, 1000
+LOSSES, NOT_LINEARIZABLE = "clusters with losses", "clusters with other wrong histories"
+
+
+class Counts(collections.Counter[str]):
+    def __str__(self) -> str:
+        return ", ".join(f"{count} {what}" for what, count in sorted(self.items()))
+
+
+def crash(grid: Grid, plan: Plan) -> Counts:
+    """rounds of random faults under load"""
+    return Counts(Rounds(grid, plan).play())
+
+
+def expecting_losses(scenario: Scenario, grid: Grid, *arguments: object) -> object:
+    try:
+        return scenario(grid, *arguments)
+    except (history.Loss, history.NotLinearizable) as error:
+        print(f"as expected, {error}")
+        grid.absent.update(grid.nodes)  # faults may still last, so the nodes get no graceful stop
+        return Counts([LOSSES if isinstance(error, history.Loss) else NOT_LINEARIZABLE])
+
+
+def parse(runner: Runner) -> argparse.Namespace:
+    add = runner.add_argument
+    add("--old-binary", default="", metavar="PATH", help="an earlier release, for the upgrades")
+    add("--rounds", type=positive, default=100, help=f"of crash; a cluster gets {ROUNDS_OF_CLUSTER}")
+    add("--seed", type=int, default=random.randrange(1_000_000), help="of the first cluster")
+    add("--timeout", type=positive, default=500, metavar="MS", help="cluster-node-timeout of crash")
+    add("--backup-count", type=int, choices=range(3), help="in place of that of each shape; by default only crash runs")
+    add("--expect-losses", action="store_true", help="passes only if acknowledged writes are lost")
+    add("--moves", action="store_true", help="CLUSTER MIGRATESLOTS in every round; by default only crash runs")
+    add("--without", action="append", default=[], choices=EVENTS, help="leaves this out of the rounds; may be repeated")
+    options = runner.parse()
+    if options.moves and "migrateslots" in options.without:
+        runner.error("--moves contradicts --without migrateslots")
+    if options.moves or options.backup_count is not None:
+        options.scenarios = options.scenarios or ["crash"]
+    options.old_binary = options.old_binary and os.path.abspath(options.old_binary)
+    return options
+
+
+def plays_of(name: str, scenario: Scenario, options: argparse.Namespace) -> list[Play]:
+    def grid(timeout_ms: int) -> Callable[[str], Grid]:
+        return lambda folder: Grid(options.binary, folder, timeout_ms, options.old_binary)
+
+    played = scenario
+    if options.expect_losses:
+        played = functools.partial(expecting_losses, scenario)
+    if scenario is not crash:
+        return [Play(name, played, grid(BRISK_TIMEOUT_MS if scenario in BRISK else CALM_TIMEOUT_MS))]
+    plans = [Plan(seed, min(ROUNDS_OF_CLUSTER, options.rounds - first), options.backup_count, options.moves,
+                  frozenset(options.without))
+             for seed, first in enumerate(range(0, options.rounds, ROUNDS_OF_CLUSTER), options.seed)]
+    return [Play(f"{name} with {plan}", played, grid(options.timeout), [plan]) for plan in plans]
+
+
+def main() -> int:
+    runner = Runner(__doc__, named([crash, *CALM, *BRISK, upgrades.upgrade, upgrades.upgrade_no_log]), jobs=4)
+    options = parse(runner)
+    status = runner.run([play for name, scenario in runner.chosen().items()
+                         for play in plays_of(name, scenario, options)])
+    total = Counts()
+    for outcome in runner.outcomes:
+        total.update(outcome.note if isinstance(outcome.note, Counts) else ())
+    if total:
+        print(f"in all clusters of crash: {total}")
+    if options.expect_losses and not total[LOSSES]:
+        print("FAILED: losses were expected, and none was found")
+        return 1
+    return status

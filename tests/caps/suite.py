@@ -1,0 +1,14 @@
+"""The server under caps on memory and on open files: it lives, and stays within what the manual says.
+
+COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on addresses.
+"""
+from tests.harness import Runner
+from tests.harness.runner import tests_in
+
+from . import gaps, long_replies, open_files
+
+
+def main() -> int:
+    runner = Runner(__doc__, tests_in(long_replies, open_files, gaps))
+    runner.parse(takes_test_binary=False)
+    return runner.run(runner.plays())

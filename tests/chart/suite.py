@@ -1,0 +1,38 @@
+"""Checks the Helm chart and conf/kubernetes.yaml without Kubernetes: `make chart`.
+
+This suite plays the part of Kubernetes. It starts processes with the manifests' commands on loopback addresses of
+their own, asks their probes, and starts again what has ended. pod.py says how such a process differs from a container.
+It needs PyYAML, which tools/setup installs for Debian's Python: `/usr/bin/python3 tests/run chart`.
+COBNUT_TEST_BINARY is ignored, because sanitizers do not allow the library that the pods preload.
+"""
+import functools
+import sys
+
+from tests.harness import Runner
+from tests.harness.runner import Scenario, named
+
+from . import clusters, manifests, one_server, rendering
+from .kubernetes import Kubernetes
+
+WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_server.empty_password]
+QUICK: list[Scenario] = [*WITHOUT_HELM, one_server.upgraded, one_server.open_cache, one_server.users,
+                         one_server.encrypted, rendering.lint, rendering.refusals, rendering.tables, rendering.literals]
+LONG: list[Scenario] = [clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed,
+                        clusters.cluster_encrypted, rendering.schemas]
+QUICK_PACE = 0.1
+
+
+def main() -> int:
+    runner = Runner(__doc__, named(LONG + QUICK), jobs=3)
+    runner.add_argument("--quick", action="store_true",
+                        help="for make test: frequent probes, no cluster, no npm, and helm only if it is there")
+    options = runner.parse(takes_test_binary=False)
+    options.scenarios = options.scenarios or list(named(QUICK if options.quick else LONG + QUICK))
+    plays = runner.plays(functools.partial(Kubernetes, pace=QUICK_PACE if options.quick else 1))
+    need_helm = [play.title for play in plays if play.scenario not in WITHOUT_HELM]
+    if need_helm and (found := manifests.helm("version")).returncode != 0:
+        if not options.quick:
+            sys.exit(found.stderr.strip())
+        print(f"left out: the chart's checks {', '.join(need_helm)}, because there is no helm", flush=True)
+        plays = [play for play in plays if play.title not in need_helm]
+    return runner.run(plays)

@@ -1,0 +1,48 @@
+"""Clusters of Cobnut, alone and mixed with real servers, as operators and clients use them: `make cluster`.
+
+Each scenario starts a cluster of its own on 127.0.0.1. --servers says what its nodes run: programs between commas,
+which take turns. A program is `cobnut`, `redis` (Debian's redis-server 7.0), `valkey` (valkey-server 8.0.1), or a path.
+Without it Cobnut runs alone, then with each server that is on this machine.
+
+    tests/run cluster grow failover --servers cobnut,/path/to/valkey-server
+    tests/run cluster --servers redis       # shows that the scenarios ask for what Redis does
+"""
+import functools
+
+from tests.harness import Play, Runner, programs
+from tests.harness.cluster import Cluster
+from tests.harness.runner import named
+
+from . import answers, changes, failures, lone_node, move_limits, moves, scaling, trial
+
+SCENARIOS = named([
+    trial.try_cluster, lone_node.lone_node, answers.replies, answers.messages, changes.grow, answers.descriptions,
+    changes.replace, changes.broken_move, failures.restart, failures.pause, failures.failover, failures.libraries,
+    moves.move_slots, moves.move_valkey, moves.move_granted, moves.move_restarts, moves.move_failovers,
+    move_limits.full_target, move_limits.moved_functions, scaling.balance, scaling.groups])
+ONLY_COBNUT = ("try_cluster", "lone_node", "move_slots", "move_granted", "move_restarts", "move_failovers",
+               "full_target", "moved_functions", "balance", "groups")
+
+
+def play_of(name: str, mix: list[str]) -> Play:
+    return Play(f"{name} with {' and '.join(map(programs.version, mix))}", SCENARIOS[name],
+                functools.partial(Cluster, mix))
+
+
+def applies(name: str, mix: list[str]) -> bool:
+    return name != "move_valkey" or any(programs.version(program).startswith("Valkey 9") for program in mix)
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS, jobs=3)
+    runner.add_argument("--servers", nargs="+", default=[], metavar="PROGRAM,PROGRAM")
+    options = runner.parse()
+    chosen = runner.chosen()
+    names = options.servers or ["cobnut", *(f"cobnut,{other}" for other in programs.real_servers())]
+    mixes = [[programs.program_of(name, options.binary) for name in mix.split(",")] for mix in names]
+    first = mixes[0][0]
+    plays = [play_of(name, [first]) for name in chosen if name in ONLY_COBNUT and programs.is_cobnut(first)]
+    plays += [play_of(name, mix) for mix in mixes for name in chosen if name not in ONLY_COBNUT and applies(name, mix)]
+    if "libraries" in chosen:
+        failures.install_libraries()
+    return runner.run(plays)

@@ -1,0 +1,32 @@
+"""The link between a master and its replica: whom a replica trusts, what bounds their memory, what they report.
+
+A scenario that takes a peer runs with Cobnut and with each of --peers: `redis` (Debian's redis-server 7.0), `valkey`
+(valkey-server 8.0.1), or a path.
+
+    tests/run links stranger --peers /path/to/valkey-server
+"""
+import functools
+import inspect
+import os
+
+from tests.harness import Runner, programs
+from tests.harness.runner import tests_in
+
+from . import link_bounds, link_cluster, link_reports
+from .link_scene import LinkScene
+
+
+def main() -> int:
+    runner = Runner(__doc__, tests_in(link_cluster, link_bounds, link_reports))
+    runner.add_argument("--disk-faults", default="build/libdisk_faults.so", help="built from tests/disk_faults.cc")
+    runner.add_argument("--peers", nargs="*", default=["redis"], metavar="PROGRAM")
+    options = runner.parse()
+    peers = [programs.program_of(name, options.binary) for name in ["cobnut", *options.peers]]
+    plays = []
+    for play in runner.plays(functools.partial(LinkScene, disk_faults=os.path.abspath(options.disk_faults))):
+        if "peer" in inspect.signature(play.scenario).parameters:
+            plays += [play._replace(title=f"{play.title} with {programs.version(peer)}", arguments=[peer])
+                      for peer in peers]
+        else:
+            plays.append(play)
+    return runner.run(plays)
