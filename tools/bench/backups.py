@@ -9,12 +9,12 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 
-import cluster
-import facts
-import load
-import report
-import servers
-from replicas import MASTER_OPTIONS, medians
+from tests.harness import until
+from tests.harness.slots import tag_of
+
+from . import cluster, load, report
+from .kinds import Kind, Metered
+from .replicas import MASTER_OPTIONS
 
 SET, ALONE = ROW_NAMES = ["backup_set", "backup_alone"]
 WRITES = {load.CLIENTS: 200_000, 1: 20_000}  # of a round, by the number of clients
@@ -22,45 +22,45 @@ ALONE_SECONDS_MAX = 3
 
 
 @contextlib.contextmanager
-def backed(kind: servers.Kind, masters: int) -> Iterator[list[servers.Server]]:
+def backed(kind: Kind, masters: int) -> Iterator[list[Metered]]:
     """The last node is the replica of the first."""
-    options = MASTER_OPTIONS + ([] if kind.redis else ["--backup-count", "1"])
+    options = MASTER_OPTIONS + (["--backup-count", "1"] if kind.is_cobnut else [])
     with cluster.started(kind, masters, 1, options) as nodes:
-        wanted = ["cluster_backups_missing:0", "cluster_roster_settled:1"]
-        cluster.until("the replica is a backup",
-                      lambda: kind.redis or all(map(facts.info(nodes[0], "cluster").count, wanted)))
+        settled = {"cluster_backups_missing": "0", "cluster_roster_settled": "1"}
+        if kind.is_cobnut:
+            until("the replica is a backup", lambda: settled.items() <= nodes[0].info("cluster").items())
         yield nodes
 
 
-def rate_and_ms(kind: servers.Kind, program: str, clients: int, writes: int) -> list[float]:
+def rate_and_ms(kind: Kind, program: str, clients: int, writes: int) -> list[float]:
     with backed(kind, 1) as (master, _):
-        words = [program, str(master.port), str(clients), str(writes), "wait" if kind.redis else "set"]
+        words = [program, str(master.port), str(clients), str(writes), "set" if kind.is_cobnut else "wait"]
         rate, us = load.run(master, words, None).split()
         return [float(rate), int(us) / 1000]
 
 
-def alone_seconds(kind: servers.Kind) -> float:
+def alone_seconds(kind: Kind) -> float:
     with backed(kind, 3) as (master, _, _, replica):
-        key = cluster.tag_of(0)
-        cluster.until("the master takes a write", lambda: master.ask("SET", key, "backed") == b"+OK")
-        replica.process.kill()
+        key = tag_of(0)
+        until("the master takes a write", lambda: master.ask("SET", key, "backed") == b"OK")
         killed = time.monotonic()
-        replica.process.wait()
-        cluster.until("the master takes a write again", lambda: master.ask("SET", key, "alone") == b"+OK", 0.005)
+        replica.kill()
+        until("the master takes a write again", lambda: master.ask("SET", key, "alone") == b"OK", pause=0.005)
         return time.monotonic() - killed
 
 
-def run(wanted: Callable[[str], bool], steady_writes: str, ours: servers.Kind, redis: servers.Kind, rounds: int,
+def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kind, rounds: int,
         amount: Callable[[int], int]) -> None:
     if any(map(wanted, ROW_NAMES)):
         report.header("a backup, beside WAIT 1")
     if wanted(SET):
         program = os.path.join(os.path.dirname(steady_writes), "backed_writes")
         for clients, writes in WRITES.items():
-            mine, its = medians([ours, redis], rounds, lambda kind: rate_and_ms(kind, program, clients, amount(writes)))
+            mine, its = load.medians_of_each([ours, peer], rounds,
+                                             lambda kind: rate_and_ms(kind, program, clients, amount(writes)))
             report.line(f"{SET}: SETs a second, {clients} at a time", mine[0], its[0], None, None)
             report.line(f"{SET}: ms of a SET, 99th percentile", mine[1], its[1], None, None)
-    if wanted(ALONE) and not ours.redis:
+    if wanted(ALONE) and ours.is_cobnut:
         times = [alone_seconds(ours) for _ in range(rounds)]
         for label, seconds in (("median", statistics.median(times)), (f"the slowest of {rounds}", max(times))):
             report.row(f"{ALONE}: seconds without writes, {label}", report.shown(seconds), "", str(ALONE_SECONDS_MAX),

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""User instructions per command at P=16, for us and a peer: `tools/bench/callgrind.py`.
+"""User instructions per command at P=16, for us and a peer: `python3 -m tools.bench.callgrind`.
 
 The server runs under valgrind's callgrind once with N operations and once with 2N; the
 difference over N is what one operation costs, without start, load and end. Repeatable to about 2
@@ -13,11 +12,13 @@ import os
 import re
 import subprocess
 import sys
-import tempfile
+from collections.abc import Iterator, Sequence
 
-import cluster
-import servers
-from exchanges import LIMITER
+from tests.harness import ROOT
+
+from . import cluster
+from .exchanges import LIMITER
+from .kinds import Kind, Metered, cobnut
 
 KEYS = 100_000
 OPERATIONS = 96_000  # a multiple of 16 * 50
@@ -47,106 +48,92 @@ COMMANDS = {
 # The same for a user with one pattern of keys. The other rows are those of `default`, who may do everything.
 USER_ROWS = {"get_user": COMMANDS["get"], "set_user": COMMANDS["set"]}
 COMMANDS.update(USER_ROWS)
-ENTRIES = ["-r", "200", "XADD", "entries", "*", "field", "8 bytes!"]
+ENTRIES = [["XADD", "entries", "*", "field", "8 bytes!"]] * 200
 EXCHANGES = ["multi"]  # their client is exchanges.cc, built by `make build`
 GROUP = ["XGROUP", "CREATE", "numbered", "group", "0"]
-PREPARE = {  # words of redis-cli
-    **dict.fromkeys(USER_ROWS, ["ACL", "SETUSER", "app", "on", ">secret", "~key:*", "+@all"]),
-    "lrange_100": ["RPUSH", "range"] + ["8 bytes!"] * 100,
-    "evalsha": ["SCRIPT", "LOAD", LIMITER],
+PREPARE = {  # the requests before the load
+    **dict.fromkeys(USER_ROWS, [["ACL", "SETUSER", "app", "on", ">secret", "~key:*", "+@all"]]),
+    "lrange_100": [["RPUSH", "range"] + ["8 bytes!"] * 100],
+    "evalsha": [["SCRIPT", "LOAD", LIMITER]],
     "xrange_10": ENTRIES,
     "xread_10": ENTRIES,
     "xrevrange_10": ENTRIES,
-    "xreadgroup": GROUP,
-    "xreadgroup_10": GROUP,
+    "xreadgroup": [GROUP],
+    "xreadgroup_10": [GROUP],
 }
 
 
-def load_numbered(server, entries, delivered):
+def load_numbered(server: Metered, entries: int, delivered: bool) -> None:
     """The stream of ids that a benchmark can name; `delivered`: all are pending, for ten consumers."""
-    for i in range(0, entries, 1000):
-        names = [f"{n + 1}-1" for n in range(i, min(i + 1000, entries))]
-        with server.connect() as connection:
-            connection.sendall(b"".join(servers.encode("XADD", "numbered", name, "field", "8 bytes!")
-                                        for name in names))
-            servers.read_until_errors_or_end(connection, 2 * len(names))
+    server.load(("XADD", "numbered", f"{n + 1}-1", "field", "8 bytes!") for n in range(entries))
     if delivered:
-        server.ask("XGROUP", "CREATE", "numbered", "group", "0")
+        server.order(*GROUP)
         for i in range(10):
-            subprocess.run(["redis-cli", "-p", str(server.port), "XREADGROUP", "GROUP", "group",
-                            f"consumer{i}", "COUNT", str(entries // 10 + 1), "STREAMS", "numbered", ">"],
-                           stdout=subprocess.DEVNULL, check=True)
+            server.load([("XREADGROUP", "GROUP", "group", f"consumer{i}", "COUNT", entries // 10 + 1,
+                          "STREAMS", "numbered", ">")])
 
 
-def load_words(port, row, operations, most):
+def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
     if row in EXCHANGES:
-        return [os.path.join(servers.ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
+        return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
     login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
     return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
             "-r", str(most if "numbered" in COMMANDS[row] else KEYS)] + COMMANDS[row]
 
 
 @contextlib.contextmanager
-def started(kind, prefix, in_cluster):
+def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool) -> Iterator[Metered]:
     if in_cluster:
-        with cluster.started(kind, 1, prefix=prefix) as (node,):
+        with cluster.started(kind, 1, wrapper=wrapper) as (node,):
             yield node
     else:
-        with kind.start(prefix=prefix) as server:
+        with kind.server(wrapper=wrapper) as server:
             yield server
 
 
-def instructions(kind, in_cluster, row, operations, most, profile=None):
+def instructions(kind: Kind, in_cluster: bool, row: str, operations: int, most: int, profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
-    prefix = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with started(kind, prefix, in_cluster) as server:
+    wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
+    with started(kind, wrapper, in_cluster) as server:
         if not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":
-            server.load((servers.encode("SADD", "pop", f"element:{i:012}")
-                         for i in range(3 * most // 2)), 3 * most // 2)
+            server.load(("SADD", "pop", f"element:{i:012}") for i in range(3 * most // 2))
         if "numbered" in COMMANDS.get(row, []):
             load_numbered(server, 10 * most if row == "xreadgroup_10" else most + 1, row == "xack")
-        if row in PREPARE:
-            subprocess.run(["redis-cli", "-p", str(server.port)] + PREPARE[row],
-                           stdout=subprocess.DEVNULL, check=True)
+        server.load(PREPARE.get(row, []))
         subprocess.run(load_words(server.port, row, operations, most), stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL, check=True)
-        server.process.terminate()
-        server.process.wait(60)
+        server.terminate()
         found = re.search(r"Collected : (\d+)", server.log())
         if not found:
             raise RuntimeError(f"callgrind told nothing:\n{server.log()[-2000:]}")
         return int(found.group(1))
 
 
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--binary", default="build/cobnut", help="our server (default %(default)s)")
     parser.add_argument("--rows", default="get,set")
     parser.add_argument("--ours-only", action="store_true", help="leave the peer out")
-    parser.add_argument("--peer", default="", help="the other server (default: Debian's redis-server)")
+    parser.add_argument("--peer", default="redis", help="the other server (default: Debian's redis-server)")
     parser.add_argument("--cluster", action="store_true", help="each server is a cluster of one node with all slots")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="cobnut_bench_") as folder:
-        kinds = [servers.our_kind(options.binary)]
-        if not options.ours_only:
-            kinds.append(servers.peer_kind(options.peer, folder))
-        print("| user instructions per operation, P=16 | " + " | ".join(kind.name for kind in kinds)
-              + " |\n|---|" + "---|" * len(kinds))
-        for row in options.rows.split(","):
-            figures = []
-            for kind in kinds:
-                keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
-                most = 2 * options.operations
-                once = instructions(kind, options.cluster, row, options.operations, most)
-                twice = instructions(kind, options.cluster, row, most, most, keep if kind is kinds[0] else None)
-                figures.append((twice - once) / options.operations)
-            print(f"| {row} | " + " | ".join(f"{figure:.0f}" for figure in figures) + " |",
-                  flush=True)
+    kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
+    print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
+    print("|---|" + "---|" * len(kinds))
+    for row in options.rows.split(","):
+        figures = []
+        for kind in kinds:
+            keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
+            most = 2 * options.operations
+            once = instructions(kind, options.cluster, row, options.operations, most)
+            twice = instructions(kind, options.cluster, row, most, most, keep if kind is kinds[0] else None)
+            figures.append((twice - once) / options.operations)
+        print(f"| {row} | {' | '.join(f'{figure:.0f}' for figure in figures)} |", flush=True)
     return 0
 
 

@@ -9,14 +9,13 @@ script_pair   two scripts over different keys, sent at the same time to two loop
               `script-keys declared`, over how long they take with `all`, when one runs after the other
 """
 import hashlib
-import re
 import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import load
-import servers
-from load import R
+from . import load
+from .kinds import Kind, Metered
+from .load import R
 
 LIMITERS_OF_KEYS = 10  # one limiter for so many keys
 LIMITER = """local count = redis.call('INCR', KEYS[1])
@@ -52,7 +51,7 @@ ROW_NAMES = [row.name for row in ROWS] + [PAIR]
 Report = Callable[[str, str, str, float, float | None, float | None], None]
 
 
-def measure(server: servers.Server, row: Row, operations: int, keys: int, client: str) -> float:
+def measure(server: Metered, row: Row, operations: int, keys: int, client: str) -> float:
     """µs of server CPU for each operation of one run."""
     what = row.name.split("_")[0]
     if what in ("multi", "blpop", "publish"):
@@ -68,35 +67,33 @@ def measure(server: servers.Server, row: Row, operations: int, keys: int, client
     return load.cpu_us(server, words, operations)
 
 
-def pair_ms(server: servers.Server, script_keys: str, calls: int) -> float:
+def pair_ms(server: Metered, script_keys: str, calls: int) -> float:
     """How long two scripts take together that are sent at once."""
-    if server.ask("CONFIG", "SET", "script-keys", script_keys) != b"+OK":
-        raise RuntimeError(f"{server.name} does not take script-keys {script_keys}")
+    server.order("CONFIG", "SET", "script-keys", script_keys)
     # A new connection goes to the loop that has the fewest, so these two are on different ones.
     with server.connect() as one, server.connect() as other:
         begin = time.perf_counter()
-        for number, connection in enumerate((one, other)):
-            connection.sendall(servers.encode("EVAL", COUNT_UP, 1, f"pair:{number}", calls))
-        for connection in (one, other):
-            reply = connection.recv(4096)
-            if not re.match(rb"\$-1|_", reply):
-                raise RuntimeError(f"{server.name}: {reply.decode(errors='replace')}")
+        for number, client in enumerate((one, other)):
+            client.send_requests([("EVAL", COUNT_UP, 1, f"pair:{number}", calls)])
+        for client in (one, other):
+            if (reply := client.read()) is not None:
+                raise RuntimeError(f"{server.name}: {reply}")
         return (time.perf_counter() - begin) * 1000
 
 
-def run_pair(ours: servers.Kind, rounds: int, calls: int, report: Report) -> None:
-    with ours.start(threads=2) as server:
+def run_pair(ours: Kind, rounds: int, calls: int, report: Report) -> None:
+    with ours.server(threads=2) as server:
         declared, every = load.medians(["declared", "all"], 3 * rounds,
                                        lambda script_keys: pair_ms(server, script_keys, calls))
     report(f"{PAIR} ms", f"{declared:.0f} (declared)", f"ours {every:.0f} (all)", declared / every, None, None)
 
 
-def run(wanted: Callable[[str], bool], client: str, ours: servers.Kind, redis: servers.Kind, rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], client: str, ours: Kind, peer: Kind, rounds: int, keys: int,
         amount: Callable[[int], int], report: Report) -> None:
     """Measures the wanted rows; `client` is exchanges.cc, built."""
     rows = [row for row in ROWS if wanted(row.name)]
     if rows:
-        with ours.start(core=load.SERVER_CORE) as mine, redis.start(core=load.SERVER_CORE) as its:
+        with ours.server(core=load.SERVER_CORE) as mine, peer.server(core=load.SERVER_CORE) as its:
             for server in (mine, its):
                 server.load_strings(keys, 64)
                 server.ask("SCRIPT", "LOAD", LIMITER)
@@ -105,5 +102,5 @@ def run(wanted: Callable[[str], bool], client: str, ours: servers.Kind, redis: s
                 one, other = load.medians([mine, its], load.turns_of(rounds, row.pipeline),
                                           lambda server: measure(server, row, operations, keys, client))
                 report(f"{row.name} µs/op", f"{one:.2f}", f"{other:.2f}", one / other, row.must, row.aim)
-    if wanted(PAIR) and not ours.redis:
+    if wanted(PAIR) and ours.is_cobnut:
         run_pair(ours, rounds, amount(PAIR_CALLS), report)

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-import servers
+from .kinds import Kind
 
 # name, load, maxmemory, policy, must, aim
 ROWS = [
@@ -21,36 +21,34 @@ ROWS = [
 DRIFT_BELOW_REDIS = 0.01  # at most
 
 
-def hit_ratio(kind: servers.Kind, client: str, load: str, maxmemory: str, policy: str) -> float:
+def hit_ratio(kind: Kind, client: str, load: str, maxmemory: str, policy: str) -> float:
     """The ratio that one fresh server reaches."""
-    with kind.start() as server:
-        for option, value in (("maxmemory", maxmemory), ("maxmemory-policy", policy)):
-            if server.ask("CONFIG", "SET", option, value) != b"+OK":
-                raise RuntimeError(f"{server.name} does not take {option} {value}")
+    with kind.server() as server:
+        server.order("CONFIG", "SET", "maxmemory", maxmemory, "maxmemory-policy", policy)
         run = subprocess.run([client, str(server.port), load], stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, check=True, text=True)
         return float(run.stdout)
 
 
-def verdict_of(figure: float, redis: float, must: float | None, aim: float | None) -> str:
+def verdict_of(figure: float, peer: float, must: float | None, aim: float | None) -> str:
     if must is None:
-        return "must" if figure >= redis - DRIFT_BELOW_REDIS else "MISSED"
+        return "must" if figure >= peer - DRIFT_BELOW_REDIS else "MISSED"
     return "aim" if aim is not None and figure >= aim else "must" if figure >= must else "MISSED"
 
 
-def run(wanted: Callable[[str], bool], client: str, ours: servers.Kind, redis: servers.Kind,
-        third_kind: Callable[[], servers.Kind | None]) -> None:
+def run(wanted: Callable[[str], bool], client: str, ours: Kind, peer: Kind,
+        third_kind: Callable[[], Kind | None]) -> None:
     """Prints the wanted rows; `third_kind` tells of a third server, if there is one."""
     rows = [row for row in ROWS if wanted(row[0])]
     if not rows:
         return
     third = third_kind()
-    print(f"\n| hits of all reads | ours | {redis.name} | {third.name if third else ''} | must | aim | verdict |\n"
+    print(f"\n| hits of all reads | ours | {peer.name} | {third.name if third else ''} | must | aim | verdict |\n"
           + "|---" * 7 + "|")
     for name, load, maxmemory, policy, must, aim in rows:
         print(f"{name}", file=sys.stderr, flush=True)
-        mine, its = (hit_ratio(kind, client, load, maxmemory, policy) for kind in (ours, redis))
+        mine, its = (hit_ratio(kind, client, load, maxmemory, policy) for kind in (ours, peer))
         other = f"{hit_ratio(third, client, load, maxmemory, policy):.3f}" if third else ""
         print(f"| {name}, {policy} | {mine:.3f} | {its:.3f} | {other} | "
-              f"{must or f'{redis.name} - {DRIFT_BELOW_REDIS}'} | {aim or ''} | "
+              f"{must or f'{peer.name} - {DRIFT_BELOW_REDIS}'} | {aim or ''} | "
               f"{verdict_of(mine, its, must, aim)} |", flush=True)

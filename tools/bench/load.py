@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-import servers
+from .kinds import Metered
 
 Setup = TypeVar("Setup")
 Figure = TypeVar("Figure")
@@ -18,14 +18,14 @@ R = "__rand_int__"  # redis-benchmark writes a number of 12 digits there
 shown_commands: list[str] = []  # what was run, for the report
 
 
-def benchmark(server: servers.Server, command: Sequence[str], pipeline: int, operations: int, keys: int,
+def benchmark(server: Metered, command: Sequence[str], pipeline: int, operations: int, keys: int,
               clients: int = CLIENTS, options: Sequence[str] = ()) -> list[str]:
     """The words that start redis-benchmark."""
     return ["redis-benchmark", "-p", str(server.port), "-q", "-n", str(operations), "-c", str(clients), "-P",
             str(pipeline), "-r", str(keys), *options, *command]
 
 
-def run(server: servers.Server, words: Sequence[str], core: int | None = LOAD_CORE, nice: int = 0) -> str:
+def run(server: Metered, words: Sequence[str], core: int | None = LOAD_CORE, nice: int = 0) -> str:
     """What the client prints. Fails if it failed, or was told of an error."""
     placed = ["taskset", "-c", str(core)] if core is not None else []
     placed += ["nice", "-n", str(nice)] if nice else []
@@ -41,7 +41,7 @@ def run(server: servers.Server, words: Sequence[str], core: int | None = LOAD_CO
     return done.stdout
 
 
-def cpu_us(server: servers.Server, words: Sequence[str], operations: int | None = None, core: int | None = LOAD_CORE,
+def cpu_us(server: Metered, words: Sequence[str], operations: int | None = None, core: int | None = LOAD_CORE,
            nice: int = 0) -> float:
     """µs of server CPU for each operation of one run; None: the client prints how many they were."""
     before = server.cpu_ns()
@@ -74,6 +74,12 @@ def side_by_side(setups: Sequence[Setup], turns: int, measure: Callable[[Setup],
 
 def medians(setups: Sequence[Setup], turns: int, measure: Callable[[Setup], float]) -> list[float]:
     return [statistics.median(figures) for figures in side_by_side(setups, turns, measure)]
+
+
+def medians_of_each(setups: Sequence[Setup], turns: int,
+                    measure: Callable[[Setup], Sequence[float]]) -> list[list[float]]:
+    """For each set-up, the median of each of its figures."""
+    return [[statistics.median(column) for column in zip(*runs)] for runs in side_by_side(setups, turns, measure)]
 
 
 def turns_of(rounds: int, pipeline: int) -> int:

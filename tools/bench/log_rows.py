@@ -7,15 +7,14 @@ log_always      µs that `appendfsync always` adds, and SETs a second, one and 1
 import contextlib
 import os
 import statistics
-import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import facts
-import load
-import report
-import servers
-from load import R
+from tests.harness import until
+
+from . import load, report
+from .kinds import Kind, Metered
+from .load import R
 
 OPERATIONS = {1: 40_000, 16: 400_000}  # of a run, by pipeline
 TURNS_OF_ROUND = 2
@@ -48,31 +47,29 @@ ROWS = [
 ]
 
 
-def start(kind: servers.Kind, fsync: str) -> servers.Server:
+def server_of(kind: Kind, fsync: str) -> Metered:
     """Its log is written anew only when asked."""
     options = [] if fsync == "off" else ["--appendonly", "yes", "--appendfsync", fsync,
                                          "--auto-aof-rewrite-percentage", "0"]
-    return kind.start(core=load.SERVER_CORE, options=options)
+    return kind.server(core=load.SERVER_CORE, options=options)
 
 
-def cpu_ns_with_children(server: servers.Server) -> int:
+def cpu_ns_with_children(server: Metered) -> int:
     """redis-server writes its log anew in a child, whose time counts once it has ended."""
     with open(f"/proc/{server.pid}/stat", encoding="ascii") as file:
         fields = file.read().rsplit(")", 1)[1].split()
     ticks = int(fields[13]) + int(fields[14])  # cutime, cstime
-    return int(server.cpu_ns()) + ticks * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
+    return server.cpu_ns() + ticks * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
 
 
-def wait_for_cycle(server: servers.Server) -> None:
-    text = "aof_rewrite_in_progress:1"
-    while "aof_rewrite_in_progress:1" in text or "aof_rewrite_scheduled:1" in text:
-        time.sleep(0.02)
-        text = facts.info(server, "persistence")
-    if "aof_last_bgrewrite_status:ok" not in text:
-        raise RuntimeError(f"{server.name} could not write its log anew:\n{text}")
+def wait_for_cycle(server: Metered) -> None:
+    until(f"{server.name} has rewritten its log",
+          lambda: not server.number("persistence", "aof_rewrite_in_progress", "aof_rewrite_scheduled"), pause=0.02)
+    if server.info("persistence")["aof_last_bgrewrite_status"] != "ok":
+        raise server.failure("could not rewrite its log")
 
 
-def measure(server: servers.Server, setup: Setup, keys: int, operations: int) -> Figures:
+def measure(server: Metered, setup: Setup, keys: int, operations: int) -> Figures:
     operations = load.whole_rounds(keys if setup.cycle else operations, setup.pipeline)
     before = cpu_ns_with_children(server)
     if setup.cycle:
@@ -83,13 +80,13 @@ def measure(server: servers.Server, setup: Setup, keys: int, operations: int) ->
     return Figures((cpu_ns_with_children(server) - before) / operations / 1000, load.per_second(output))
 
 
-def measure_all(setups: list[Setup], kinds: list[servers.Kind], turns: int, keys: int,
-                amount: Callable[[int], int]) -> dict[tuple[servers.Kind, Setup], list[Figures]]:
+def measure_all(setups: list[Setup], kinds: list[Kind], turns: int, keys: int,
+                amount: Callable[[int], int]) -> dict[tuple[Kind, Setup], list[Figures]]:
     with contextlib.ExitStack() as stack:
         running = {}
         for kind in kinds:
             for fsync in sorted({setup.fsync for setup in setups}):
-                running[kind, fsync] = server = stack.enter_context(start(kind, fsync))
+                running[kind, fsync] = server = stack.enter_context(server_of(kind, fsync))
                 server.load_strings(keys, len(VALUE))
         places = [(kind, setup) for kind in kinds for setup in setups]
         figures = load.side_by_side(places, turns, lambda place: measure(
@@ -97,17 +94,17 @@ def measure_all(setups: list[Setup], kinds: list[servers.Kind], turns: int, keys
     return dict(zip(places, figures))
 
 
-def run(wanted: Callable[[str], bool], ours: servers.Kind, redis: servers.Kind, rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], ours: Kind, peer: Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     rows = [row for row in ROWS if wanted(row.name)]
     if not rows:
         return
     setups = sorted({row.setup for row in rows} | {Setup("off", row.setup.pipeline) for row in rows})
-    figures = measure_all(setups, [ours, redis], rounds * TURNS_OF_ROUND, keys, amount)
+    figures = measure_all(setups, [ours, peer], rounds * TURNS_OF_ROUND, keys, amount)
     report.header("a SET that is kept on disk")
     for row in rows:
         added, rates = [], []
-        for kind in (ours, redis):
+        for kind in (ours, peer):
             kept, lost = figures[kind, row.setup], figures[kind, Setup("off", row.setup.pipeline)]
             added.append(statistics.median(a.cpu_us - b.cpu_us for a, b in zip(kept, lost)))
             rates.append(statistics.median(figure.per_second for figure in kept))

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""What the options of memory allocation change: `tools/bench/memory_options.py`.
+"""What the options of memory allocation change: `python3 -m tools.bench.memory_options`.
 
 For each setting a server takes 1M keys with values of 64 bytes, then loses nine of ten, and another one takes 100,000
 keys with values of 3000 bytes. The figures are the resident memory beyond an empty server's, in MB.
@@ -9,7 +8,9 @@ import os
 import sys
 import time
 
-import servers
+from tests.harness import ROOT
+
+from .kinds import Kind, cobnut, key
 
 MB = 1 << 20
 KEYS = 1_000_000
@@ -18,29 +19,30 @@ SETTLED_S = 5  # what is left of many keys has moved together by then
 SETTINGS = ((), ("--allocator", "standard"), ("--memory-page-size", "1mb"), ("--memory-min-block-size", "128"))
 
 
-def few_left(kind: servers.Kind, setting: "tuple[str, ...]") -> "tuple[int, int]":
+def few_left(kind: Kind, setting: "tuple[str, ...]") -> "tuple[int, int]":
     """Bytes for all keys, and for the tenth of them that stays."""
-    with kind.start(options=setting) as server:
+    with kind.server(options=setting) as server:
+        server.ask("PING")
         empty = server.rss_bytes()
         server.load_strings(KEYS, 64)
         full = server.rss_bytes()
-        gone = (servers.encode("DEL", servers.key(i)) for i in range(KEYS) if i % 10)
-        server.load(gone, KEYS // 10 * 9)
+        server.load(("DEL", key(i)) for i in range(KEYS) if i % 10)
         time.sleep(SETTLED_S)
         return full - empty, server.rss_bytes() - empty
 
 
-def long_values(kind: servers.Kind, setting: "tuple[str, ...]") -> int:
-    with kind.start(options=setting) as server:
+def long_values(kind: Kind, setting: "tuple[str, ...]") -> int:
+    with kind.server(options=setting) as server:
+        server.ask("PING")
         empty = server.rss_bytes()
         server.load_strings(LONG_KEYS, 3000)
-        return int(server.rss_bytes() - empty)
+        return server.rss_bytes() - empty
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", default=os.path.join(servers.ROOT, "build", "cobnut"))
-    kind = servers.our_kind(parser.parse_args().binary)
+    parser.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"))
+    kind = cobnut(parser.parse_args().binary)
     print("| setting | 1M keys | a tenth of them left | 100,000 long values |\n|---|---|---|---|")
     for setting in SETTINGS:
         figures = (*few_left(kind, setting), long_values(kind, setting))

@@ -14,9 +14,10 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import load
-import report
-import servers
+from tests.harness import HOST, free_port
+
+from . import load, report
+from .kinds import Kind, Metered
 
 CPU, SCRAPE = ROW_NAMES = ["http_cpu", "http_scrape"]
 GET = ["GET", f"key:{load.R}"]
@@ -28,7 +29,7 @@ NOT_CALLED = re.compile(rb"shutdown|quit|reset|monitor|p?sync|failover|replicaof
 
 
 def fetch(port: int, path: str) -> bytes:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=60)) as connection:
         connection.request("GET", path)
         answer = connection.getresponse()
         if answer.status != 200:
@@ -62,11 +63,11 @@ def console_open(port: int) -> Iterator[None]:
         thread.join()
 
 
-def cpu_rows(ours: servers.Kind, rounds: int, keys: int, operations: int) -> None:
+def cpu_rows(ours: Kind, rounds: int, keys: int, operations: int) -> None:
     """A run takes a second or more, so that it has some samples and requests in it."""
     with contextlib.ExitStack() as stack:
-        ports = [0, servers.free_port(), servers.free_port()]
-        setups = [stack.enter_context(ours.start(core=load.SERVER_CORE, options=["--http-port", str(port)]))
+        ports = [0, free_port(), free_port()]
+        setups = [stack.enter_context(ours.server(core=load.SERVER_CORE, options=["--http-port", str(port)]))
                   for port in ports]
         for server in setups:
             server.load_strings(keys, 64)
@@ -79,21 +80,19 @@ def cpu_rows(ours: servers.Kind, rounds: int, keys: int, operations: int) -> Non
                    report.verdict(figure / off, must, None))
 
 
-def call_every_command(server: servers.Server) -> None:
+def call_every_command(server: Metered) -> None:
     """With the least number of words, so that it runs, though most then reply an error."""
-    with server.connect() as connection:
-        connection.sendall(servers.encode("COMMAND") + servers.encode("QUIT"))
-        with connection.makefile("rb") as file:
-            rows = re.findall(rb"\*10\r\n\$\d+\r\n(\S+)\r\n:-?(\d+)\r\n", file.read())
-    for name, arity in rows:
+    commands = server.ask("COMMAND")
+    subcommands = [row for command in commands for row in command[-1]]
+    for name, arity, *_ in commands + subcommands:
         if not NOT_CALLED.fullmatch(name):
             words = name.split(b"|")
-            server.ask(*words, *["x"] * (int(arity) - len(words)))
+            server.ask(*words, *["x"] * (abs(arity) - len(words)))
 
 
-def scrape_row(ours: servers.Kind) -> None:
-    port = servers.free_port()
-    with ours.start(core=load.SERVER_CORE, options=["--http-port", str(port)]) as server:
+def scrape_row(ours: Kind) -> None:
+    port = free_port()
+    with ours.server(core=load.SERVER_CORE, options=["--http-port", str(port)]) as server:
         server.load_strings(1, 1)
         call_every_command(server)
         times = []
@@ -106,9 +105,9 @@ def scrape_row(ours: servers.Kind) -> None:
                "", "", "")
 
 
-def run(wanted: Callable[[str], bool], ours: servers.Kind, rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], ours: Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
-    if ours.redis or not any(map(wanted, ROW_NAMES)):
+    if not ours.is_cobnut or not any(map(wanted, ROW_NAMES)):
         return
     report.header("the HTTP port")
     if wanted(CPU):

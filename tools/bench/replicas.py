@@ -6,16 +6,14 @@ replica_sync    a full sync under 20,000 SETs a second: how long it takes, and h
 """
 import contextlib
 import os
-import statistics
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-import facts
-import load
-import report
-import servers
-import snapshot
+from tests.harness import HOST, until
+
+from . import load, report, snapshot
+from .kinds import Kind, Metered
 
 CPU, LAG, SYNC = ROW_NAMES = ["replica_cpu", "replica_lag", "replica_sync"]
 SET = ["SET", f"key:{load.R}", "x" * 64]
@@ -25,35 +23,39 @@ WAIT_SECONDS_MAX = 600
 # redis-server would wait five seconds for further replicas.
 MASTER_OPTIONS = ["--repl-diskless-sync-delay", "0"]
 
+Info = dict[str, str]
+
 
 class Pair(NamedTuple):
-    master: servers.Server
-    replica: servers.Server
+    master: Metered
+    replica: Metered
 
     def follow(self) -> None:
-        self.replica.ask("REPLICAOF", "127.0.0.1", self.master.port)
+        self.replica.order("REPLICAOF", HOST, self.master.port)
 
-    def wait_for(self, condition: Callable[[str], bool]) -> None:
+    def wait_for(self, condition: Callable[[Info], bool]) -> None:
         """The condition gets the replica's INFO."""
-        deadline = time.monotonic() + WAIT_SECONDS_MAX
-        while not condition(facts.info(self.replica, "replication")):
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"{self.replica.name}: the replica does not catch up")
-            time.sleep(0.02)
+        until(f"the replica of {self.master.name} has caught up", lambda: condition(self.replica_info()),
+              WAIT_SECONDS_MAX, 0.02)
+
+    def replica_info(self) -> Info:
+        """Also while the replica loads its data, when `Server.info` would wait."""
+        with self.replica.client() as client:
+            return dict(line.split(":", 1) for line in client.text("INFO replication").splitlines() if ":" in line)
 
     def catch_up(self) -> None:
-        offset = facts.number_in(facts.info(self.master, "replication"), "master_repl_offset")
-        self.wait_for(lambda info: is_up(info) and facts.number_in(info, "slave_repl_offset") >= offset)
+        offset = self.master.number("replication", "master_repl_offset")
+        self.wait_for(lambda info: is_up(info) and int(info["slave_repl_offset"]) >= offset)
 
 
-def is_up(info: str) -> bool:
-    return "master_link_status:up" in info
+def is_up(info: Info) -> bool:
+    return info.get("master_link_status") == "up"
 
 
 @contextlib.contextmanager
-def synced(kind: servers.Kind, keys: int, pinned: bool) -> Iterator[Pair]:
-    with kind.start(core=load.SERVER_CORE if pinned else None, options=MASTER_OPTIONS) as master, \
-            kind.start(core=load.LOAD_CORE if pinned else None) as replica:
+def synced(kind: Kind, keys: int, pinned: bool) -> Iterator[Pair]:
+    with kind.server(core=load.SERVER_CORE if pinned else None, options=MASTER_OPTIONS) as master, \
+            kind.server(core=load.LOAD_CORE if pinned else None) as replica:
         master.load_strings(keys, 64)
         pair = Pair(master, replica)
         pair.follow()
@@ -79,14 +81,14 @@ def lag_ms(pair: Pair, steady_writes: str, keys: int) -> list[float]:
     return [int(us) / 1000 for us in printed[0].split()]
 
 
-def full_sync(kind: servers.Kind, steady_writes: str, keys: int) -> list[float]:
+def full_sync(kind: Kind, steady_writes: str, keys: int) -> list[float]:
     """Its seconds, and by how many percent the master's memory grew."""
-    with kind.start(options=MASTER_OPTIONS) as master, kind.start() as replica:
+    with kind.server(options=MASTER_OPTIONS) as master, kind.server() as replica:
         master.load_strings(keys, 200)
         pair = Pair(master, replica)
         sizes = [master.rss_bytes()]
 
-        def has_ended(info: str) -> bool:
+        def has_ended(info: Info) -> bool:
             sizes.append(master.rss_bytes())
             return is_up(info)
 
@@ -96,32 +98,27 @@ def full_sync(kind: servers.Kind, steady_writes: str, keys: int) -> list[float]:
         pair.catch_up()
         took_s = time.monotonic() - began
         # What redis-server's child had to copy is not in the memory of its parent.
-        copied = facts.number_in(facts.info(master, "persistence"), "rdb_last_cow_size")
+        copied = master.number("persistence", "rdb_last_cow_size")
         return [took_s, 100 * (max(sizes) - sizes[0] + copied) / sizes[0]]
 
 
-def medians(setups: Sequence[load.Setup], turns: int,
-            measure: Callable[[load.Setup], list[float]]) -> list[list[float]]:
-    """For each set-up, the median of each of its figures."""
-    return [[statistics.median(column) for column in zip(*runs)] for runs in load.side_by_side(setups, turns, measure)]
-
-
-def run(wanted: Callable[[str], bool], steady_writes: str, ours: servers.Kind, redis: servers.Kind, rounds: int,
+def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kind, rounds: int,
         keys: int, sync_keys: int, amount: Callable[[int], int]) -> None:
     if any(map(wanted, ROW_NAMES)):
         report.header("a master with one replica")
     if wanted(CPU):
         operations = load.whole_rounds(amount(800_000 // load.SLICES), 16)
-        with synced(ours, keys, True) as one, synced(redis, keys, True) as other:
-            mine, its = medians([one, other], load.turns_of(rounds, 16), lambda pair: cpu_us(pair, operations, keys))
+        with synced(ours, keys, True) as one, synced(peer, keys, True) as other:
+            mine, its = load.medians_of_each([one, other], load.turns_of(rounds, 16),
+                                             lambda pair: cpu_us(pair, operations, keys))
         report.line(f"{CPU}: µs of the master for a SET", mine[0], its[0], 2.4, 1.8)
         report.cost(f"{CPU}: µs of the replica for a SET", mine[1], its[1], 0.7, 0.5)
     if wanted(LAG):
-        with synced(ours, keys, False) as one, synced(redis, keys, False) as other:
-            mine, its = medians([one, other], rounds, lambda pair: lag_ms(pair, steady_writes, keys))
+        with synced(ours, keys, False) as one, synced(peer, keys, False) as other:
+            mine, its = load.medians_of_each([one, other], rounds, lambda pair: lag_ms(pair, steady_writes, keys))
         report.line(f"{LAG}: ms, median", mine[0], its[0], None, None)
         report.cost(f"{LAG}: ms, 99th percentile", mine[1], its[1], 1.0, 0.5)
     if wanted(SYNC):
-        mine, its = (full_sync(kind, steady_writes, sync_keys) for kind in (ours, redis))
+        mine, its = (full_sync(kind, steady_writes, sync_keys) for kind in (ours, peer))
         report.cost(f"{SYNC}: seconds for {sync_keys} keys", mine[0], its[0], 1.0, 0.7)
         report.line(f"{SYNC}: % of memory added", mine[1], its[1], 10, 5)

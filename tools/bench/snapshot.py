@@ -8,10 +8,10 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import facts
-import load
-import report
-import servers
+from tests.harness import resp
+
+from . import load, report
+from .kinds import Kind, Metered
 
 NAME = "snapshot"
 WRITES_A_SECOND = 20_000
@@ -33,7 +33,7 @@ class Figures(NamedTuple):
     extra_mb: float
 
 
-def times_while(server: servers.Server, client: str, keys: int, wait: Callable[[], None],
+def times_while(server: Metered, client: str, keys: int, wait: Callable[[], None],
                 rate: int = WRITES_A_SECOND) -> Times:
     words = ["taskset", "-c", str(load.LOAD_CORE), client, str(server.port), str(rate), str(keys)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writing:
@@ -44,9 +44,9 @@ def times_while(server: servers.Server, client: str, keys: int, wait: Callable[[
     return Times(*map(int, output.split()))
 
 
-def measure(kind: servers.Kind, client: str, keys: int) -> Figures:
+def measure(kind: Kind, client: str, keys: int) -> Figures:
     # The child of redis-server and the threads of ours need a second core.
-    with kind.start() as server:
+    with kind.server() as server:
         server.load_strings(keys, 200)
         alone = times_while(server, client, keys, lambda: time.sleep(SECONDS_ALONE))
         before = most = server.rss_bytes()
@@ -54,16 +54,16 @@ def measure(kind: servers.Kind, client: str, keys: int) -> Figures:
 
         def save() -> None:
             nonlocal most
-            if not server.ask("BGSAVE").startswith(b"+"):
+            if resp.is_error(server.ask("BGSAVE")):
                 raise RuntimeError(f"{server.name} does not begin BGSAVE")
-            while "rdb_bgsave_in_progress:1" in facts.info(server, "persistence"):
+            while server.number("persistence", "rdb_bgsave_in_progress"):
                 most = max(most, server.rss_bytes())
                 time.sleep(0.02)
 
         saving = times_while(server, client, keys, save)
         took_s = time.monotonic() - began
         # What redis-server's child had to copy is not in the memory of its parent.
-        copied = facts.number_in(facts.info(server, "persistence"), "rdb_last_cow_size")
+        copied = server.number("persistence", "rdb_last_cow_size")
         return Figures(alone, saving, took_s, (most - before + copied) / MB)
 
 
@@ -71,10 +71,10 @@ def ms(us: int) -> str:
     return report.shown(us / 1000)
 
 
-def run(wanted: Callable[[str], bool], client: str, ours: servers.Kind, redis: servers.Kind, keys: int) -> None:
+def run(wanted: Callable[[str], bool], client: str, ours: Kind, peer: Kind, keys: int) -> None:
     if not wanted(NAME):
         return
-    mine, its = measure(ours, client, keys), measure(redis, client, keys)
+    mine, its = measure(ours, client, keys), measure(peer, client, keys)
     report.header(f"{WRITES_A_SECOND} writes a second during BGSAVE of {keys} keys")
     report.line(f"{NAME}: MB of memory added", mine.extra_mb, its.extra_mb, None, None)
     report.line(f"{NAME}: seconds", mine.took_s, its.took_s, None, None)

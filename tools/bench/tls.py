@@ -5,19 +5,15 @@ tls_connections           new connections that one loop can take in a second, ea
                           and with a ticket. It is computed from the server's processor time
 """
 import contextlib
-import os
 import ssl
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-import load
-import report
-import servers
+from tests.harness import Client, certificates, free_port
 
-sys.path.append(os.path.join(servers.ROOT, "tools", "differ"))
-import certificates  # noqa: E402
+from . import load, report
+from .kinds import Kind, Metered
 
 GET_ROWS = [("tls_get_p1", 1, 200_000), ("tls_get_p16", 16, 800_000)]  # name, pipeline, operations
 CONNECTIONS = "tls_connections"
@@ -26,15 +22,16 @@ GET_MUST = 0.8  # of Valkey's processor time
 
 
 class Secured(NamedTuple):
-    server: servers.Server
+    server: Metered
     port: int
     authority: certificates.Authority
 
 
 @contextlib.contextmanager
-def started(kind: servers.Kind, authority: certificates.Authority) -> Iterator[Secured]:
-    port = servers.free_port()
-    with kind.start(core=load.SERVER_CORE, options=["--tls-port", str(port), *authority.server_flags()]) as server:
+def started(kind: Kind, authority: certificates.Authority) -> Iterator[Secured]:
+    port = free_port()
+    with kind.server(core=load.SERVER_CORE, options=["--tls-port", str(port), *authority.server_flags()]) as server:
+        server.ask("PING")  # by then the TLS port listens too
         yield Secured(server, port, authority)
 
 
@@ -53,11 +50,11 @@ def connections_a_second(side: Secured, count: int, resumes: bool) -> float:
     context = side.authority.context(side.authority.client)
 
     def visit(session: ssl.SSLSession | None) -> ssl.SSLSession | None:
-        with context.wrap_socket(servers.connect(side.port), server_hostname="localhost", session=session) as client:
-            client.sendall(b"PING\r\n")
-            if client.recv(100) != b"+PONG\r\n" or client.session_reused != (session is not None):
+        with Client(side.port, tls=context, session=session, server_name="localhost") as client:
+            assert isinstance(client.socket, ssl.SSLSocket)
+            if client.call("PING") != b"PONG" or client.socket.session_reused != (session is not None):
                 raise RuntimeError(f"{side.server.name} does not answer, or takes no ticket")
-            return client.session if resumes else None
+            return client.socket.session if resumes else None
 
     session = visit(None)
     before = side.server.cpu_ns()
@@ -66,12 +63,12 @@ def connections_a_second(side: Secured, count: int, resumes: bool) -> float:
     return count * 1e9 / (side.server.cpu_ns() - before)
 
 
-def run(wanted: Callable[[str], bool], ours: servers.Kind, peer: servers.Kind, rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], ours: Kind, peer: Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     with tempfile.TemporaryDirectory(prefix="cobnut_bench_") as folder, contextlib.ExitStack() as stack:
         authority = certificates.Authority(folder, certificates.RSA)
         sides = [stack.enter_context(started(kind, authority)) for kind in (ours, peer)]
-        report.header("TLS", f"{peer.name} {sides[1].server.version()}")
+        report.header("TLS", peer.name)
         get_rows = [row for row in GET_ROWS if wanted(row[0])]
         for side in sides if get_rows else []:
             side.server.load_strings(keys, 64)

@@ -8,12 +8,13 @@ expiry           1M keys that all expire within 10 s: for how long some stay in 
 import random
 import statistics
 import time
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
-import servers
+from . import report
+from .kinds import Kind, Metered, key, shuffled
+from .load import SERVER_CORE
 
 VALUE_BYTES = 64
-SERVER_CORE = 0
 KEEP_ONE_OF = 10
 SETTLE_SECONDS = 30
 EXPIRY_SECONDS = 10
@@ -24,15 +25,15 @@ class Row(NamedTuple):
     label: str
     must: float
     aim: float
-    measure: Callable[[Any, int], tuple[float, ...]]  # of a kind of server and a number of keys, one figure a row
+    measure: Callable[[Kind, int], tuple[float, ...]]  # of a kind of server and a number of keys, one figure a row
     keys: int
 
 
-def set_commands(numbers: list[int]) -> Iterator[bytes]:
-    return (servers.encode("SET", servers.key(i), b"x" * VALUE_BYTES) for i in numbers)
+def set_commands(numbers: list[int]) -> Iterator[tuple[object, ...]]:
+    return (("SET", key(i), b"x" * VALUE_BYTES) for i in numbers)
 
 
-def lowest_rss(server: Any, seconds: int) -> float:
+def lowest_rss(server: Metered, seconds: int) -> float:
     """MB once a server has had time to give memory back."""
     lowest = server.rss_bytes()
     for _ in range(seconds):
@@ -41,59 +42,48 @@ def lowest_rss(server: Any, seconds: int) -> float:
     return lowest / 1e6
 
 
-def after_deletes(kind: Any, keys: int) -> tuple[float, ...]:
-    order = list(range(keys))
-    random.Random(1).shuffle(order)
+def after_deletes(kind: Kind, keys: int) -> tuple[float, ...]:
+    order = shuffled(keys)
     kept = order[:keys // KEEP_ONE_OF]
-    with kind.start(core=SERVER_CORE) as server:
-        server.load(set_commands(kept), len(kept))
+    with kind.server(core=SERVER_CORE) as server:
+        server.load(set_commands(kept))
         ideal = lowest_rss(server, 5)
     gone = order[keys // KEEP_ONE_OF:]
     random.Random(2).shuffle(order)
-    with kind.start(core=SERVER_CORE) as server:
-        server.load(set_commands(order), keys)
-        server.load((servers.encode("DEL", servers.key(i)) for i in gone), len(gone))
+    with kind.server(core=SERVER_CORE) as server:
+        server.load(set_commands(order))
+        server.load(("DEL", key(i)) for i in gone)
         return (lowest_rss(server, SETTLE_SECONDS) / ideal,)
 
 
-def after_flushall(kind: Any, keys: int) -> tuple[float, ...]:
-    with kind.start(core=SERVER_CORE) as server:
+def after_flushall(kind: Kind, keys: int) -> tuple[float, ...]:
+    with kind.server(core=SERVER_CORE) as server:
         server.load_strings(keys, VALUE_BYTES)
         server.ask("FLUSHALL")
         time.sleep(SETTLE_SECONDS)
         return (server.rss_bytes() / 1e6,)
 
 
-def ask_on(connection: Any, request: bytes) -> bytes:
-    connection.sendall(request)
-    reply: bytes = connection.recv(4096)
-    return reply
-
-
-def expiry(kind: Any, keys: int) -> tuple[float, ...]:
+def expiry(kind: Kind, keys: int) -> tuple[float, ...]:
     """Worst lag and p99.9 of a GET, ms. The lag is a lower bound: it takes for granted that keys go in their order."""
-    with kind.start(core=SERVER_CORE) as server, server.connect() as connection:
+    with kind.server(core=SERVER_CORE) as server, server.connect() as client:
         first_ms = int(time.time() * 1000) + max(5, keys // 20_000) * 1000  # when all are there
         deadlines = [first_ms + i * EXPIRY_SECONDS * 1000 // keys for i in range(keys)]
-        order = list(range(keys))
-        random.Random(1).shuffle(order)
-        server.load((servers.encode("SET", servers.key(i), b"x" * VALUE_BYTES, "PXAT", deadlines[i]) for i in order),
-                    keys)
+        server.load(("SET", key(i), b"x" * VALUE_BYTES, "PXAT", deadlines[i]) for i in shuffled(keys))
         if time.time() * 1000 > first_ms:
             raise RuntimeError(f"{server.name} took too long to load {keys} keys")
         time.sleep(max(0.0, first_ms / 1000 - time.time()))
-        get, size = servers.encode("GET", "nothing"), servers.encode("DBSIZE")
         worst_ms = 0.0
         probes = []
         left = keys
         while left > 0 and time.time() * 1000 < deadlines[-1] + 60_000:
             for _ in range(20):
                 begin = time.perf_counter()
-                ask_on(connection, get)
+                client.call("GET", "nothing")
                 probes.append((time.perf_counter() - begin) * 1000)
                 time.sleep(0.0005)
             asked_ms = time.time() * 1000
-            left = int(ask_on(connection, size)[1:])
+            left = client.call("DBSIZE")
             if left > 0:
                 worst_ms = max(worst_ms, asked_ms - deadlines[keys - left])
         return worst_ms, statistics.quantiles(probes, n=1000)[-1]
@@ -107,17 +97,13 @@ ROWS = [
 PROBE_LABEL, PROBE_MUST, PROBE_AIM = "expiry: p99.9 of a GET meanwhile, ms", 5, 2
 
 
-def verdict(figure: float, must: float, aim: float) -> str:
-    return "aim" if figure <= aim else "must" if figure <= must else "MISSED"
-
-
-def print_rows(ours: Any, redis: Any, third_kind: Callable[[], Any], wanted: Callable[[str], bool],
+def print_rows(ours: Kind, peer: Kind, third_kind: Callable[[], Kind | None], wanted: Callable[[str], bool],
                quick: bool) -> None:
     """`third_kind` tells of a third server, or None."""
     rows = [row for row in ROWS if wanted(row.name)]
     if not rows:
         return
-    kinds = [kind for kind in (ours, redis, third_kind()) if kind is not None]
+    kinds = [kind for kind in (ours, peer, third_kind()) if kind is not None]
     names = [kind.name for kind in kinds]
     print("\n| figure | " + " | ".join(names) + " | must | aim | verdict |\n" + "|---" * (len(names) + 4) + "|")
     for row in rows:
@@ -126,5 +112,5 @@ def print_rows(ours: Any, redis: Any, third_kind: Callable[[], Any], wanted: Cal
         limits = [(row.label, row.must, row.aim), (PROBE_LABEL, PROBE_MUST, PROBE_AIM)]
         for (label, must, aim), values in zip(limits, zip(*figures)):
             cells = [f"{value:.2f}" if value < 10 else f"{value:.0f}" for value in values]
-            print(f"| {label} | " + " | ".join(cells) + f" | {must} | {aim} | {verdict(values[0], must, aim)} |",
-                  flush=True)
+            verdict = report.verdict(values[0], must, aim)
+            print(f"| {label} | {' | '.join(cells)} | {must} | {aim} | {verdict} |", flush=True)
