@@ -112,7 +112,7 @@ fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in bu
 bench:          ## CPU per operation and memory per key, beside redis-server; options in BENCH="--rows get,set"
 	@tools/setup run bench
 	@$(MAKE) --no-print-directory build
-	@python3 tools/bench/bench.py $(BENCH)
+	@python3 -m tools.bench $(BENCH)
 
 compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
 	@tools/setup run test compat
@@ -171,7 +171,7 @@ simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters wi
 soak:           ## ten minutes of a full cache: errors, memory, the longest steps; SOAK="--seconds 60"
 	@tools/setup run bench
 	@$(MAKE) --no-print-directory program
-	@python3 tools/bench/soak.py $(SOAK)
+	@python3 -m tools.bench.soak $(SOAK)
 
 format:         ## clang-format over all C++ files, in place
 	@tools/setup lint
