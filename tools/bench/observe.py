@@ -82,9 +82,8 @@ def cpu_rows(ours: Kind, rounds: int, keys: int, operations: int) -> None:
 
 def call_every_command(server: Metered) -> None:
     """With the least number of words, so that it runs, though most then reply an error."""
-    commands = server.ask("COMMAND")
-    subcommands = [row for command in commands for row in command[-1]]
-    for name, arity, *_ in commands + subcommands:
+    rows = [row for command in server.ask("COMMAND") for row in (command, *command[-1])]  # with the subcommands
+    for name, arity, *_ in rows:
         if not NOT_CALLED.fullmatch(name):
             words = name.split(b"|")
             server.ask(*words, *["x"] * (abs(arity) - len(words)))
