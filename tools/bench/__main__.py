@@ -3,7 +3,7 @@ on disk, replicas, clusters and TLS. The peer is Debian's redis-server 7.0.15, f
 the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
-rows.
+rows. `--compare` measures the figures of the front page instead, beside several peers at once.
 
 The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
 a shared machine says more about the neighbours. The server is pinned to core 0 and the load
@@ -14,18 +14,22 @@ at. 1M keys with values of 64 bytes are there before, so that every GET hits. A 
 we do not have yet says so.
 """
 import argparse
+import functools
+import os
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
-from tests.harness import resp
+from tests.harness import ROOT, resp
 
-from . import (backups, cluster, exchanges, hits, load, log_disk, log_rows, memory, observe, replicas, report, snapshot,
-               tls, upkeep)
+from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rows, memory, observe, pages,
+               replicas, report, snapshot, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 
 KEYS = 1_000_000
+ROUNDS = 3
 VALUE_BYTES = 64
 VALUE = "x" * VALUE_BYTES
 MSET10 = ["MSET"] + [word for _ in range(10) for word in (f"key:{R}", VALUE)]
@@ -66,16 +70,23 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES)
 
 
+def keys_of(options: argparse.Namespace) -> int:
+    return KEYS // 10 if options.quick else KEYS
+
+
+def amount_of(options: argparse.Namespace, operations: int) -> int:
+    """What a run does of a row's operations."""
+    return options.requests or max(1, operations // (10 if options.quick else 1))
+
+
 class Bench:
     def __init__(self, options: argparse.Namespace, ours: Kind, peer: Kind) -> None:
         self.options, self.ours, self.peer = options, ours, peer
+        self.keys, self.amount = keys_of(options), functools.partial(amount_of, options)
 
     def wanted(self, name: str) -> bool:
         return not self.options.rows or any(
             name == word or name.startswith(word + "_") for word in self.options.rows.split(","))
-
-    def keys(self) -> int:
-        return KEYS // 10 if self.options.quick else KEYS
 
     def say(self, text: str) -> None:
         print(text, file=sys.stderr, flush=True)
@@ -92,21 +103,17 @@ class Bench:
     def run_load(self, server: Metered, command: Sequence[str], pipeline: int, operations: int, clients: int = CLIENTS,
                  core: int | None = LOAD_CORE, nice: int = 0) -> float:
         """µs of server CPU per operation of one run of redis-benchmark."""
-        words = load.benchmark(server, command, pipeline, operations, self.keys(), clients)
+        words = load.benchmark(server, command, pipeline, operations, self.keys, clients)
         return load.cpu_us(server, words, operations, core, nice)
-
-    def amount(self, operations: int) -> int:
-        """What a run does of a row's operations."""
-        return self.options.requests or max(1, operations // (10 if self.options.quick else 1))
 
     def operations(self, row_operations: int, pipeline: int, clients: int = CLIENTS) -> int:
         return load.whole_rounds(self.amount(row_operations), pipeline, clients)
 
     def fill(self, server: Metered, data: str) -> None:
         if data == "strings":
-            server.load_strings(self.keys(), VALUE_BYTES)
+            server.load_strings(self.keys, VALUE_BYTES)
         elif data == "counters":
-            server.load(("SET", key(i, "counter"), "1000000") for i in range(self.keys()))
+            server.load(("SET", key(i, "counter"), "1000000") for i in range(self.keys))
         else:
             server.load([("RPUSH", "list100", *(f"element:{i:012d}" for i in range(100)))])
 
@@ -165,7 +172,7 @@ class Bench:
     def run(self) -> None:
         print(f"ours is {self.ours.name}, beside {self.peer.name}, on {report.machine()}; "
               f"median of {self.options.rounds} rounds of {load.SLICES} runs (P=1: three times as many); "
-              f"{self.keys()} keys{' (quick)' if self.options.quick else ''}")
+              f"{self.keys} keys{' (quick)' if self.options.quick else ''}")
         print(f"ours: cobnut {' '.join(self.ours.flags())}\n")
         print(f"| figure | ours | {report.peer_name} | ratio | must | aim | verdict |\n" + "|---" * 7 + "|")
         for data in ("strings", "counters", "types"):
@@ -176,34 +183,56 @@ class Bench:
             self.self_rows(ONE_LOOP_ROWS,
                            [("16 shards", {"shards": 16}), ("1 shard", {"shards": 1})], 16, True, 0)
         exchanges.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds,
-                      self.keys(), self.amount, self.row)
-        memory.run(self.wanted, self.ours, self.peer, self.keys())
+                      self.keys, self.amount, self.row)
+        memory.run(self.wanted, self.ours, self.peer, self.keys)
         if self.ours.is_cobnut:
             hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)
         upkeep.print_rows(self.ours, self.peer, self.third_kind, self.wanted, self.options.quick)
-        log_rows.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys(), self.amount)
-        log_disk.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys(),
-                     self.options.restart_keys or self.keys())
+        log_rows.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
+        log_disk.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys,
+                     self.options.restart_keys or self.keys)
         snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.peer,
-                     self.options.restart_keys or self.keys())
-        replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys(),
-                     self.options.restart_keys or 5 * self.keys(), self.amount)
-        cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys(), self.amount)
+                     self.options.restart_keys or self.keys)
+        replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys,
+                     self.options.restart_keys or 5 * self.keys, self.amount)
+        cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
         backups.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.amount)
         if any(map(self.wanted, tls.ROW_NAMES)):
-            tls.run(self.wanted, self.ours, self.third_kind() or self.peer, self.options.rounds, self.keys(),
+            tls.run(self.wanted, self.ours, self.third_kind() or self.peer, self.options.rounds, self.keys,
                     self.amount)
-        observe.run(self.wanted, self.ours, self.options.rounds, self.keys(), self.amount)
+        observe.run(self.wanted, self.ours, self.options.rounds, self.keys, self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
 
-def main() -> int:
+def command_of(options: argparse.Namespace) -> str:
+    """The command that repeats a comparison, without the paths of this machine."""
+    words = ["--compare", *(f"/path/to/{os.path.basename(program)}" for program in options.compare)]
+    words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
+    words += [f"--requests {options.requests}"] if options.requests else []
+    words += ["--quick"] if options.quick else []
+    return f'make bench BENCH="{" ".join(words)}"'
+
+
+def compare(options: argparse.Namespace) -> None:
+    kinds = [cobnut(options.binary), *map(Kind, options.compare)]
+    result = comparison.measure(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options),
+                                command_of(options))
+    print(pages.details(result))
+    if options.write_docs:
+        print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
+
+
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m tools.bench", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--binary", default="build/cobnut", help="our server (default %(default)s)")
     parser.add_argument("--peer", default="",
                         help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
+    parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
+                        help="in place of the rows: GET, SET and bytes per key beside all these servers")
+    parser.add_argument("--write-docs", action="store_true",
+                        help="with --compare: draw the plot, and rewrite the tables of README.md and BENCHMARKS.md")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -212,20 +241,32 @@ def main() -> int:
                         help="the client of the rows snapshot and replica, beside that of backup (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--requests", type=int, default=0, help="operations per run, all rows")
     parser.add_argument("--restart-keys", type=int, default=0,
                         help="of the rows log_restart and snapshot (default 1M), and replica_sync (5M)")
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
+    if options.write_docs and not options.compare:
+        parser.error("--write-docs needs --compare")
+    if options.compare and (options.peer or options.rows):
+        parser.error("--compare takes neither --peer nor --rows")
+    return options
+
+
+def main() -> int:
+    options = parse_options()
     if options.list:
         print("\n".join(row_names()))
         return 0
     try:
-        peer = Kind(options.peer or "redis")
-        report.peer_name, report.judges_ratios = peer.name, not options.peer
-        Bench(options, cobnut(options.binary), peer).run()
+        if options.compare:
+            compare(options)
+        else:
+            peer = Kind(options.peer or "redis")
+            report.peer_name, report.judges_ratios = peer.name, not options.peer
+            Bench(options, cobnut(options.binary), peer).run()
     except (AssertionError, RuntimeError, OSError) as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1

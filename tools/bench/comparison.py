@@ -1,0 +1,102 @@
+"""Cobnut beside several peers in one run: the figures of the front page.
+
+Each server has one thread on one core, and redis-benchmark has the other core. The servers take turns in short runs.
+"""
+import contextlib
+import sys
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from . import load, memory, report
+from .figures import Comparison, Figure, Metric
+from .kinds import KEY_BYTES, Kind, Metered
+
+VALUE_BYTES = 64
+MB = 1 << 20
+LARGE_KEYS, LARGE_CLIENTS = 100, 10  # for values of 1 MB
+MEMORY_VALUE_BYTES = (8, 64, 200, 1000)
+
+
+class Workload(NamedTuple):
+    command: str
+    pipeline: int
+    operations: int  # of one run
+    large: bool = False
+
+    def case(self) -> str:
+        pipeline = "no pipeline" if self.pipeline == 1 else f"pipeline depth {self.pipeline}"
+        return f"{self.command}{' of 1 MB' if self.large else ''}, {pipeline}"
+
+
+class Speed(NamedTuple):
+    cpu_us: float  # of an operation
+    per_second: float
+    busy_percent: float  # of the server's core
+
+
+# Those with large values come last, because they replace some of the small values.
+WORKLOADS = [Workload("GET", 1, 24_000), Workload("SET", 1, 24_000),
+             Workload("GET", 16, 400_000), Workload("SET", 16, 400_000),
+             Workload("SET", 1, 200, large=True), Workload("GET", 1, 200, large=True)]
+
+
+def run_once(server: Metered, workload: Workload, keys: int, amount: Callable[[int], int]) -> Speed:
+    if workload.large:
+        operations = min(amount(workload.operations), workload.operations)
+        keys, clients, value_bytes = LARGE_KEYS, LARGE_CLIENTS, MB
+    else:
+        operations = load.whole_rounds(amount(workload.operations), workload.pipeline)
+        clients, value_bytes = load.CLIENTS, VALUE_BYTES
+    words = load.benchmark(server, ["-t", workload.command, "-d", str(value_bytes)], workload.pipeline, operations,
+                           keys, clients)
+    before = server.cpu_ns()
+    per_second = load.per_second(load.run(server, words))
+    cpu_us = (server.cpu_ns() - before) / operations / 1000
+    return Speed(cpu_us, per_second, cpu_us * per_second / 10_000)
+
+
+def speeds_of(running: Sequence[Metered], workload: Workload, rounds: int, keys: int,
+              amount: Callable[[int], int]) -> list[Speed]:
+    print(workload.case(), file=sys.stderr, flush=True)
+    for server in running if workload.large else ():
+        server.load_strings(LARGE_KEYS, MB)
+    turns = rounds * load.SLICES if workload.large else load.turns_of(rounds, workload.pipeline)
+    medians = load.medians_of_each(running, turns, lambda server: run_once(server, workload, keys, amount))
+    return [Speed(*figures) for figures in medians]
+
+
+def speed_metrics(running: Sequence[Metered], rounds: int, keys: int, amount: Callable[[int], int]) -> list[Metric]:
+    for server in running:
+        server.load_strings(keys, VALUE_BYTES)
+    cpu, throughput, busy = [], [], []
+    for workload in WORKLOADS:
+        speeds = speeds_of(running, workload, rounds, keys, amount)
+        case, small = workload.case(), not workload.large
+        cpu.append(Figure(case, [speed.cpu_us for speed in speeds], small, in_readme=small))
+        throughput.append(Figure(case, [speed.per_second for speed in speeds], small,
+                                 in_readme=small and workload.command == "GET"))
+        busy.append(Figure(case, [speed.busy_percent for speed in speeds], in_plot=False))
+    return [Metric("Server CPU", "µs of server CPU per operation", "lower", cpu),
+            Metric("Throughput", "operations per second", "higher", throughput),
+            Metric("Utilization", "% of the server's core in use", "", busy)]
+
+
+def memory_metric(kinds: Sequence[Kind], keys: int) -> Metric:
+    figures = []
+    for size in MEMORY_VALUE_BYTES:
+        case = f"{size}-byte value"
+        print(case, file=sys.stderr, flush=True)
+        figures.append(Figure(case, [memory.bytes_per_key(kind, keys, size) for kind in kinds],
+                              in_readme=size in (VALUE_BYTES, MEMORY_VALUE_BYTES[-1])))
+    return Metric("Memory", "bytes of resident memory per key", "lower", figures)
+
+
+def measure(kinds: Sequence[Kind], rounds: int, keys: int, amount: Callable[[int], int], command: str) -> Comparison:
+    with contextlib.ExitStack() as stack:
+        running = [stack.enter_context(kind.server(core=load.SERVER_CORE)) for kind in kinds]
+        metrics = speed_metrics(running, rounds, keys, amount)
+    metrics.append(memory_metric(kinds, keys))
+    conditions = (f"One server thread, {load.CLIENTS} clients, {keys:,} keys of {KEY_BYTES} bytes with "
+                  f"{VALUE_BYTES}-byte values unless stated, no persistence. Medians of interleaved runs on "
+                  f"{report.machine()}.")
+    return Comparison([kind.name for kind in kinds], metrics, conditions, command)
