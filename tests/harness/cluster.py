@@ -1,71 +1,21 @@
 """The nodes of a cluster on 127.0.0.1: starting and joining them, and what they tell of each other."""
-import binascii
 import contextlib
 import functools
 import itertools
-import os
-import random
-import re
-import signal
-import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-import peers
-import resp
+from .client import Client
+from .ports import HOST
+from .programs import is_cobnut, version
+from .resp import as_text
+from .scene import Scene
+from .server import Server
+from .slots import SLOTS, THIRDS, tag_of
+from .waiting import WAIT_SECONDS, until
 
-SLOTS = 16384
-THIRDS = [range(0, 5461), range(5461, 10923), range(10923, SLOTS)]  # as `redis-cli --cluster create` gives them out
-BUS_PORT_ABOVE = 10000
-PORTS = range(10000, 22000)  # so that the bus ports lie below the kernel's ephemeral ones, too
-WAIT_SECONDS = 90.0  # for anything that has to come
 NODE_TIMEOUT_MS = 10000  # no node fails only because the machine is busy
-SANITIZER_REPORT = re.compile(r"Sanitizer|runtime error:")
-
-
-def slot_of(key: str) -> int:
-    tag = re.search(r"{(.+?)}", key)
-    return binascii.crc_hqx((tag[1] if tag else key).encode(), 0) % SLOTS
-
-
-@functools.cache
-def tag_of(slot: int) -> str:
-    """Keys that begin with this tag lie in the slot."""
-    return "{%d}" % next(n for n in itertools.count() if binascii.crc_hqx(b"%d" % n, 0) % SLOTS == slot)
-
-
-def until(what: str, holds: Callable[[], object]) -> None:
-    end = time.monotonic() + WAIT_SECONDS
-    while not holds():
-        assert time.monotonic() < end, f"waited in vain until {what}"
-        time.sleep(0.05)  # between two looks
-
-
-def check_log(path: str) -> None:
-    with open(path, encoding="utf-8", errors="replace") as file:
-        text = file.read()
-    if found := SANITIZER_REPORT.search(text):
-        raise AssertionError(f"{path}: {text[max(0, found.start() - 200):][:10000]}")
-
-
-@contextlib.contextmanager
-def reserved_ports(count: int) -> Iterator[int]:
-    """The first of `count` ports in a row. They and their bus ports stay bound here, so no other test takes them while
-    a node is dead. Servers can listen there all the same, because they set SO_REUSEADDR."""
-    for first in random.SystemRandom().sample(PORTS, 100):
-        with contextlib.ExitStack() as holders:
-            try:
-                for port, above in itertools.product(range(first, first + count), (0, BUS_PORT_ABOVE)):
-                    holder = holders.enter_context(socket.socket())
-                    holder.bind(("127.0.0.1", port + above))
-                    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            except OSError:
-                continue  # in use
-            yield first
-            return
-    raise AssertionError("no ports are free")
 
 
 class Entry(NamedTuple):
@@ -80,23 +30,12 @@ class Entry(NamedTuple):
         return sum(int(pair[-1]) - int(pair[0]) + 1 for pair in ends)
 
 
-class Node(peers.Server):
+class Node(Server):
+    """A server that is asked about its cluster."""
+
     @functools.cached_property
     def id(self) -> str:
         return self.text("CLUSTER", "MYID")
-
-    @property
-    def address(self) -> str:
-        return f"127.0.0.1:{self.port}"
-
-    def text(self, *words: object) -> str:
-        reply = self.ask(*words)
-        assert isinstance(reply, bytes), f"{words} at {self.name}: {reply!r}"
-        return reply.decode()
-
-    def order(self, *words: object) -> None:
-        reply = self.ask(*words)
-        assert reply == b"OK", f"{words} at {self.name}: {reply!r}"
 
     def table(self) -> dict[str, Entry]:
         lines = [line.split() for line in self.text("CLUSTER", "NODES").splitlines()]
@@ -113,38 +52,42 @@ class Node(peers.Server):
         return ("cluster_state:ok" in self.text("CLUSTER", "INFO") and
                 self.info("replication").get("master_link_status", "up") == "up")
 
+    def glance(self, *words: object) -> str:
+        """The reply as text, for the report of a failure. It is empty if the node does not answer at once."""
+        with contextlib.suppress(OSError), Client(self.port, timeout=1) as client:
+            return as_text(client.call(*words)).strip()
+        return ""
+
     def await_replica(self, slot: int) -> None:
         """Returns when a replica has all that this master has answered so far. The slot is one of the master's."""
-        with contextlib.closing(self.connect()) as client:
+        with self.connect() as client:
             key = tag_of(slot) + "mark"
             until(f"the replica of {self.name} has all",
                   lambda: client.call_all([("SET", key, 1), ("DEL", key), ("WAIT", 1, 1000)]) == [b"OK", 1, 1])
 
 
-class Cluster:
+class Cluster(Scene):
     """Its nodes run the programs in turn."""
 
     node_type = Node
 
     def __init__(self, programs: Sequence[str], folder: str) -> None:
+        super().__init__(programs[0], folder)
         self.programs = programs
-        self.folder = folder
         self.nodes: list[Node] = []
         self.absent: set[Node] = set()  # killed, paused or removed on purpose
         self.flags = ["--cluster-enabled", "yes", "--cluster-node-timeout", str(NODE_TIMEOUT_MS), "--save", "",
                       "--repl-diskless-sync-delay", "0", "--shutdown-timeout", "0"]
-        self.endings = contextlib.ExitStack()
 
     def flags_of(self, name: str, program: str, port: int) -> list[str]:
-        return self.flags + (["--threads", "2"] if peers.is_cobnut(program) else [])
+        return self.flags + (["--threads", "2"] if is_cobnut(program) else [])
 
     def start_node(self, program: str = "", port: int = 0) -> Node:
         """It knows no other node yet."""
-        number = len(self.nodes)
-        program = program or self.programs[number % len(self.programs)]
-        name, port = chr(ord("a") + number), port or self.endings.enter_context(reserved_ports(1))
-        node = self.node_type(name, program, self.folder, self.flags_of(name, program, port), port)
-        self.endings.callback(node.kill)
+        program = program or self.programs[len(self.nodes) % len(self.programs)]
+        name, port = self.next_name(), port or self.free_port()
+        node = self.add(self.node_type(program, self.flags_of(name, program, port), name=name, parent=self.folder,
+                                       port=port))
         self.nodes.append(node)
         assert len(node.id) == 40
         return node
@@ -161,7 +104,7 @@ class Cluster:
         for epoch, node in enumerate(nodes, 1):
             node.order("CLUSTER", "SET-CONFIG-EPOCH", epoch)
         for node, other in itertools.combinations(nodes, 2):
-            node.order("CLUSTER", "MEET", "127.0.0.1", other.port)
+            node.order("CLUSTER", "MEET", HOST, other.port)
         for master, replica in zip((nodes[number] for number in followed), nodes[len(ranges):]):
             until(f"{replica.name} knows {master.name}", lambda: master.id in replica.table())
             replica.order("CLUSTER", "REPLICATE", master.id)
@@ -208,10 +151,9 @@ class Cluster:
     @contextlib.contextmanager
     def paused(self, node: Node) -> Iterator[None]:
         self.absent.add(node)
-        node.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+        node.pause()
         yield
-        node.process.send_signal(signal.SIGCONT)
+        node.resume()
         self.absent.discard(node)
 
     def fail_over(self, replica: Node) -> None:
@@ -219,23 +161,13 @@ class Cluster:
         until(f"{replica.name} has taken over", replica.is_master)
         self.settle()
 
-    def stop(self) -> None:
-        """Ends the nodes in good order, so that a sanitizer looks for leaks, and reads what it has reported."""
+    def finish(self) -> None:
+        """Stops the nodes gracefully, so that a sanitizer looks for leaks."""
         for node in self.present():
             node.stop()
-        for node in self.nodes:
-            check_log(f"{node.folder}.log")
+        super().finish()
 
     def describe(self) -> str:
-        """What each node knows and has logged last, for the report of a failure."""
-        parts = []
-        for node in self.nodes:
-            parts.append(f"--- {node.name}: {peers.version(node.program)}, {node.address}, "
-                         f"exit status {node.process.poll()}")
-            with contextlib.suppress(OSError), contextlib.closing(resp.Client(node.port, timeout=1)) as client:
-                table = client.call("CLUSTER", "NODES")
-                parts.append(table.decode().strip() if isinstance(table, bytes) else table)
-            with open(f"{node.folder}.log", encoding="utf-8", errors="replace") as file:
-                text = file.read()
-            parts += text.splitlines()[-150 if SANITIZER_REPORT.search(text) else -8:]
-        return "\n".join(parts)
+        tables = [f"--- CLUSTER NODES of {node.name} ({version(node.program)})\n{node.glance('CLUSTER', 'NODES')}"
+                  for node in self.nodes]
+        return "\n".join([super().describe(), *tables])

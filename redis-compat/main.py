@@ -1,0 +1,235 @@
+"""Valkey's own test suite and real clients against a server; ends with one table.
+
+usage: redis-compat/run [--binary build/cobnut] [--mode external|spawn|cluster] [--units "UNIT ..."] [--update] [--tls]
+
+The units are those of which the real server passes something (reference/valkey-8.1.1.txt), and the
+clients are the SCRIPTS of clients.py; --units names some of them. What counts is how many names of
+that list pass. The exit status is 1 when a test that RESULTS.md counts as passed is missing now;
+--update writes RESULTS.md again (the rows of what ran). --binary valkey tests the reference server
+itself.
+
+In spawn mode the suite starts the servers: the units of reference/spawn.txt need that, and
+RESULTS_SPAWN.md has their results. In cluster mode it starts clusters: reference/cluster.txt and
+RESULTS_CLUSTER.md.
+
+With --tls, in spawn or cluster mode, each unit runs without TLS and then with it. The exit status is 1
+when a test fails only with TLS.
+"""
+
+import argparse
+import fcntl
+import os
+import signal
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from typing import List
+
+import clients
+import cluster_suite
+import spawn_suite
+import suite
+import table
+import tls_suite
+from tests.harness import ROOT, libraries
+from tests.harness.programs import fetched
+
+FOLDER = os.path.join(ROOT, "build", "compat")
+
+
+class Progress:
+    """`NAME ... N passed`, counted up where somebody watches."""
+
+    def __init__(self, name):
+        self.name = name
+        self.write("")
+
+    def write(self, text):
+        if sys.stdout.isatty():
+            print(f"\r{self.name} ... {text:<60}", end="", flush=True)
+
+    def __call__(self, path):
+        if sys.stdout.isatty():
+            with open(path, "rb") as log:
+                self.write(f"{log.read().count(b'[ok]: ')} passed")
+
+    def done(self, outcome):
+        text = f"{sum(outcome.passed.values())} passed, {len(outcome.failed)} failed ({outcome.seconds:.0f} s)"
+        if outcome.outside:
+            text += f", {len(outcome.outside)} exceptions outside of tests"
+        if outcome.ended_early:
+            text += f"; ENDED EARLY: {outcome.ended_early}"
+        self.write("")
+        print(("\r" if sys.stdout.isatty() else "") + f"{self.name} ... {text}", flush=True)
+
+
+def run_unit(tests, mode, unit):
+    progress = Progress(unit)
+    outcome = getattr(tests, mode)(unit, progress)
+    progress.done(outcome)
+    with open(tests.log_path(unit, "failed"), "w", encoding="utf-8") as file:
+        for name, why in outcome.failed.items():
+            file.write(f"{name}\n{why}\n\n")
+        for text in outcome.outside:
+            file.write(f"outside of any test: {text}\n\n")
+    return outcome
+
+
+def run_client(name, binary, folder):
+    progress = Progress(name)
+    outcome = clients.outcome_of(name, binary, folder)
+    progress.done(outcome)
+    for test, why in outcome.failed.items():
+        print(f"  {test}: {why}")
+    return outcome
+
+
+def run_clients(names: List[str], binary: str, server: str) -> List[table.Row]:
+    """Their rows. What the reference server passes of our own scripts is found now."""
+    folder = libraries.FOLDER
+    if names:
+        libraries.install()
+    if "tls-hiredis" in names:
+        clients.compile_hiredis(folder)
+    rows = []
+    for name in names:
+        expected = run_client(name, server, folder)
+        rows.append(table.row_of(name, run_client(name, binary, folder).passed, expected.passed))
+    return rows
+
+
+def lost_since_results(rows, known):
+    """Tests that are missing now, but not by the results that are written down."""
+    lost = []
+    for row in rows:
+        if row.name in known:
+            before = list(known[row.name].missing)
+            for name in row.missing:
+                if name in before:
+                    before.remove(name)
+                else:
+                    lost.append(f"{row.name}: {name}")
+    return lost
+
+
+def update_results(rows, known, order, mode):
+    for row in rows:
+        row.reasons = known.get(row.name, row).reasons
+        known[row.name] = row
+    table.write_results([known[name] for name in order if name in known], mode)
+
+
+def arguments():
+    parser = argparse.ArgumentParser(
+        prog="redis-compat/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"))
+    parser.add_argument("--mode", choices=["external", "spawn", "cluster"], default="external")
+    parser.add_argument("--units", default="", help="units and clients, between blanks; all without it")
+    parser.add_argument("--update", action="store_true", help="write down the results")
+    parser.add_argument("--jobs", type=int, default=3,
+                        help="with --mode spawn or cluster: units at once; they mostly wait")
+    parser.add_argument("--mixed-with", default="", metavar="PROGRAM",
+                        help="with --mode cluster: every second node is this server, or `valkey` for 8.0.1")
+    parser.add_argument("--cluster-mode", action="store_true",
+                        help="with --mode external: the server is a cluster of one node with all slots")
+    parser.add_argument("--tls", action="store_true", help="compare each unit with TLS to the same without")
+    options = parser.parse_args()
+    if options.tls and (options.mode == "external" or options.update):
+        parser.error("--tls needs --mode spawn or cluster, and has no results to update")
+    if options.mixed_with and (options.mode != "cluster" or options.update):
+        parser.error("--mixed-with needs --mode cluster, and has no results to update")
+    if options.cluster_mode and (options.mode != "external" or options.update):
+        parser.error("--cluster-mode needs --mode external, and has no results to update")
+    return options
+
+
+def suite_of(options, binary, server, name):
+    """A copy of the suite in the folder `name`, which tests `binary`. `server` is the reference."""
+    places = (fetched("suite"), os.path.dirname(server), os.path.join(FOLDER, name))
+    if options.mode == "cluster":
+        other = server if options.mixed_with == "valkey" else options.mixed_with
+        return cluster_suite.ClusterSuite(*places, binary, other, options.jobs)
+    if options.mode == "spawn":
+        return spawn_suite.SpawnSuite(*places, binary, options.jobs)
+    return (cluster_suite.LoneNodeSuite if options.cluster_mode else suite.Suite)(*places, binary)
+
+
+def outcomes_of(tests, options, units):
+    def outcome(unit):
+        return run_unit(tests, options.mode, unit)
+
+    if options.mode == "external":
+        return list(map(outcome, units))
+    with ThreadPoolExecutor(options.jobs) as pool:
+        return list(pool.map(outcome, units))
+
+
+def passed_of(tests, options, units):
+    """What passes of each unit."""
+    return [outcome.passed for outcome in outcomes_of(tests, options, units)]
+
+
+def compare_with_tls(options, plain, secured, units):
+    """Runs the units in both copies of the suite. Returns the exit status."""
+    secured.certificates = tls_suite.certificates(fetched("suite"), os.path.join(FOLDER, "certificates"))
+    print("Without TLS:")
+    without = outcomes_of(plain, options, units)
+    print("With TLS:")
+    rows = list(map(tls_suite.row_of, without, outcomes_of(secured, options, units)))
+    print("\n" + table.closing_table(rows))
+    print(f"\nWhat each test said: {secured.folder}/logs/UNIT.failed")
+    return 1 if any(row.missing for row in rows) else 0
+
+
+def main():
+    options = arguments()
+    os.makedirs(FOLDER, exist_ok=True)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that what was started is ended too
+    lock = open(os.path.join(FOLDER, options.mode + ".lock"), "w", encoding="ascii")
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        print(f"redis-compat/run: another run in {options.mode} mode uses {FOLDER}", file=sys.stderr)
+        return 2
+    server = fetched("server")
+    binary = server if options.binary == "valkey" else options.binary
+    tests = suite_of(options, binary, server, options.mode)
+    reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
+    # The clients need one plain server that we start.
+    own = list(reference) + (list(clients.SCRIPTS) if options.mode == "external" and not options.cluster_mode else [])
+    if options.mode == "spawn":
+        spawned = table.read_reference(table.SPAWN_REFERENCE)
+        reference.update(spawned)
+        own = list(spawned)
+    order = list(reference) + [name for name in own if name not in reference]
+    if options.tls:
+        order = own = order + [unit for unit in tls_suite.UNITS[options.mode] if unit not in order]
+    wanted = options.units.split() or own
+    unknown = [name for name in wanted if name not in order]
+    if unknown:
+        print(f"redis-compat/run: not in the reference: {', '.join(unknown)}", file=sys.stderr)
+        return 2
+    if options.tls:
+        return compare_with_tls(options, tests, suite_of(options, binary, server, options.mode + "-tls"), wanted)
+    units = [unit for unit in order if unit in wanted and unit in reference]
+    if options.cluster_mode:  # only those tests count that the real server passes so, too
+        for unit, passed in zip(units, passed_of(suite_of(options, server, server, "reference"), options, units)):
+            reference[unit] &= passed
+    rows = [table.row_of(unit, passed, reference[unit])
+            for unit, passed in zip(units, passed_of(tests, options, units))]
+    rows += run_clients([name for name in clients.SCRIPTS if name in wanted], tests.program, server)
+
+    print("\n" + table.closing_table(rows))
+    print(f"\nWhat each test said: {tests.folder}/logs/UNIT.failed")
+    known = table.read_results(options.mode)
+    lost = lost_since_results(rows, known)
+    for text in lost:
+        print(f"lost since {os.path.basename(table.RESULTS[options.mode])}: {text}")
+    if options.update:
+        update_results(rows, known, order, options.mode)
+        return 0
+    return 1 if lost else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,27 @@
+"""The HTTP port as Prometheus, Kubernetes and a browser use it. Each scenario starts its own servers on 127.0.0.1.
+
+Without names it runs the short scenarios, as `make test` does. `make compat` runs the two long ones:
+
+    tests/run http prometheus browser --screenshots /tmp/console
+"""
+import functools
+import os
+
+from tests.harness import Runner
+from tests.harness.runner import named
+
+from . import console, exporter, port
+from .observed import Stage
+
+SHORT = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths])
+LONG = named([exporter.prometheus, console.browser])
+
+
+def main() -> int:
+    runner = Runner(__doc__, SHORT | LONG, jobs=3)
+    runner.add_argument("--screenshots", default="", metavar="FOLDER", help="keeps what the browser has shown")
+    options = runner.parse()
+    options.scenarios = options.scenarios or list(SHORT)
+    if options.screenshots:
+        os.makedirs(options.screenshots, exist_ok=True)
+    return runner.run(runner.plays(functools.partial(Stage, screenshots=options.screenshots)))

@@ -1,0 +1,36 @@
+"""TLS as clients, operators and other servers use it: `make tls`. Each scenario makes its own certificates.
+
+--peers names the other side of the scenarios `replicas` and `cluster`: `cobnut`, `redis` (Debian's redis-server 7.0),
+`valkey` (valkey-server 8.0.1), or the path of a server with TLS.
+
+    tests/run tls cluster --peers /path/to/valkey-server
+"""
+import functools
+import os
+
+from tests.harness import ROOT, Play, Runner, programs
+from tests.harness.runner import named
+
+from . import connections, identities, links, renewals
+from .secured import Place
+
+# Those that wait longest come first.
+SCENARIOS = named([
+    connections.half_handshakes, links.cluster, links.replicas, renewals.reload_under_load, links.wrong_master,
+    identities.expired_sessions, identities.server_names, identities.certificate_users,
+    links.closed_bus, connections.client_certificates, connections.rush, connections.cut_records,
+    connections.large_replies, connections.tickets, renewals.wrong_starts, renewals.config_set,
+    renewals.new_authority])
+WITH_PEERS = ("cluster", "replicas")
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS, jobs=4)
+    runner.add_argument("--peers", nargs="+", default=["cobnut", "redis", "valkey"], metavar="PROGRAM")
+    options = runner.parse()
+    os.environ["TSAN_OPTIONS"] = f"{os.environ.get('TSAN_OPTIONS', '')} suppressions='{ROOT}/tests/tls/tsan.txt'"
+    peers = [programs.program_of(name, options.binary) for name in options.peers]
+    return runner.run([Play(f"{name} with {programs.version(peer)}" if name in WITH_PEERS else name, scenario,
+                            functools.partial(Place, options.binary, peer))
+                       for name, scenario in runner.chosen().items()
+                       for peer in (peers if name in WITH_PEERS else [options.binary])])
