@@ -64,6 +64,9 @@ add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobn
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(differ PROPERTIES TIMEOUT 300 LABELS integration)
 
+# The plot and the tables that `make bench` writes into the manual.
+add_test(NAME bench_pages COMMAND python3 -m tools.bench.pages_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+
 # Generated text is checked in; this fails when it is stale (make docs).
 add_test(NAME docs_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/docs --check $<TARGET_FILE:cobnut>
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
