@@ -1,0 +1,277 @@
+"""Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
+on disk, replicas, clusters and TLS. The peer is Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or
+the program that `--peer` names.
+
+`make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
+rows. `--compare` measures the figures of the front page instead, beside several peers at once.
+
+The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
+a shared machine says more about the neighbours. The server is pinned to core 0 and the load
+(redis-benchmark) to core 1, except in the rows with two loops. Rounds are interleaved (ours,
+peer, peer, ours ...) and each cut into short runs, so that a noisy neighbour meets both sides
+alike; the median of each side is shown, and the ratio stands beside what we must reach and aim
+at. 1M keys with values of 64 bytes are there before, so that every GET hits. A row whose command
+we do not have yet says so.
+"""
+import argparse
+import functools
+import os
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from tests.harness import ROOT, resp
+
+from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rows, memory, observe, pages,
+               replicas, report, snapshot, tls, upkeep)
+from .kinds import Kind, Metered, cobnut, fetched_valkey, key
+from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
+
+KEYS = 1_000_000
+ROUNDS = 3
+VALUE_BYTES = 64
+VALUE = "x" * VALUE_BYTES
+MSET10 = ["MSET"] + [word for _ in range(10) for word in (f"key:{R}", VALUE)]
+
+# name, pipeline, command, data set, operations, must, aim (ratio to Redis 7.0.15)
+CPU_ROWS = [
+    ("get_p1", 1, ["GET", f"key:{R}"], "strings", 200_000, 0.88, 0.80),
+    ("set_p1", 1, ["SET", f"key:{R}", VALUE], "strings", 200_000, 0.88, 0.80),
+    ("get_p16", 16, ["GET", f"key:{R}"], "strings", 800_000, 0.50, 0.38),
+    ("set_p16", 16, ["SET", f"key:{R}", VALUE], "strings", 800_000, 0.50, 0.38),
+    ("get_p100", 100, ["GET", f"key:{R}"], "strings", 1_000_000, 0.33, 0.22),
+    ("set_p100", 100, ["SET", f"key:{R}", VALUE], "strings", 1_000_000, 0.33, 0.22),
+    ("mset10_p16", 16, MSET10, "strings", 160_000, 0.42, 0.30),
+    ("incr_p16", 16, ["INCR", f"counter:{R}"], "counters", 800_000, 0.55, 0.45),
+    ("lpush_p16", 16, ["LPUSH", "mylist", VALUE], "types", 800_000, 0.50, 0.40),
+    ("sadd_p16", 16, ["SADD", "myset", f"element:{R}"], "types", 800_000, 0.42, 0.35),
+    # The same over 1M small ones. The table that the limits belong to is headed "1M keys"; one list and
+    # one set are held to them as well.
+    ("many_lpush_p16", 16, ["LPUSH", f"mylist:{R}", VALUE], "types", 800_000, 0.50, 0.40),
+    ("many_sadd_p16", 16, ["SADD", f"myset:{R}", f"element:{R}"], "types", 800_000, 0.42, 0.35),
+    ("hset_p16", 16, ["HSET", f"myhash:{R}", "field1", VALUE, "field2", VALUE], "types", 800_000,
+     0.55, 0.45),
+    ("zadd_p16", 16, ["ZADD", "myzset", R, f"element:{R}"], "types", 400_000, 0.65, 0.45),
+    ("xadd_p16", 16, ["XADD", "mystream", "*", "field1", "8 bytes!"], "types", 800_000, None, None),
+    ("lrange100_p16", 16, ["LRANGE", "list100", "0", "99"], "types", 160_000, 0.60, 0.45),
+]
+# name, command: ours against ourselves
+GET, SET = ["GET", f"key:{R}"], ["SET", f"key:{R}", VALUE]
+TWO_LOOP_ROWS = [("two_loops_get", GET), ("two_loops_set", SET)]
+ONE_LOOP_ROWS = [("16_shards_get", GET), ("16_shards_set", SET)]
+SELF_MUST, SELF_AIM = 1.25, 1.10
+
+
+def row_names() -> list[str]:
+    return ([row[0] for row in CPU_ROWS] + [name for name, _ in TWO_LOOP_ROWS + ONE_LOOP_ROWS] + memory.ROW_NAMES +
+            [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
+            [row.name for row in log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] + replicas.ROW_NAMES +
+            cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES)
+
+
+def keys_of(options: argparse.Namespace) -> int:
+    return KEYS // 10 if options.quick else KEYS
+
+
+def amount_of(options: argparse.Namespace, operations: int) -> int:
+    """What a run does of a row's operations."""
+    return options.requests or max(1, operations // (10 if options.quick else 1))
+
+
+class Bench:
+    def __init__(self, options: argparse.Namespace, ours: Kind, peer: Kind) -> None:
+        self.options, self.ours, self.peer = options, ours, peer
+        self.keys, self.amount = keys_of(options), functools.partial(amount_of, options)
+
+    def wanted(self, name: str) -> bool:
+        return not self.options.rows or any(
+            name == word or name.startswith(word + "_") for word in self.options.rows.split(","))
+
+    def say(self, text: str) -> None:
+        print(text, file=sys.stderr, flush=True)
+
+    def row(self, figure: str, ours: str, other: str, ratio: float, must: float | None, aim: float | None,
+            beside_peer: bool = True) -> None:
+        """Prints one line of the table; ratio is what must and aim speak of."""
+        if beside_peer and not report.judges_ratios:
+            must = aim = None
+        cells = [figure, ours, other, f"{ratio:.2f}" if ratio < 10 else f"{ratio:.0f}",
+                 f"{must or ''}", f"{aim or ''}", report.verdict(ratio, must, aim)]
+        print("| " + " | ".join(cells) + " |", flush=True)
+
+    def run_load(self, server: Metered, command: Sequence[str], pipeline: int, operations: int, clients: int = CLIENTS,
+                 core: int | None = LOAD_CORE, nice: int = 0) -> float:
+        """µs of server CPU per operation of one run of redis-benchmark."""
+        words = load.benchmark(server, command, pipeline, operations, self.keys, clients)
+        return load.cpu_us(server, words, operations, core, nice)
+
+    def operations(self, row_operations: int, pipeline: int, clients: int = CLIENTS) -> int:
+        return load.whole_rounds(self.amount(row_operations), pipeline, clients)
+
+    def fill(self, server: Metered, data: str) -> None:
+        if data == "strings":
+            server.load_strings(self.keys, VALUE_BYTES)
+        elif data == "counters":
+            server.load(("SET", key(i, "counter"), "1000000") for i in range(self.keys))
+        else:
+            server.load([("RPUSH", "list100", *(f"element:{i:012d}" for i in range(100)))])
+
+    def supported(self, server: Metered, command: Sequence[str]) -> bool:
+        """Whether the server knows the command; tried with a key of its own."""
+        reply = server.ask(*[word.replace(R, "0") for word in command])
+        return not resp.is_error(reply, "ERR unknown")
+
+    def cpu_rows(self, data: str, rows: Sequence[Any]) -> None:
+        rows = [row for row in rows if self.wanted(row[0])]
+        if not rows:
+            return
+        with self.ours.server(core=SERVER_CORE) as ours, self.peer.server(core=SERVER_CORE) as peer:
+            known = []
+            for row in rows:
+                if self.supported(ours, row[2]):
+                    known.append(row)
+                else:
+                    print(f"| {row[0]} µs/op | not there yet | | | {row[5]} | {row[6]} | |")
+            if not known:
+                return
+            for server in (ours, peer):
+                self.say(f"loading {data} into {server.name}")
+                self.fill(server, data)
+            for name, pipeline, command, _, operations, must, aim in known:
+                operations = self.operations(operations // load.SLICES, pipeline)
+                mine, its = load.medians(
+                    [ours, peer], load.turns_of(self.options.rounds, pipeline),
+                    lambda server: self.run_load(server, command, pipeline, operations))
+                self.row(f"{name} µs/op", f"{mine:.2f}", f"{its:.2f}", mine / its, must, aim)
+
+    def self_rows(self, rows: Sequence[tuple[str, list[str]]], variants: Sequence[tuple[str, dict[str, Any]]],
+                  clients: int, pinned: bool, nice: int) -> None:
+        """Ours in two set-ups, side by side; the ratio is the first to the second."""
+        rows = [row for row in rows if self.wanted(row[0])]
+        if not rows:
+            return
+        core = SERVER_CORE if pinned else None
+        (label_a, start_a), (label_b, start_b) = variants
+        with self.ours.server(core=core, **start_a) as a, self.ours.server(core=core, **start_b) as b:
+            for server in (a, b):
+                self.fill(server, "strings")
+            for name, command in rows:
+                operations = self.operations(800_000, 16, clients)
+                one, two = load.medians(
+                    [a, b], self.options.rounds,
+                    lambda server: self.run_load(server, command, 16, operations, clients,
+                                                 LOAD_CORE if pinned else None, nice))
+                self.row(f"{name} µs/op", f"{one:.2f} ({label_a})", f"ours {two:.2f} ({label_b})",
+                         one / two, SELF_MUST, SELF_AIM, beside_peer=False)
+
+    def third_kind(self) -> Kind | None:
+        """Some rows show valkey-server beside redis-server, unless a peer was chosen."""
+        return None if self.options.peer else fetched_valkey()
+
+    def run(self) -> None:
+        print(f"ours is {self.ours.name}, beside {self.peer.name}, on {report.machine()}; "
+              f"median of {self.options.rounds} rounds of {load.SLICES} runs (P=1: three times as many); "
+              f"{self.keys} keys{' (quick)' if self.options.quick else ''}")
+        print(f"ours: cobnut {' '.join(self.ours.flags())}\n")
+        print(f"| figure | ours | {report.peer_name} | ratio | must | aim | verdict |\n" + "|---" * 7 + "|")
+        for data in ("strings", "counters", "types"):
+            self.cpu_rows(data, [row for row in CPU_ROWS if row[3] == data])
+        if self.ours.is_cobnut:
+            self.self_rows(TWO_LOOP_ROWS, [("2 loops", {"threads": 2}), ("1 loop", {"threads": 1})],
+                           CLIENTS, False, 5)
+            self.self_rows(ONE_LOOP_ROWS,
+                           [("16 shards", {"shards": 16}), ("1 shard", {"shards": 1})], 16, True, 0)
+        exchanges.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds,
+                      self.keys, self.amount, self.row)
+        memory.run(self.wanted, self.ours, self.peer, self.keys)
+        if self.ours.is_cobnut:
+            hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)
+        upkeep.print_rows(self.ours, self.peer, self.third_kind, self.wanted, self.options.quick)
+        log_rows.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
+        log_disk.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys,
+                     self.options.restart_keys or self.keys)
+        snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.peer,
+                     self.options.restart_keys or self.keys)
+        replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys,
+                     self.options.restart_keys or 5 * self.keys, self.amount)
+        cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
+        backups.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.amount)
+        if any(map(self.wanted, tls.ROW_NAMES)):
+            tls.run(self.wanted, self.ours, self.third_kind() or self.peer, self.options.rounds, self.keys,
+                    self.amount)
+        observe.run(self.wanted, self.ours, self.options.rounds, self.keys, self.amount)
+        if load.shown_commands:
+            print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
+
+
+def command_of(options: argparse.Namespace) -> str:
+    """The command that repeats a comparison, without the paths of this machine."""
+    words = ["--compare", *(f"/path/to/{os.path.basename(program)}" for program in options.compare)]
+    words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
+    words += [f"--requests {options.requests}"] if options.requests else []
+    words += ["--quick"] if options.quick else []
+    return f'make bench BENCH="{" ".join(words)}"'
+
+
+def compare(options: argparse.Namespace) -> None:
+    kinds = [cobnut(options.binary), *map(Kind, options.compare)]
+    result = comparison.measure(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options),
+                                command_of(options))
+    print(pages.details(result))
+    if options.write_docs:
+        print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m tools.bench", description=__doc__,
+                                     formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--binary", default="build/cobnut", help="our server (default %(default)s)")
+    parser.add_argument("--peer", default="",
+                        help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
+    parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
+                        help="in place of the rows: GET, SET and bytes per key beside all these servers")
+    parser.add_argument("--write-docs", action="store_true",
+                        help="with --compare: draw the plot, and rewrite the tables of README.md and BENCHMARKS.md")
+    parser.add_argument("--client", default="build/read_through",
+                        help="the client of the hits rows (default %(default)s)")
+    parser.add_argument("--exchanges", default="build/exchanges",
+                        help="the client of transactions and messages (default %(default)s)")
+    parser.add_argument("--steady-writes", default="build/steady_writes",
+                        help="the client of the rows snapshot and replica, beside that of backup (default %(default)s)")
+    parser.add_argument("--rows", default="",
+                        help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--requests", type=int, default=0, help="operations per run, all rows")
+    parser.add_argument("--restart-keys", type=int, default=0,
+                        help="of the rows log_restart and snapshot (default 1M), and replica_sync (5M)")
+    parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
+    parser.add_argument("--list", action="store_true", help="the names of the rows")
+    options = parser.parse_args()
+    if options.write_docs and not options.compare:
+        parser.error("--write-docs needs --compare")
+    if options.compare and (options.peer or options.rows):
+        parser.error("--compare takes neither --peer nor --rows")
+    return options
+
+
+def main() -> int:
+    options = parse_options()
+    if options.list:
+        print("\n".join(row_names()))
+        return 0
+    try:
+        if options.compare:
+            compare(options)
+        else:
+            peer = Kind(options.peer or "redis")
+            report.peer_name, report.judges_ratios = peer.name, not options.peer
+            Bench(options, cobnut(options.binary), peer).run()
+    except (AssertionError, RuntimeError, OSError) as error:
+        print(f"bench: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
