@@ -20,6 +20,11 @@ def ours(*patterns):
                    if os.path.exists(os.path.join(ROOT, path))})
 
 
+def jobs() -> int:
+    """How many compilers may run at once."""
+    return int(subprocess.run([os.path.join(ROOT, "tools/jobs")], stdout=subprocess.PIPE, check=True).stdout)
+
+
 def read(path):
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
         return file.read()
