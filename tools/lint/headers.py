@@ -55,7 +55,7 @@ def compiles(header: str, precompiled: dict[frozenset[str], str]) -> bool:
 def main() -> int:
     headers = files.ours("src/*.h", "tests/*.h", "tools/*.h")
     with (tempfile.TemporaryDirectory() as folder,
-          concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool):
+          concurrent.futures.ThreadPoolExecutor(files.jobs()) as pool):
         precompiled = {names: os.path.join(folder, f"{number}.h") for number, names in enumerate(SHARED)}
         list(pool.map(precompile, precompiled.keys(), precompiled.values()))
         return 0 if all(list(pool.map(lambda header: compiles(header, precompiled), headers))) else 1

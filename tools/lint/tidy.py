@@ -110,7 +110,7 @@ def main() -> int:
     work = [group for paths in alike.values() for group in groups.groups_of(paths, GROUP_FILES_MAX)]
     work.sort(key=len, reverse=True)
     failed = False
-    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
+    with concurrent.futures.ThreadPoolExecutor(files.jobs()) as pool:
         for complaints in pool.map(lambda group: check(group, flags[group[0]]), work):
             for complaint in complaints:
                 failed = True
