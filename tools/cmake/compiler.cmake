@@ -13,10 +13,7 @@ set(QUICK_BUILD "$ENV{COBNUT_QUICK_BUILD}")  # .ci/run asks for it: it builds ev
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Without the first setting ccache takes no file that uses precompiled headers. With the others, all clones of the
-  # project share its results.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/compile_with_ccache ${CMAKE_SOURCE_DIR})
   add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=..)
 endif()
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
