@@ -3,7 +3,13 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
-JOBS ?= 2
+# How many compilers and linters run at once. The default follows the cores and the memory.
+ifndef JOBS
+JOBS := $(shell tools/jobs)
+endif
+export JOBS
+# UNITY=no compiles file by file, which is faster after small changes. A build directory keeps the last value.
+UNITY ?=
 FUZZ_SECONDS ?= 60
 # What `make asan|ubsan|tsan` build and run: everything, or e.g. TARGETS=unit_tests TESTS='-LE integration'.
 # TESTS are ctest's options, for `make test` and `make asan-integration` as well: TESTS='-R limits'.
@@ -37,7 +43,8 @@ DESTDIR ?=
 PROGRAM ?= build/cobnut
 PACKAGE_DIR ?= build
 
-CMAKE = cmake -S . -G Ninja
+CMAKE = cmake -S . -G Ninja $(if $(UNITY),-DUNITY=$(UNITY))
+CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
@@ -48,13 +55,12 @@ help:           ## this list
 
 run:            ## install what is missing, build, start on port 6379 with conf/cobnut.toml
 	@tools/setup run try
-	@test -f build/build.ninja || $(CMAKE) -B build
-	@$(call BUILD,build,cobnut)
+	@$(MAKE) --no-print-directory program
 	exec ./build/cobnut conf/cobnut.toml
 
-build:          ## the release build, in build/
-	@tools/setup run
-	@test -f build/build.ninja || $(CMAKE) -B build
+build:          ## the release build with the test programs, in build/; UNITY=no compiles file by file
+	@tools/setup run build
+	@$(call CONFIGURE,build)
 	@$(call BUILD,build,all)
 
 test:           ## build and run every test; the last line is "N passed, N failed"
@@ -64,14 +70,14 @@ test:           ## build and run every test; the last line is "N passed, N faile
 
 check:          ## what must hold before a merge: a build without warnings, every test, lint
 	@tools/setup run test lint package
-	@$(CMAKE) -B build-check -DWERROR=ON
+	@$(CMAKE) -B build-check -DWERROR=ON -DUNITY=$(or $(UNITY),no)
 	@$(call BUILD,build-check,all)
 	@tools/run_tests build-check
 	@tools/lint/run build-check
 
 lint:           ## format, clang-tidy with thread safety, layers, style, links, types of Python, headers alone
 	@tools/setup run test lint
-	@test -f build/build.ninja || $(CMAKE) -B build
+	@$(call CONFIGURE,build)
 	@tools/lint/run build
 
 asan-build: SANITIZE = address,undefined
@@ -93,7 +99,7 @@ asan-integration: ## the tests over sockets against a server under the address a
 tsan-integration: ## the tests over sockets against a server under the thread sanitizer
 asan-integration tsan-integration: %-integration:
 	@tools/setup run test
-	@test -f build/build.ninja || $(CMAKE) -B build
+	@$(call CONFIGURE,build)
 	@$(call BUILD,build,integration_test)
 	@$(MAKE) --no-print-directory $*-build TARGETS=cobnut
 	@tools/run_tests build --server build-$*/cobnut -L integration -E docs_fresh $(TESTS)
@@ -105,7 +111,7 @@ big:            ## values of 1M elements, strings of 512 MB: how long each step 
 
 fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in build-fuzz/
 	@tools/setup run test fuzz
-	@$(CMAKE) -B build-fuzz -DCMAKE_CXX_COMPILER=clang++-14 -DCOBNUT_LIBFUZZER=ON \
+	@$(CMAKE) -B build-fuzz -DCMAKE_CXX_COMPILER=clang++-14 -DCOBNUT_LIBFUZZER=ON -DUNITY=no \
 	  -DSANITIZE=address,undefined -DCMAKE_CXX_FLAGS=-fsanitize=fuzzer-no-link
 	@tools/fuzz build-fuzz $(FUZZ_SECONDS) $(JOBS)
 
@@ -162,8 +168,8 @@ chart:          ## the Helm chart: its schemas, and its pods as processes that a
 	@tests/chart/run $(CHART)
 
 simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters with data, one of 1,000 nodes, a million walks of backups
-	@tools/setup run
-	@test -f build/build.ninja || $(CMAKE) -B build
+	@tools/setup run build
+	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cluster_test world_test)
 	build/cluster_test --no-skip --test-case='long*'
 	build/world_test --no-skip
@@ -182,10 +188,18 @@ docs: build     ## write the generated text again: conf/, the table of docs/COMM
 	@tools/docs build/cobnut
 	@tools/kubernetes_yaml
 
-program:
+# Once build/ has compiled the libraries for the tests, it links build/cobnut too, so nothing is compiled twice.
+# Until then build/cobnut is a copy. The ninja of build/ has no record of that file, so its first build replaces it.
+program:        ## only the server, as build/cobnut
 	@tools/setup run
-	@test -f build/build.ninja || $(CMAKE) -B build
+ifneq ($(wildcard build/libserver.a),)
+	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut)
+else
+	@$(call CONFIGURE,build-program,-DBUILD_TESTING=OFF)
+	@$(call BUILD,build-program,cobnut)
+	@install -C -D build-program/cobnut build/cobnut
+endif
 
 install: check-paths ## build, then install below PREFIX (/usr/local); PREFIX=~/.local needs no root
 	@$(MAKE) --no-print-directory program
@@ -238,4 +252,4 @@ package-files:
 	@ls "$(PACKAGE_DIR)"/cobnut_*.deb
 
 clean:          ## remove the build folders
-	rm -rf build build-check build-asan build-ubsan build-tsan build-fuzz .cache
+	rm -rf build build-program build-check build-asan build-ubsan build-tsan build-fuzz .cache

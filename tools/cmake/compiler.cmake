@@ -1,3 +1,9 @@
+# The flags of the compiler and the linker, for each kind of build.
+
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
@@ -6,16 +12,13 @@ endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O3 -g1 -DNDEBUG")
 # For sanitizer runs, with DEBUG_ASSERT: they compile in less than half the time that -O2 -g takes.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
-set(SANITIZE "" CACHE STRING "address | undefined | address,undefined | thread | empty")
-option(COBNUT_LIBFUZZER "build the fuzz targets with clang's libFuzzer instead of the smoke driver" OFF)
-set(QUICK_BUILD "$ENV{COBNUT_QUICK_BUILD}")  # .ci/run asks for it: it builds everything from nothing
-
 
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/compile_with_ccache ${CMAKE_SOURCE_DIR})
-  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=..)
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=.. $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endif()
+
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
                     -fno-exceptions -fno-rtti)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -23,25 +26,35 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
 else()
   set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
   add_compile_options(${FALSE_ALARMS})
+  add_compile_options(--param=ggc-min-heapsize=524288)  # in kB: g++ then seldom stops to collect its garbage
 endif()
 if(WERROR)
   add_compile_options(-Werror)
 endif()
+
 if(SANITIZE)
   # vptr needs RTTI, which only the tests are compiled with
   add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${SANITIZE})
-  if(QUICK_BUILD AND SANITIZE STREQUAL "address,undefined")
+  if(NOT "$ENV{COBNUT_QUICK_BUILD}" STREQUAL "" AND SANITIZE STREQUAL "address,undefined")
     # These check each use of a pointer, which takes a large part of the build. `address` finds most of their faults too.
     add_compile_options(-fno-sanitize=null,object-size,alignment,pointer-overflow)
   endif()
 endif()
-# The program is linked with link-time optimisation (14 % fewer instructions per pipelined GET); the tests, which are
-# many, are not: objects of the program carry both forms.
+
+# The program is linked with link-time optimisation (LTO), which saves 14 % of the instructions of a pipelined GET.
+# It needs only slim objects, which hold no machine code. The many test programs are linked without LTO, so they need
+# fat objects, which hold both forms.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SANITIZE)
   set(LTO ON)
   set(CMAKE_AR gcc-ar)
   set(CMAKE_RANLIB gcc-ranlib)
-  add_compile_options(-flto -ffat-lto-objects)
-  set(NO_LTO -fno-lto)
+  add_compile_options(-flto $<$<BOOL:${BUILD_TESTING}>:-ffat-lto-objects>)
 endif()
+
+function(cobnut_link_with_lto program)
+  if(LTO)
+    target_link_options(${program} PRIVATE ${FALSE_ALARMS})
+    set_target_properties(${program} PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/link_with_jobs)
+  endif()
+endfunction()

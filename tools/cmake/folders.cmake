@@ -1,120 +1,41 @@
-# The standard headers are parsed once for the sources and once for the tests, which saves a third of a build. Every header
-# still includes what it uses: `make lint` reads it without them.
-set(STANDARD_HEADERS <algorithm> <array> <atomic> <bit> <cstdint> <cstring> <functional> <map> <memory> <mutex>
-    <optional> <span> <string> <string_view> <thread> <utility> <variant> <vector>)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(-fpch-preprocess)  # for ccache
-endif()
+# How a folder of src/ becomes a library.
 
-add_custom_target(unit_tests)    # every test program and fuzz smoke that needs no server
-add_custom_target(shared_tests)  # those of the folders whose state several threads share
+# Precompiled headers are parsed once for many files. Every header still includes what it uses: `make lint` compiles it
+# without them.
+set(STANDARD_HEADERS <algorithm> <array> <atomic> <bit> <chrono> <cstdint> <cstring> <deque> <functional> <map> <memory>
+    <mutex> <optional> <set> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>)
 
-# cobnut_folder(NAME dir DEPS libs...): library NAME from src/dir and its folders, test program NAME_test, fuzz targets.
-function(cobnut_folder name dir)
-  cmake_parse_arguments(A "" "" "DEPS" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${dir}/*.cc)
+# cobnut_precompile(NAME headers...): the target _NAME_headers, which has nothing else to build, so nobody waits for more.
+# The underscore is for CMake 3.25, which wants the owner of precompiled headers to come before its users by name.
+function(cobnut_precompile name)
+  file(CONFIGURE OUTPUT empty.cc CONTENT "")
+  add_library(_${name}_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
+  target_link_libraries(_${name}_headers PRIVATE Threads::Threads)  # its flags must be those of its users
+  target_precompile_headers(_${name}_headers PRIVATE ${ARGN})
+endfunction()
+
+cobnut_precompile(standard ${STANDARD_HEADERS})
+cobnut_precompile(server ${STANDARD_HEADERS} <process/server.h>)
+
+# cobnut_folder(DIRECTORY [HEADERS server] DEPS libraries...): a library of src/DIRECTORY and the directories in it.
+# That of types/hash is called types_hash. HEADERS names its precompiled headers, if not the standard ones.
+# Appends the library to FOLDERS. Its properties TEST_SOURCES and FUZZ_SOURCES have the files for tests.cmake.
+function(cobnut_folder directory)
+  cmake_parse_arguments(FOLDER "" HEADERS DEPS ${ARGN})
+  if(NOT FOLDER_HEADERS)
+    set(FOLDER_HEADERS standard)
+  endif()
+  string(REPLACE / _ name ${directory})
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/${directory}/*.cc)
   set(tests ${sources})
   set(fuzzes ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")
   list(FILTER fuzzes INCLUDE REGEX "_fuzz\\.cc$")
-  list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/main)\\.cc$")
-  if(sources)
-    add_library(${name} STATIC ${sources})
-    target_link_libraries(${name} PUBLIC ${A_DEPS} Threads::Threads)
-    cobnut_precompiled(${name})
-    cobnut_grouped(${name})
-  else()
-    add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE ${A_DEPS} Threads::Threads)
-  endif()
-  cobnut_tests(${name} "${tests}" "${fuzzes}")
-endfunction()
+  list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/main|/testing)\\.cc$")
 
-# Compiles the files of a target in groups, so that their headers and templates are compiled once for each group. That
-# shortens a build from nothing, and lengthens one after a small change. So only a quick build does it.
-function(cobnut_grouped name)
-  set_property(GLOBAL APPEND PROPERTY GROUPED_TARGETS ${name})
-endfunction()
-
-function(cobnut_make_groups)
-  get_property(targets GLOBAL PROPERTY GROUPED_TARGETS)
-  foreach(name ${targets})
-    get_target_property(sources ${name} SOURCES)
-    list(APPEND all_sources ${sources})
-    list(JOIN sources "," joined)
-    list(APPEND arguments ${joined})
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> -Wno-shadow)
-  endforeach()
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/lint/groups.py 12 ${arguments} OUTPUT_VARIABLE groups
-                  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  foreach(source group IN ZIP_LISTS all_sources groups)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP group_${group})
-  endforeach()
-endfunction()
-if(QUICK_BUILD)
-  cmake_language(DEFER CALL cobnut_make_groups)  # when all targets are known
-endif()
-
-# CMake 3.25 wants the owner of precompiled headers to come first by name, so it is `base` and `base_test`.
-function(cobnut_precompiled name)
-  if(name STREQUAL "base")
-    target_precompile_headers(base PRIVATE ${STANDARD_HEADERS})
-  elseif(name STREQUAL "base_test")
-    target_precompile_headers(base_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS})
-  # Nearly every file of these includes the headers of ours that are named here.
-  elseif(name STREQUAL "executor")
-    target_precompile_headers(executor PRIVATE ${STANDARD_HEADERS} <process/server.h>)
-  elseif(name MATCHES "^(persist|replication|net|http|server)$")
-    target_precompile_headers(${name} REUSE_FROM executor)
-  elseif(name STREQUAL "commands")
-    target_precompile_headers(commands PRIVATE ${STANDARD_HEADERS} <process/server.h> <command/arguments.h>)
-  elseif(name STREQUAL "commands_test")
-    target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} <commands/testing.h>)
-  elseif(name MATCHES "_test$")
-    target_precompile_headers(${name} REUSE_FROM base_test)
-  else()
-    target_precompile_headers(${name} REUSE_FROM base)
-  endif()
-endfunction()
-
-function(cobnut_tests name tests fuzzes)
-  if(tests)
-    add_executable(${name}_test ${tests})
-    target_compile_options(${name}_test PRIVATE -fexceptions -frtti)
-    target_link_libraries(${name}_test PRIVATE ${name} doctest_main)
-    cobnut_precompiled(${name}_test)
-    cobnut_grouped(${name}_test)
-    target_link_options(${name}_test PRIVATE ${NO_LTO})
-    target_compile_options(${name}_test PRIVATE ${NO_LTO} -O1)  # a third less to compile than -O3
-    set(runs ${name})
-    if(name MATCHES "^(commands|keyspace)$")  # in one run, each takes more than 4 minutes under a sanitizer
-      add_test(NAME ${name} COMMAND ${name}_test --test-case-exclude=*random*)
-      add_test(NAME ${name}_random COMMAND ${name}_test --test-case=*random*)
-      list(APPEND runs ${name}_random)
-    else()
-      add_test(NAME ${name} COMMAND ${name}_test)
-    endif()
-    set_tests_properties(${runs} PROPERTIES TIMEOUT 600)
-    add_dependencies(unit_tests ${name}_test)
-    if(name MATCHES "^(base|loop|shard|clients|process|executor|persist|replication|commands|net|server)$")
-      add_dependencies(shared_tests ${name}_test)
-      set_tests_properties(${runs} PROPERTIES LABELS shared)
-    endif()
-  endif()
-  foreach(file ${fuzzes})
-    get_filename_component(target ${file} NAME_WE)
-    add_executable(${target} ${file})
-    target_link_options(${target} PRIVATE ${NO_LTO})
-    target_compile_options(${target} PRIVATE ${NO_LTO} -O1)
-    target_link_libraries(${target} PRIVATE ${name})
-    if(COBNUT_LIBFUZZER)
-      target_compile_options(${target} PRIVATE -fsanitize=fuzzer)
-      target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-    else()
-      target_link_libraries(${target} PRIVATE fuzz_driver)
-      add_test(NAME ${target} COMMAND ${target} --seconds 1)
-      add_dependencies(unit_tests ${target})
-    endif()
-  endforeach()
+  add_library(${name} STATIC ${sources})
+  target_link_libraries(${name} PUBLIC ${FOLDER_DEPS} Threads::Threads)
+  target_precompile_headers(${name} REUSE_FROM _${FOLDER_HEADERS}_headers)
+  set_target_properties(${name} PROPERTIES TEST_SOURCES "${tests}" FUZZ_SOURCES "${fuzzes}")
+  set(FOLDERS ${FOLDERS} ${name} PARENT_SCOPE)
 endfunction()

@@ -2,7 +2,7 @@
 """Sorts source files into groups that can be compiled as one: `tools/lint/groups.py FILES_MAX FILE,FILE... ...`.
 
 A compiler spends most of its time on the headers that all files of a folder share. In a group it reads them once.
-tidy.py and the builds of .ci/run use that. Two files that define the same name are never in one group.
+tidy.py and the unity build use that. Two files that define the same name are never in one group.
 Each argument has the files of one target. Prints the number of each file's group.
 """
 import functools

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""The tools of the build: `tests/build_test.py`. They get a /proc, a /sys and sources that the tests have made."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+TOOLS = pathlib.Path(__file__).resolve().parent.parent / "tools"
+GIB = 1 << 30
+
+
+class InDirectory(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, path: str, text: object) -> None:
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(f"{text}\n")
+
+    def output(self, *command: object, **environment: str) -> str:
+        return subprocess.run(list(map(str, command)), cwd=self.root, env={"PATH": os.environ["PATH"], **environment},
+                              stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+class Jobs(InDirectory):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("bin/nproc", "#!/bin/sh\necho 16")
+        (self.root / "bin/nproc").chmod(0o755)
+
+    def jobs(self, *arguments: str, **environment: str) -> int:
+        return int(self.output(TOOLS / "jobs", *arguments, COBNUT_TEST_ROOT=str(self.root),
+                               PATH=f"{self.root}/bin:{os.environ['PATH']}", **environment))
+
+    def test_one_for_each_core(self) -> None:
+        self.assertEqual(self.jobs(), 16)
+
+    def test_the_environment_overrides(self) -> None:
+        self.assertEqual(self.jobs(JOBS="40"), 40)
+
+    def test_available_memory(self) -> None:
+        self.write("proc/meminfo", f"MemTotal: {64 << 20} kB\nMemAvailable: {6 << 20} kB")
+        self.assertEqual((self.jobs(), self.jobs("2")), (4, 2))
+        self.write("proc/meminfo", "MemAvailable: 1000 kB")
+        self.assertEqual(self.jobs(), 1)
+
+    def test_cgroup_2_and_its_ancestors(self) -> None:
+        self.write("proc/self/cgroup", "0::/pod/container")
+        self.write("sys/fs/cgroup/pod/container/cpu.max", "max 100000")
+        self.write("sys/fs/cgroup/pod/container/memory.max", "max")
+        self.assertEqual(self.jobs(), 16)
+        self.write("sys/fs/cgroup/pod/cpu.max", "450000 100000")
+        self.assertEqual(self.jobs(), 5)
+        self.write("sys/fs/cgroup/memory.max", 3 * GIB)
+        self.assertEqual(self.jobs(), 2)
+
+    def test_cgroup_1_in_a_container(self) -> None:
+        self.write("proc/self/cgroup", "4:memory:/docker/1\n3:cpu,cpuacct:/docker/1")
+        self.write("sys/fs/cgroup/memory/memory.limit_in_bytes", 9223372036854771712)
+        self.write("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", 100000)
+        self.write("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", -1)
+        self.assertEqual(self.jobs(), 16)
+        self.write("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", 800000)
+        self.assertEqual(self.jobs(), 8)
+        self.write("sys/fs/cgroup/memory/memory.limit_in_bytes", 5 * GIB)
+        self.assertEqual(self.jobs(), 3)
+
+
+@unittest.skipUnless(shutil.which("ccache"), "needs ccache")
+class Ccache(InDirectory):
+    def build_with(self, value: int) -> int:
+        """Precompiles a header as CMake does, and returns the value that a program finds in it."""
+        self.write("value.h", f"constexpr int kValue = {value};")
+        for options in ("-x c++-header -o all.h.gch -c empty.cc", "-o main.o -c main.cc"):
+            self.output(TOOLS / "cmake/compile_with_ccache", self.root, "g++", "-fpch-preprocess", "-include", "all.h",
+                        *options.split(), CCACHE_DIR=f"{self.root}/cache")
+        self.output("g++", "main.o")
+        return subprocess.run([self.root / "a.out"], check=False).returncode
+
+    def test_two_changes_to_the_same_precompiled_header(self) -> None:
+        self.write("all.h", '#include "value.h"')
+        self.write("empty.cc", "")
+        self.write("main.cc", "int main() { return kValue; }")
+        for changed in (2, 3):
+            (self.root / "all.h.gch").unlink(missing_ok=True)
+            self.assertEqual((self.build_with(1), self.build_with(changed)), (1, changed))
+
+
+if __name__ == "__main__":
+    unittest.main()
