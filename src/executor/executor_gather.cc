@@ -38,7 +38,9 @@ size_t long_request_bytes(const Session& session) {
 // Adds the next commands of a session to the batch. The limits count only these commands, so that
 // the commands of other sessions never cause a cut in a short pipeline. False: the batch ends here,
 // because the session has reached a limit or its next command must run alone.
-bool Executor::gather_session(Session& session) {
+//
+// Inlined into run_turn(), it would grow too large for the compiler to inline the parser.
+[[gnu::noinline]] bool Executor::gather_session(Session& session) {
   if (server_.holds.any() && server_.holds.refuse_requests()) session.set_may_be_refused(true);
   struct Guard {
     ~Guard() { self.write_owed(session); }
@@ -359,7 +361,7 @@ bool Executor::enter_targets(const Request& request) {
   }
 }
 
-void Executor::fail_protocol(Session& session) {
+[[gnu::cold, gnu::noinline]] void Executor::fail_protocol(Session& session) {
   write_owed(session);
   const std::string text(session.parser.error());
   if (session.replies() == Session::Replies::kOn) {

@@ -34,7 +34,7 @@ bool Keyspace::due(const Entry& entry) const {
 
 // -- reads
 
-Found Keyspace::live(int db, const Key& key) {
+[[gnu::always_inline]] inline Found Keyspace::live(int db, const Key& key) {
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
