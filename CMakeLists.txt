@@ -59,7 +59,7 @@ cobnut_folder(commands HEADERS server DEPS cluster script types_bitmap types_geo
 cobnut_folder(net HEADERS server DEPS loop cluster)
 cobnut_folder(http HEADERS server DEPS commands PkgConfig::MICROHTTPD)
 cobnut_folder(server HEADERS server DEPS net http commands persist replication)
-cobnut_unity(32 ${FOLDERS})
+cobnut_unity(36 ${FOLDERS})
 
 if(SANITIZE)  # a sanitizer brings its own malloc: jemalloc's calls fall back to it (memory/large.cc)
   target_compile_definitions(memory PUBLIC COBNUT_NO_JEMALLOC)

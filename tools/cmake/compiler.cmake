@@ -25,8 +25,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety)
 else()
   set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
-  add_compile_options(${FALSE_ALARMS})
-  add_compile_options(--param=ggc-min-heapsize=524288)  # in kB: g++ then seldom stops to collect its garbage
+  set(COLLECT_SELDOM --param=ggc-min-heapsize=524288)  # g++ collects no garbage until it has this many kB
+  add_compile_options(${FALSE_ALARMS} ${COLLECT_SELDOM})
 endif()
 if(WERROR)
   add_compile_options(-Werror)
@@ -54,7 +54,8 @@ endif()
 
 function(cobnut_link_with_lto program)
   if(LTO)
-    target_link_options(${program} PRIVATE ${FALSE_ALARMS})
+    # Each partition has a fixed cost, and g++ would make 128. A fixed number gives every machine the same program.
+    target_link_options(${program} PRIVATE --param=lto-partitions=32 ${COLLECT_SELDOM} ${FALSE_ALARMS})
     set_target_properties(${program} PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/link_with_jobs)
   endif()
 endfunction()

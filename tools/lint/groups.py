@@ -19,6 +19,7 @@ FUNCTION_OR_VARIABLE = re.compile(
     r"^(?!namespace|using|template|struct|class|enum)(?:\[\[.*?\]\] )?\w(?:<.*?>|[^(=;{\n])*?[ *&](\w+)(?:[(;{\[]| =)",
     re.M)
 CONSTANT = re.compile(r"(?<!::)\bk[A-Z]\w*")
+EXTERN = re.compile(r"^extern .* (\w+);", re.M)  # the same thing in every file
 # These lines also hold for whatever follows the file. So all files of a group have the same ones.
 DIRECTIVE = re.compile(r"^(?:using namespace|using enum|#define) \S+", re.M)
 OUR_QUOTED = re.compile(r"(?<!::)\bquoted\(")
@@ -34,7 +35,7 @@ def names_in(path: str) -> set[str]:
     """What the file defines. For a header also the constants that it uses, since another file could hide them."""
     code = code_of(path)
     used = CONSTANT.findall(code) if path.endswith(".h") else []
-    return set(TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code) + used)
+    return set(TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code) + used) - set(EXTERN.findall(code))
 
 
 @functools.cache
