@@ -13,7 +13,7 @@ namespace {
 constexpr Bytes kInvalidateChannel = "__redis__:invalidate";  // for RESP2, which has no pushes
 
 // For CLIENT LIST.
-void show(ClientInfo& info, const TrackingMode* mode) {
+void show_tracking(ClientInfo& info, const TrackingMode* mode) {
   const bool redirects = mode != nullptr && mode->redirect != nullptr;
   info.tracked.store(mode != nullptr, std::memory_order_relaxed);
   info.tracked_by_prefix.store(mode != nullptr && mode->broadcast, std::memory_order_relaxed);
@@ -128,7 +128,7 @@ void Tracking::prepare() {
 
 void Tracking::start(Session& session, TrackingMode mode) {
   const uint64_t id = session.client.id;
-  show(session.info(), &mode);
+  show_tracking(session.info(), &mode);
   using Notes = Session::Notes;
   constexpr Notes kNotes[] = {Notes::kAll, Notes::kOptIn, Notes::kOptOut};
   session.set_notes(mode.broadcast ? Notes::kNone : kNotes[static_cast<size_t>(mode.choice)]);
@@ -146,7 +146,7 @@ void Tracking::start(Session& session, TrackingMode mode) {
 void Tracking::stop(Session& session) {
   if (!session.info().tracked.load(std::memory_order_relaxed)) return;
   const uint64_t id = session.client.id;
-  show(session.info(), nullptr);
+  show_tracking(session.info(), nullptr);
   session.set_notes(Session::Notes::kNone);
   const MutexLock guard(mutex_);
   const auto found = tracked_.find(id);

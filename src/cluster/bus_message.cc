@@ -8,7 +8,7 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr Bytes kSignature = "RCmb";
-constexpr uint16_t kVersion = 1;
+constexpr uint16_t kBusVersion = 1;
 constexpr size_t kGossipBytes = 104;
 constexpr size_t kAddressBytes = 46;
 // Redis and Valkey leave 30 bytes of the header unused. Ours have a mark, a version and flags.
@@ -31,9 +31,9 @@ Number number_at(Bytes raw, size_t at) {  // big endian
 Bytes text_at(Bytes raw, size_t at, size_t bytes) { return before_zero(raw.substr(at, bytes)); }
 
 // Fills a buffer whose size is known.
-class Writer {
+class MessageWriter {
  public:
-  explicit Writer(size_t bytes) : out_(bytes, '\0') {}
+  explicit MessageWriter(size_t bytes) : out_(bytes, '\0') {}
 
   template <typename Number>
   void number(Number value) {
@@ -56,10 +56,10 @@ class Writer {
 
 size_t padded_bytes(const Extension& extension) { return (extension.data.size() + 7) / 8 * 8; }
 
-void write_header(const BusMessage& message, size_t bytes, Writer& out) {
+void write_header(const BusMessage& message, size_t bytes, MessageWriter& out) {
   out.bytes(kSignature);
   out.number(static_cast<uint32_t>(bytes));
-  out.number(kVersion);
+  out.number(kBusVersion);
   out.number(message.port);
   out.number(static_cast<uint16_t>(message.type));
   out.number(static_cast<uint16_t>(message.gossip.size()));
@@ -162,7 +162,7 @@ std::optional<size_t> message_bytes(Bytes begin) {
 ReadError read_message(Bytes raw, BusMessage* message) {
   if (raw.empty() || message_bytes(raw) != raw.size()) return ReadError::kNotABus;
   *message = {.type = static_cast<MessageType>(number_at<uint16_t>(raw, 12))};
-  if (number_at<uint16_t>(raw, 8) != kVersion || message->type > MessageType::kPublishShard)
+  if (number_at<uint16_t>(raw, 8) != kBusVersion || message->type > MessageType::kPublishShard)
     return ReadError::kIgnored;
   if (raw.size() < kHeaderBytes) return ReadError::kNotABus;
   message->port = number_at<uint16_t>(raw, 10);
@@ -193,7 +193,7 @@ std::string write_message(const BusMessage& message) {
   size_t bytes = kHeaderBytes + message.gossip.size() * kGossipBytes + message.data.size();
   for (const Extension& extension : message.extensions)
     bytes += kExtensionHeaderBytes + padded_bytes(extension);
-  Writer out(bytes);
+  MessageWriter out(bytes);
   write_header(message, bytes, out);
   for (const Gossip& entry : message.gossip) {
     out.text(entry.id, kNodeIdBytes);
@@ -226,7 +226,7 @@ std::optional<SlotsOfNode> read_update(Bytes data) {
 }
 
 std::string write_update(const SlotsOfNode& update) {
-  Writer out(8 + kNodeIdBytes + kSlotMapBytes);
+  MessageWriter out(8 + kNodeIdBytes + kSlotMapBytes);
   out.number(update.config_epoch);
   out.text(update.id, kNodeIdBytes);
   out.text(update.slots, kSlotMapBytes);
@@ -242,7 +242,7 @@ std::optional<Publication> read_publication(Bytes data) {
 }
 
 std::string write_publication(const Publication& publication) {
-  Writer out(8 + publication.channel.size() + publication.message.size());
+  MessageWriter out(8 + publication.channel.size() + publication.message.size());
   out.number(static_cast<uint32_t>(publication.channel.size()));
   out.number(static_cast<uint32_t>(publication.message.size()));
   out.bytes(publication.channel);
@@ -257,7 +257,7 @@ std::optional<Forgotten> read_forgotten(Bytes data) {
 }
 
 std::string write_forgotten(const Forgotten& forgotten) {
-  Writer out(kNodeIdBytes + 8);
+  MessageWriter out(kNodeIdBytes + 8);
   out.text(forgotten.id, kNodeIdBytes);
   out.number(forgotten.seconds);
   return out.finish();

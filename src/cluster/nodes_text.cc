@@ -15,7 +15,7 @@ namespace {
 
 using Words = std::vector<Bytes>;
 
-constexpr size_t kNameBytesMax = 256;
+constexpr size_t kHostNameBytesMax = 256;
 constexpr size_t kQuotedBytesMax = 80;
 constexpr size_t kWordsBeforeSlots = 8;
 constexpr int kBusPortDistance = 10000;
@@ -247,7 +247,7 @@ class ConfReader {
 }  // namespace
 
 bool is_name_text(Bytes text) {
-  return text.size() <= kNameBytesMax && std::all_of(text.begin(), text.end(), [](char c) {
+  return text.size() <= kHostNameBytesMax && std::all_of(text.begin(), text.end(), [](char c) {
            return c > ' ' && c <= '~' && Bytes(",=\"'\\").find(c) == Bytes::npos;
          });
 }

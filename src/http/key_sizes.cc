@@ -9,7 +9,7 @@ namespace cobnut::http {
 namespace {
 
 // More than the page shows, so that it can tell that a name is cut.
-constexpr size_t kNameBytesMax = Json::kTextMax + 8;
+constexpr size_t kKeyNameBytesMax = Json::kTextMax + 8;
 
 // `17` and `3fa85f64` are ids. `v2` and `i18n` are not.
 bool looks_like_id(Bytes part) {
@@ -22,7 +22,7 @@ bool looks_like_id(Bytes part) {
 }  // namespace
 
 void KeySizes::add(Bytes key, int db, Bytes type, uint64_t bytes) {
-  key = key.substr(0, kNameBytesMax);
+  key = key.substr(0, kKeyNameBytesMax);
   add_to_prefixes(key, bytes);
   if (largest_.size() == kLargestMax && bytes <= largest_.back().bytes) return;
   largest_.insert(std::ranges::upper_bound(largest_, bytes, std::greater(), &SizedKey::bytes),

@@ -13,7 +13,7 @@
 namespace cobnut::replication {
 namespace {
 
-constexpr size_t kMarkBytes = 40;
+constexpr size_t kEofMarkBytes = 40;
 constexpr size_t kSnapshotPiece = 256 << 10;  // bytes, read at once
 constexpr uint64_t kWrittenAtOnce = 4 << 20;  // bytes. Then it is another replica's turn
 constexpr size_t kPiecesMax = 8;
@@ -49,7 +49,7 @@ void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
   if (!by_sync_) text_ += "+FULLRESYNC " + id + " " + std::to_string(offset) + "\r\n";
-  if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kMarkBytes);
+  if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kEofMarkBytes);
   send();
 }
 

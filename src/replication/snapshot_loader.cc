@@ -18,7 +18,7 @@
 namespace cobnut::replication {
 namespace {
 
-constexpr std::chrono::milliseconds kPoll{5};
+constexpr std::chrono::milliseconds kLoaderPoll{5};
 
 // Clients get -LOADING while it lives. If all keys are gone, that stays so until the next sync.
 class Refusing {
@@ -89,7 +89,7 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t epoch) {
   const std::unique_ptr<StagedDump> dump = stage_dump(file);
   auto* const hold = new ShardsHold(server_);
   server_.loops[0]->post(hold);
-  while (!hold->wait(kPoll) && goes_on()) {
+  while (!hold->wait(kLoaderPoll) && goes_on()) {
   }
   // Only who holds all shards may change the epoch, so it stays from here on.
   const bool is_held = hold->wait(std::chrono::milliseconds(0));

@@ -7,7 +7,7 @@ namespace {
 
 constexpr Bytes kModuleId("COBNUT\0\1", 8);
 constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
-constexpr uint8_t kWhole = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16;
+constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ std::string write_note(const Note& note) {
     put_number(data, number, 8);
   put_number(data, static_cast<uint8_t>(note.role), 1);
   put_number(data,
-             (holding.is_whole ? kWhole : 0) | (note.is_granted ? kGranted : 0) |
+             (holding.is_whole ? kCaughtUp : 0) | (note.is_granted ? kGranted : 0) |
                  (note.is_heard ? kHeard : 0) | (note.has_backups ? kHasBackups : 0) |
                  (note.wants_out ? kWantsOut : 0),
              1);
@@ -41,7 +41,7 @@ std::optional<Note> read_note(Bytes data) {
     *number = take_number(data, 8);
   note.role = static_cast<Note::Role>(take_number(data, 1));
   const uint64_t flags = take_number(data, 1);
-  holding.is_whole = (flags & kWhole) != 0;
+  holding.is_whole = (flags & kCaughtUp) != 0;
   note.is_granted = (flags & kGranted) != 0;
   note.is_heard = (flags & kHeard) != 0;
   note.has_backups = (flags & kHasBackups) != 0;

@@ -19,7 +19,7 @@ namespace cobnut {
 namespace {
 
 // A batch ends at one of these. So the shard is held briefly, and the replies fit into the socket.
-constexpr size_t kBatchKeys = 256;
+constexpr size_t kMigrateBatchKeys = 256;
 constexpr size_t kBatchBytes = 256 << 10;
 
 struct Copy {
@@ -129,7 +129,8 @@ class Transfer {
     std::vector<Copy> copies;
     with_shard(server_, shard, [&] {
       const int64_t now_ms = keyspace.now_ms();
-      for (size_t bytes = 0; !left.empty() && copies.size() < kBatchKeys && bytes < kBatchBytes;
+      for (size_t bytes = 0;
+           !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
            left = left.subspan(1)) {
         const Found found = keyspace.peek(order_.db, left.front());
         std::optional<std::string> payload = found ? rdb::dump(*found.entry, now_ms) : std::nullopt;

@@ -13,10 +13,11 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kLinksMax = 16;
+constexpr size_t kMigrateLinksMax = 16;
 constexpr int64_t kLinkIdleMs = 10'000;  // then it is closed
-constexpr int64_t kTickMs = 1000;        // for idle links, and between two attempts to send strays
-constexpr size_t kStrayKeys = 1024;      // of one migration
+constexpr int64_t kMigratorTickMs =
+    1000;                            // for idle links, and between two attempts to send strays
+constexpr size_t kStrayKeys = 1024;  // of one migration
 constexpr int64_t kStrayTimeoutMs = 2000;
 constexpr int64_t kWarnEveryMs = 60'000;
 // Between two migrations in a row, so that the commands that have waited get their turn.
@@ -101,7 +102,7 @@ void Migrator::work() {
       if (has_more) std::this_thread::sleep_for(kBreak);
       lock.lock();
     } else {
-      has_work_.wait_for(lock, std::chrono::milliseconds(kTickMs));
+      has_work_.wait_for(lock, std::chrono::milliseconds(kMigratorTickMs));
       drop_links();
     }
   }
@@ -123,7 +124,7 @@ void Migrator::drop_links() {
   std::erase_if(links_, [&](const auto& entry) {
     return !entry.second.is_open() || used_ms(entry) < idle_from_ms;
   });
-  if (links_.size() > kLinksMax) links_.erase(std::ranges::min_element(links_, {}, used_ms));
+  if (links_.size() > kMigrateLinksMax) links_.erase(std::ranges::min_element(links_, {}, used_ms));
   link_count_.store(links_.size());
 }
 
@@ -142,7 +143,7 @@ void Migrator::tend_strays() {
     lock.lock();
     at = sent.ok() ? strays_.erase(at) : std::next(at);
   }
-  strays_due_ms_ = monotonic_clock_ms() + kTickMs;
+  strays_due_ms_ = monotonic_clock_ms() + kMigratorTickMs;
 }
 
 // Ok: no key of the slot is a stray any more.

@@ -31,7 +31,7 @@ bool parse_redirect(Context& cx, Bytes word, TrackingMode* mode) {
 }
 
 // Nothing: the error is replied.
-std::optional<Wanted> parse_options(Context& cx, Args args) {
+std::optional<Wanted> parse_tracking_options(Context& cx, Args args) {
   Wanted wanted;
   for (size_t i = 3; i < args.size(); i++) {
     const bool has_value = i + 1 < args.size();
@@ -91,7 +91,7 @@ bool prefixes_apart(Context& cx, const Wanted& wanted, const std::optional<Track
 }  // namespace
 
 void cmd_client_tracking(Context& cx, Args args) {
-  std::optional<Wanted> wanted = parse_options(cx, args);
+  std::optional<Wanted> wanted = parse_tracking_options(cx, args);
   if (!wanted) return;
   Tracking& tracking = cx.server.tracking;
   Session& session = *cx.session;

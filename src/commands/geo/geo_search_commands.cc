@@ -340,7 +340,7 @@ KeyRange key_behind(std::span<const Bytes> words, size_t from, Bytes keyword) {
   return found;
 }
 template <size_t kFrom>
-KeyRange store_key(std::span<const Bytes> words) {
+KeyRange search_store_key(std::span<const Bytes> words) {
   return key_behind(words, kFrom, "store");
 }
 template <size_t kFrom>
@@ -348,17 +348,20 @@ KeyRange storedist_key(std::span<const Bytes> words) {
   return key_behind(words, kFrom, "storedist");
 }
 template <size_t kFrom>
-constexpr KeyUse kRadiusKeys[] = {
-    {{1, 1, 1}, "RO access"},
-    {{.first = kFrom, .last = kFrom, .step = 1, .keyword = "STORE", .find = store_key<kFrom>},
-     "OW update"},
-    {{.first = kFrom,
-      .last = kFrom,
-      .step = 1,
-      .keyword = "STOREDIST",
-      .find = storedist_key<kFrom>},
-     "OW update"}};
-constexpr KeyUse kStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, 2, 1}, "RO access"}};
+constexpr KeyUse kRadiusKeys[] = {{{1, 1, 1}, "RO access"},
+                                  {{.first = kFrom,
+                                    .last = kFrom,
+                                    .step = 1,
+                                    .keyword = "STORE",
+                                    .find = search_store_key<kFrom>},
+                                   "OW update"},
+                                  {{.first = kFrom,
+                                    .last = kFrom,
+                                    .step = 1,
+                                    .keyword = "STOREDIST",
+                                    .find = storedist_key<kFrom>},
+                                   "OW update"}};
+constexpr KeyUse kSearchStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, 2, 1}, "RO access"}};
 constexpr std::string_view kSearchCost =
     "O(N+log(M)), where N is the number of elements in the cells that cover the shape and M the "
     "number of elements in it.";
@@ -462,7 +465,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .arity = -8,
      .flags = kWrite | kDenyOom,
      .keys = {1, 2, 1},
-     .key_uses = kStoreKeys,
+     .key_uses = kSearchStoreKeys,
      .route = Route::kKeys,
      .acl = "@geo",
      .group = "geo",

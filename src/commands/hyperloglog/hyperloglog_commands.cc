@@ -13,7 +13,7 @@ size_t sparse_bytes_max(Context& cx) {
       std::max<int64_t>(cx.server.options.current().hll_sparse_max_bytes, 0));
 }
 
-bool store(Context& cx, const Key& key, Found found, const std::string& hll) {
+bool store_hll(Context& cx, const Key& key, Found found, const std::string& hll) {
   char* data = writable(cx, key, found, hll.size());
   if (data == nullptr) return false;
   std::copy(hll.begin(), hll.end(), data);
@@ -62,7 +62,7 @@ void cmd_pfadd(Context& cx, Args args) {
       return cx.reply.error(err::kHyperLogLogCorrupt);
   }
   if (changed.empty()) return cx.reply.integer(0);
-  if (store(cx, key, found, changed)) cx.reply.integer(1);
+  if (store_hll(cx, key, found, changed)) cx.reply.integer(1);
 }
 
 // -- several keys at once
@@ -110,7 +110,7 @@ void cmd_pfmerge(Context& cx, Args args) {
     if (!raise(&merged, {i, registers.values[i]}, sparse_bytes_max(cx)))
       return cx.reply.error(err::kHyperLogLogCorrupt);
   }
-  if (store(cx, target, found, merged)) cx.reply.ok();
+  if (store_hll(cx, target, found, merged)) cx.reply.ok();
 }
 
 constexpr KeyUse kMergeKeys[] = {{{1, 1, 1}, "RW access insert"}, {{2, -1, 1}, "RO access"}};

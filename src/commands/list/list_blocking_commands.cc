@@ -73,7 +73,7 @@ void cmd_blmove(Context& cx, Args args) {
 
 void cmd_brpoplpush(Context& cx, Args args) { move_or_wait(cx, args, args[3]); }
 
-constexpr KeyUse kMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
+constexpr KeyUse kBlockingMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
 constexpr CommandSpec kListBlockingRows[] = {
     {.name = "blmove",
@@ -81,7 +81,7 @@ constexpr CommandSpec kListBlockingRows[] = {
      .arity = 6,
      .flags = kWrite | kDenyOom | kBlocking,
      .keys = {1, 2, 1},
-     .key_uses = kMoveKeys,
+     .key_uses = kBlockingMoveKeys,
      .route = Route::kKeys,
      .acl = "@list",
      .group = "list",
@@ -141,7 +141,7 @@ constexpr CommandSpec kListBlockingRows[] = {
      .arity = 4,
      .flags = kWrite | kDenyOom | kBlocking,
      .keys = {1, 2, 1},
-     .key_uses = kMoveKeys,
+     .key_uses = kBlockingMoveKeys,
      .route = Route::kKeys,
      .acl = "@list",
      .group = "list",

@@ -14,7 +14,7 @@ void reply_pair(Reply& reply, Bytes name, Bytes value) {
   reply.bulk(value);
 }
 
-void reply_words(Reply& reply, Bytes name, std::span<const Bytes> words) {
+void reply_doc_words(Reply& reply, Bytes name, std::span<const Bytes> words) {
   reply.bulk(name);
   reply.set(words.size());
   for (const Bytes word : words) reply.simple(word);
@@ -54,7 +54,7 @@ void reply_argument(Reply& reply, const Argument& argument) {
   if (!argument.since.empty()) reply_pair(reply, "since", argument.since);
   if (!argument.deprecated_since.empty())
     reply_pair(reply, "deprecated_since", argument.deprecated_since);
-  if (!flags.empty()) reply_words(reply, "flags", flags);
+  if (!flags.empty()) reply_doc_words(reply, "flags", flags);
   if (!argument.arguments.empty()) reply_arguments(reply, argument.arguments);
 }
 
@@ -65,7 +65,7 @@ void reply_arguments(Reply& reply, std::span<const Argument> arguments) {
 }
 
 // Lines of a version, a blank and a note.
-void reply_history(Reply& reply, Bytes history) {
+void reply_doc_history(Reply& reply, Bytes history) {
   std::vector<Bytes> lines;
   while (!history.empty()) {
     const size_t end = history.find('\n');
@@ -100,12 +100,12 @@ void reply_document(Reply& reply, const CommandSpec& spec) {
   reply_pair(reply, "since", spec.since);
   reply_pair(reply, "group", spec.group);
   reply_pair(reply, "complexity", spec.complexity);
-  if (!flags.empty()) reply_words(reply, "doc_flags", flags);
+  if (!flags.empty()) reply_doc_words(reply, "doc_flags", flags);
   if (deprecated) {
     reply_pair(reply, "deprecated_since", spec.deprecated_since);
     reply_pair(reply, "replaced_by", spec.replaced_by);
   }
-  if (!spec.history.empty()) reply_history(reply, spec.history);
+  if (!spec.history.empty()) reply_doc_history(reply, spec.history);
   if (!arguments->empty()) reply_arguments(reply, *arguments);
   if (spec.subcommands.empty()) return;
   reply.bulk("subcommands");

@@ -71,8 +71,8 @@ std::string event_line(const std::string& name, const LatencyEvent& event) {
   return line + ".\n";
 }
 
-std::string doctor_report(const Options& options,
-                          const std::map<std::string, LatencyEvent, std::less<>>& events) {
+std::string latency_report(const Options& options,
+                           const std::map<std::string, LatencyEvent, std::less<>>& events) {
   if (options.latency_monitor_threshold == 0)
     return "Latency is not monitored: CONFIG SET latency-monitor-threshold <milliseconds> switches "
            "it on.\n";
@@ -101,7 +101,8 @@ std::string doctor_report(const Options& options,
 }
 
 void cmd_latency_doctor(Context& cx, Args) {
-  const std::string report = doctor_report(cx.server.options.current(), cx.server.latency.events());
+  const std::string report =
+      latency_report(cx.server.options.current(), cx.server.latency.events());
   cx.reply.verbatim(report, "txt");
 }
 
@@ -166,30 +167,30 @@ void cmd_latency_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-constexpr uint32_t kOperator = kAdmin | kNoscript | kLoading | kStale;
-constexpr std::string_view kReportTips =
+constexpr uint32_t kLatencyFlags = kAdmin | kNoscript | kLoading | kStale;
+constexpr std::string_view kLatencyTips =
     "nondeterministic_output request_policy:all_nodes response_policy:special";
 
 constexpr CommandSpec kLatencyTable[] = {
     {.name = "latency|doctor",
      .run = cmd_latency_doctor,
      .arity = 2,
-     .flags = kOperator,
+     .flags = kLatencyFlags,
      .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Tells what the latency spikes say.",
-     .tips = kReportTips},
+     .tips = kLatencyTips},
     {.name = "latency|graph",
      .run = cmd_latency_graph,
      .arity = 3,
-     .flags = kOperator,
+     .flags = kLatencyFlags,
      .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Draws the latency spikes of an event.",
      .syntax = "event",
-     .tips = kReportTips},
+     .tips = kLatencyTips},
     {.name = "latency|help",
      .run = cmd_latency_help,
      .arity = 2,
@@ -201,36 +202,36 @@ constexpr CommandSpec kLatencyTable[] = {
     {.name = "latency|histogram",
      .run = cmd_latency_histogram,
      .arity = -2,
-     .flags = kOperator | kSolo,
+     .flags = kLatencyFlags | kSolo,
      .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of commands",
      .summary = "Returns how long commands take, as cumulative distributions.",
      .syntax = "[command...]",
-     .tips = kReportTips},
+     .tips = kLatencyTips},
     {.name = "latency|history",
      .run = cmd_latency_history,
      .arity = 3,
-     .flags = kOperator,
+     .flags = kLatencyFlags,
      .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Returns the latency spikes of an event.",
      .syntax = "event",
-     .tips = kReportTips},
+     .tips = kLatencyTips},
     {.name = "latency|latest",
      .run = cmd_latency_latest,
      .arity = 2,
-     .flags = kOperator,
+     .flags = kLatencyFlags,
      .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Returns the latest latency spike of each event.",
-     .tips = kReportTips},
+     .tips = kLatencyTips},
     {.name = "latency|reset",
      .run = cmd_latency_reset,
      .arity = -2,
-     .flags = kOperator,
+     .flags = kLatencyFlags,
      .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",

@@ -40,7 +40,7 @@ bool open_sets(Context& cx, Args args, size_t first, Views* views, Absent* absen
 
 // Visits what is in all of the sets until `visit` returns false. Sorts them.
 template <typename Visit>
-void intersect(Views& views, const Visit& visit) {
+void intersect_sets(Views& views, const Visit& visit) {
   std::ranges::sort(views, {}, &SetView::size);
   const std::span<const SetView> others = std::span(views).subspan(1);
   views[0].visit_while([&](const SetMember& member) {
@@ -49,7 +49,7 @@ void intersect(Views& views, const Visit& visit) {
   });
 }
 
-void unite(const Views& views, SetBuilder* result) {
+void unite_sets(const Views& views, SetBuilder* result) {
   for (const SetView& view : views) {
     view.for_each([&](const SetMember& member) { result->add(member); });
   }
@@ -58,7 +58,7 @@ void unite(const Views& views, SetBuilder* result) {
 // Visits what is in the first of the sets and in none of the others. Where these are many and
 // small, their union answers with one lookup for all of them.
 template <typename Visit>
-void subtract(Context& cx, const Key& key, const Views& views, const Visit& visit) {
+void subtract_sets(Context& cx, const Key& key, const Views& views, const Visit& visit) {
   const SetView& first = views[0];
   if (views.size() == 1) return first.for_each(visit);
   Views others(views.begin() + 1, views.end());
@@ -66,7 +66,7 @@ void subtract(Context& cx, const Key& key, const Views& views, const Visit& visi
   for (const SetView& other : others) size_of_others += other.size();
   SetBuilder united(cx.keys.at(key).heap(), set_limits(cx));
   if (2 * size_of_others < first.size() * (others.size() - 1)) {
-    unite(others, &united);
+    unite_sets(others, &united);
     others.clear();
     if (!united.empty()) others.push_back(united.view());
   }
@@ -82,7 +82,7 @@ void reply_members(Context& cx, const std::vector<SetText>& members) {
 }
 
 // The destination, which is the command's first key, gets the set, and the reply is its size.
-void store(Context& cx, Args args, SetBuilder& result, Event event) {
+void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
   const Key key = args.key(0);
   const Found found = cx.keys.edit(key);
   const size_t size = result.size();
@@ -102,7 +102,7 @@ void cmd_sinter(Context& cx, Args args) {
   if (!open_sets(cx, args, 0, &views, &absent)) return;
   std::vector<SetText> members;
   if (absent.count == 0) {
-    intersect(views, [&](const SetMember& member) {
+    intersect_sets(views, [&](const SetMember& member) {
       members.push_back(member);
       return true;
     });
@@ -116,12 +116,12 @@ void cmd_sinterstore(Context& cx, Args args) {
   if (!open_sets(cx, args, 1, &views, &absent)) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
   if (absent.count == 0) {
-    intersect(views, [&](const SetMember& member) {
+    intersect_sets(views, [&](const SetMember& member) {
       result.add(member);
       return true;
     });
   }
-  store(cx, args, result, Event::kSinterstore);
+  store_set(cx, args, result, Event::kSinterstore);
 }
 
 void cmd_sintercard(Context& cx, Args args) {
@@ -144,7 +144,7 @@ void cmd_sintercard(Context& cx, Args args) {
   if (!open_sets(cx, args, 0, &views, &absent)) return;
   size_t count = 0;
   if (absent.count == 0) {
-    intersect(views, [&](const SetMember&) { return ++count != limit; });
+    intersect_sets(views, [&](const SetMember&) { return ++count != limit; });
   }
   cx.reply.integer(static_cast<int64_t>(count));
 }
@@ -154,7 +154,7 @@ void cmd_sunion(Context& cx, Args args) {
   Absent absent;
   if (!open_sets(cx, args, 0, &views, &absent)) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite(views, &result);
+  unite_sets(views, &result);
   cx.reply.set(result.size());
   if (result.empty()) return;
   result.view().for_each([&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); });
@@ -165,8 +165,8 @@ void cmd_sunionstore(Context& cx, Args args) {
   Absent absent;
   if (!open_sets(cx, args, 1, &views, &absent)) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite(views, &result);
-  store(cx, args, result, Event::kSunionstore);
+  unite_sets(views, &result);
+  store_set(cx, args, result, Event::kSunionstore);
 }
 
 void cmd_sdiff(Context& cx, Args args) {
@@ -175,7 +175,8 @@ void cmd_sdiff(Context& cx, Args args) {
   if (!open_sets(cx, args, 0, &views, &absent)) return;
   std::vector<SetText> members;
   if (!absent.first) {
-    subtract(cx, args.key(0), views, [&](const SetMember& member) { members.push_back(member); });
+    subtract_sets(cx, args.key(0), views,
+                  [&](const SetMember& member) { members.push_back(member); });
   }
   reply_members(cx, members);
 }
@@ -186,13 +187,13 @@ void cmd_sdiffstore(Context& cx, Args args) {
   if (!open_sets(cx, args, 1, &views, &absent)) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
   if (!absent.first) {
-    subtract(cx, args.key(0), views, [&](const SetMember& member) { result.add(member); });
+    subtract_sets(cx, args.key(0), views, [&](const SetMember& member) { result.add(member); });
   }
-  store(cx, args, result, Event::kSdiffstore);
+  store_set(cx, args, result, Event::kSdiffstore);
 }
 
 constexpr KeyUse kInterstoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
-constexpr KeyUse kStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
+constexpr KeyUse kSetStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
 
 constexpr CommandSpec kSetAlgebraRows[] = {
     {.name = "sdiff",
@@ -214,7 +215,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
-     .key_uses = kStoreKeys,
+     .key_uses = kSetStoreKeys,
      .route = Route::kKeys,
      .acl = "@set",
      .group = "set",
@@ -285,7 +286,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
-     .key_uses = kStoreKeys,
+     .key_uses = kSetStoreKeys,
      .route = Route::kKeys,
      .acl = "@set",
      .group = "set",

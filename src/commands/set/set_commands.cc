@@ -153,7 +153,7 @@ void cmd_sscan(Context& cx, Args args) {
   for (const SetMember& member : members) listpack::reply_bulk(cx.reply, member);
 }
 
-constexpr KeyUse kMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
+constexpr KeyUse kSmoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
 constexpr CommandSpec kSetRows[] = {
     {.name = "sadd",
@@ -231,7 +231,7 @@ constexpr CommandSpec kSetRows[] = {
      .arity = 4,
      .flags = kWrite | kFast,
      .keys = {1, 2, 1},
-     .key_uses = kMoveKeys,
+     .key_uses = kSmoveKeys,
      .route = Route::kKeys,
      .record = record_moved,
      .acl = "@set",

@@ -144,7 +144,7 @@ struct Asked {
 };
 
 // The words after the bounds. `store`: no WITHSCORES. False: an error is replied.
-bool parse_options(Context& cx, std::span<const Bytes> words, bool store, Asked* asked) {
+bool parse_range_options(Context& cx, std::span<const Bytes> words, bool store, Asked* asked) {
   for (size_t i = 0; i < words.size(); ++i) {
     const Bytes word = words[i];
     if (!store && equal_ignore_case(word, "withscores")) {
@@ -184,7 +184,7 @@ bool parse_options(Context& cx, std::span<const Bytes> words, bool store, Asked*
 // What is asked for, of the source at word `source`.
 std::optional<Range> range_of_words(Context& cx, Args args, size_t source, bool store,
                                     Asked* asked) {
-  if (!parse_options(cx, args.words().subspan(source + 3), store, asked)) return std::nullopt;
+  if (!parse_range_options(cx, args.words().subspan(source + 3), store, asked)) return std::nullopt;
   Bytes min = args[source + 1], max = args[source + 2];
   if (*asked->reverse && *asked->by != By::kRank) std::swap(min, max);
   Range range;
@@ -289,7 +289,7 @@ void cmd_zremrangebylex(Context& cx, Args args) {
   remove_range(cx, args, By::kLex, Event::kZremrangebylex);
 }
 
-constexpr KeyUse kStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, 2, 1}, "RO access"}};
+constexpr KeyUse kRangeStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, 2, 1}, "RO access"}};
 
 constexpr std::string_view kRangeCost =
     "O(log(N)+M), where N is the size of the sorted set and M the number of elements returned.";
@@ -375,7 +375,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .arity = -5,
      .flags = kWrite | kDenyOom,
      .keys = {1, 2, 1},
-     .key_uses = kStoreKeys,
+     .key_uses = kRangeStoreKeys,
      .route = Route::kKeys,
      .acl = "@sortedset",
      .group = "sorted-set",

@@ -28,23 +28,23 @@ using Words = std::vector<Bytes>;
 
 // -- the manifest
 
-struct Part {
+struct AofPart {
   std::string path;
   int64_t number = 0;
   bool is_base = false;
 };
 
 // Lines such as: file appendonly.aof.1.incr.aof seq 1 type i
-Result<std::vector<Part>> read_manifest(const std::string& path, const std::string& folder) {
+Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::string& folder) {
   auto file = FileBytes::read(path);
   if (!file.ok()) return Error{path + ": " + file.error()};
-  std::vector<Part> parts;
+  std::vector<AofPart> parts;
   for (Bytes rest = (*file)->bytes(); !rest.empty();) {
     const Bytes line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(rest.size(), line.size() + 1));
     if (line.empty() || line[0] == '#') continue;
     const auto words = split_quoted(line);
-    Part part;
+    AofPart part;
     char type = 0;
     for (size_t i = 0; words && i + 1 < words->size(); i += 2) {
       const std::string& value = (*words)[i + 1];
@@ -60,7 +60,7 @@ Result<std::vector<Part>> read_manifest(const std::string& path, const std::stri
   }
   // A server that has just begun names a file already, so this one has lost its content.
   if (parts.empty()) return Error{path + ": it names no file to read"};
-  std::ranges::stable_sort(parts, [](const Part& a, const Part& b) {
+  std::ranges::stable_sort(parts, [](const AofPart& a, const AofPart& b) {
     return a.is_base != b.is_base ? a.is_base : a.number < b.number;
   });
   return parts;
@@ -69,9 +69,9 @@ Result<std::vector<Part>> read_manifest(const std::string& path, const std::stri
 // -- commands
 
 // The requests of a file, as clients send them. Lines that begin with # are notes.
-class Requests {
+class AofRequests {
  public:
-  Requests(FileBytes& file, size_t begin)
+  AofRequests(FileBytes& file, size_t begin)
       : file_(file), rest_(file.all().data() + begin, 0), begin_(rest_.data()) {}
 
   enum class Next : uint8_t { kRequest, kEnd, kTorn, kMalformed };
@@ -179,19 +179,19 @@ class Importer {
   }
 
   Status add_requests(FileBytes& file, size_t begin, bool is_last) {
-    Requests requests(file, begin);
+    AofRequests requests(file, begin);
     Words words;
     for (;;) {
       const size_t at = requests.offset();
       if (!in_transaction_) requests.forget();
-      const Requests::Next next = requests.next(&words);
+      const AofRequests::Next next = requests.next(&words);
       if (!file.problem().empty()) return Ok{};  // the caller looks at it
-      if (next == Requests::Next::kMalformed)
+      if (next == AofRequests::Next::kMalformed)
         return Error{"no command can be read at byte " + std::to_string(at) + " of its commands"};
       const bool torn =
-          next == Requests::Next::kTorn || (next == Requests::Next::kEnd && in_transaction_);
+          next == AofRequests::Next::kTorn || (next == AofRequests::Next::kEnd && in_transaction_);
       if (torn) return note_torn_end(is_last);
-      if (next == Requests::Next::kEnd) return Ok{};
+      if (next == AofRequests::Next::kEnd) return Ok{};
       words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
     }
@@ -312,7 +312,7 @@ Result<bool> is_there(const std::string& path) {
 }
 
 // The files to read, in their order; none: Redis has left none.
-Result<std::vector<Part>> find_parts(const std::string& folder, const AofHow& how) {
+Result<std::vector<AofPart>> find_parts(const std::string& folder, const AofHow& how) {
   const std::string directory = folder + "/" + how.directory;
   const std::string manifest = directory + "/" + how.name + ".manifest";
   auto found = is_there(manifest);
@@ -321,7 +321,7 @@ Result<std::vector<Part>> find_parts(const std::string& folder, const AofHow& ho
   const std::string single = folder + "/" + how.name;
   found = is_there(single);
   if (!found.ok()) return Error{found.error()};
-  std::vector<Part> parts;
+  std::vector<AofPart> parts;
   if (*found) parts.push_back({.path = single});
   return parts;
 }
@@ -331,12 +331,12 @@ Result<std::vector<Part>> find_parts(const std::string& folder, const AofHow& ho
 Result<bool> import_aof(Server& server, const std::string& folder, const AofHow& how) {
   auto found = find_parts(folder, how);
   if (!found.ok()) return Error{found.error()};
-  const std::vector<Part>& parts = *found;
+  const std::vector<AofPart>& parts = *found;
   if (parts.empty()) return false;
   const int64_t began_ms = monotonic_clock_ms();
   const ShardsAtImport shards(server);
   Importer importer(server, how);
-  for (const Part& part : parts) {
+  for (const AofPart& part : parts) {
     if (Status added = importer.add(part.path, &part == &parts.back()); !added.ok())
       return Error{added.error()};
   }

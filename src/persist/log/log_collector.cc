@@ -16,15 +16,15 @@
 namespace cobnut::data_log {
 namespace {
 
-constexpr int64_t kSliceUs = 50;                // that a shard is held
-constexpr size_t kKeysAtOnce = 16;              // between two looks at the clock
-constexpr size_t kRecordsBytesMax = 256 << 10;  // in one frame, unless one key has more
-constexpr uint64_t kWaitingMost = 8 << 20;      // bytes that wait to be written: then it rests
+constexpr int64_t kShardHoldUs = 50;                 // that a shard is held
+constexpr size_t kKeysPerClockCheck = 16;            // between two looks at the clock
+constexpr size_t kFrameRecordsBytesMax = 256 << 10;  // in one frame, unless one key has more
+constexpr uint64_t kWaitingMost = 8 << 20;           // bytes that wait to be written: then it rests
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
 constexpr std::chrono::milliseconds kRest{1};
 
-int64_t now_s() { return wall_clock_ms() / 1000; }
+int64_t unix_seconds() { return wall_clock_ms() / 1000; }
 
 }  // namespace
 
@@ -142,7 +142,7 @@ void LogCollector::run() {
       data_log.cycle_scheduled.store(false);
     }
     const int64_t began_ms = monotonic_clock_ms();
-    data_log.cycle_began_s.store(now_s());
+    data_log.cycle_began_s.store(unix_seconds());
     data_log.copied_before.store(data_log.copied.load());
     const bool ended = cycle();
     const int64_t took_ms = monotonic_clock_ms() - began_ms;
@@ -236,7 +236,7 @@ void LogCollector::append(size_t shard, Bytes records) {
 // False: all of the shard is copied. REQUIRES: it is held.
 bool LogCollector::copy_slice(size_t index) {
   Keyspace& keyspace = server_.shards[index]->keyspace;
-  const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
+  const int64_t deadline_us = monotonic_clock_us() + kShardHoldUs;
   const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
   const Moment now{.clock_ms = keyspace.clock_ms(), .unix_ms = keyspace.now_ms()};
   keyspace.set_time({.clock_ms = now.clock_ms, .unix_ms = 0});  // nothing is due: G4
@@ -255,14 +255,15 @@ bool LogCollector::copy_slice(size_t index) {
                     {.flags = Record::kJoined, .db = static_cast<uint16_t>(db), .words = stick});
     };
     while (!place.done && !more) {
-      place.cursor = keyspace.scan(db, place.cursor, kKeysAtOnce, copy);
+      place.cursor = keyspace.scan(db, place.cursor, kKeysPerClockCheck, copy);
       place.done = place.cursor == end;
-      more = monotonic_clock_us() >= deadline_us || records_.size() >= kRecordsBytesMax;
+      more = monotonic_clock_us() >= deadline_us || records_.size() >= kFrameRecordsBytesMax;
     }
   }
   keyspace.set_time(now);
   append(index, records_);
-  if (records_.capacity() > 2 * kRecordsBytesMax) std::string().swap(records_);  // a large value
+  if (records_.capacity() > 2 * kFrameRecordsBytesMax)
+    std::string().swap(records_);  // a large value
   return more;
 }
 

@@ -20,7 +20,7 @@ namespace {
 constexpr int kNewFolder = 0750;  // modes
 constexpr int kNewFile = 0640;
 
-Error failed(const std::string& path, const char* what) {
+Error file_error(const std::string& path, const char* what) {
   return Error{path + ": " + what + ": " + strerror(errno)};
 }
 
@@ -84,20 +84,20 @@ FolderId folder_id(const std::string& path) {
 
 Result<std::unique_ptr<LogFolder>> LogFolder::open(const std::string& path) {
   if (mkdir(path.c_str(), kNewFolder) != 0 && errno != EEXIST)
-    return failed(path, "cannot make the folder of the data log");
+    return file_error(path, "cannot make the folder of the data log");
   const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (folder < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
-  if (folder < 0) return failed(path, "cannot open the folder of the data log");
+  if (folder < 0) return file_error(path, "cannot open the folder of the data log");
   std::unique_ptr<LogFolder> opened(new LogFolder(path, folder));
   if (Status locked = opened->lock(); !locked.ok()) return Error{locked.error()};
   errno = sync_parent(path);  // always: an earlier start may have made the folder, and ended then
-  if (errno != 0) return failed(parent_of(path), "cannot sync this folder");
+  if (errno != 0) return file_error(parent_of(path), "cannot sync this folder");
   return opened;
 }
 
 Status LogFolder::lock() {
   lock_ = openat(folder_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
-  if (lock_ < 0) return failed(path_, "cannot write to the folder of the data log");
+  if (lock_ < 0) return file_error(path_, "cannot write to the folder of the data log");
   int result = 0;
   do {
     result = flock(lock_, LOCK_EX | LOCK_NB);
@@ -105,7 +105,7 @@ Status LogFolder::lock() {
   if (result == 0) return Ok{};
   if (errno == EWOULDBLOCK)
     return Error{path_ + ": another server uses this data log; give this one another dir"};
-  return failed(path_, "cannot lock the folder of the data log");
+  return file_error(path_, "cannot lock the folder of the data log");
 }
 
 LogFolder::~LogFolder() {
@@ -116,12 +116,12 @@ LogFolder::~LogFolder() {
 Result<std::map<uint32_t, uint64_t>> LogFolder::sizes() const {
   std::vector<uint32_t> numbers;
   errno = numbers_in(path_, &numbers);
-  if (errno != 0) return failed(path_, "cannot read the folder of the data log");
+  if (errno != 0) return file_error(path_, "cannot read the folder of the data log");
   std::map<uint32_t, uint64_t> sizes;
   for (const uint32_t number : numbers) {
     struct stat facts {};
     if (fstatat(folder_, file_name(number).c_str(), &facts, 0) != 0)
-      return failed(path_of(number), "cannot look at this file");
+      return file_error(path_of(number), "cannot look at this file");
     sizes[number] = static_cast<uint64_t>(facts.st_size);
   }
   return sizes;

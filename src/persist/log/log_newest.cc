@@ -12,7 +12,7 @@
 namespace cobnut::data_log {
 namespace {
 
-std::string line_of(const NewestFile& newest) {
+std::string newest_line(const NewestFile& newest) {
   return "file=" + std::to_string(newest.number) + " bytes=" + std::to_string(newest.bytes) +
          " skipped-before=" + std::to_string(newest.skipped_before) + "\n";
 }
@@ -39,15 +39,15 @@ Result<NewestFile> read_newest(const std::string& folder) {
       .number = static_cast<uint32_t>(number_after(line, "file=")),
       .bytes = number_after(line, "bytes="),
       .skipped_before = static_cast<uint32_t>(number_after(line, "skipped-before="))};
-  return line == line_of(newest) ? newest : NewestFile{};
+  return line == newest_line(newest) ? newest : NewestFile{};
 }
 
 int write_newest(int folder, const NewestFile& newest) {
-  return replace_file(folder, kNewestName, line_of(newest));
+  return replace_file(folder, kNewestName, newest_line(newest));
 }
 
 int write_newest(const std::string& folder, const NewestFile& newest) {
-  return replace_file(AT_FDCWD, folder + "/" + kNewestName, line_of(newest));
+  return replace_file(AT_FDCWD, folder + "/" + kNewestName, newest_line(newest));
 }
 
 }  // namespace cobnut::data_log

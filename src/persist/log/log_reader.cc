@@ -20,7 +20,7 @@ constexpr Bytes kMissing = "the file is missing";
 constexpr Bytes kShort = "the end of the file is missing";
 
 template <typename Number>
-Number number_at(Bytes bytes, size_t offset) {
+Number number_in(Bytes bytes, size_t offset) {
   Number value;
   memcpy(&value, bytes.data() + offset, sizeof value);
   return value;
@@ -30,8 +30,8 @@ Number number_at(Bytes bytes, size_t offset) {
 bool is_of_later_format(Bytes header) {
   constexpr size_t kSumAt = FileHeader::kBytes - sizeof(uint32_t);
   return header.size() == FileHeader::kBytes && header.starts_with("COBNUTLG") &&
-         number_at<uint16_t>(header, 10) > kFormat &&
-         number_at<uint32_t>(header, kSumAt) == sum_of(header.substr(0, kSumAt));
+         number_in<uint16_t>(header, 10) > kFormat &&
+         number_in<uint32_t>(header, kSumAt) == sum_of(header.substr(0, kSumAt));
 }
 
 // A file that was made, and in which nothing was written before the server ended.

@@ -19,7 +19,7 @@
 namespace cobnut::data_log {
 namespace {
 
-Error failed(const char* what, const std::string& path) {
+Error start_error(const char* what, const std::string& path) {
   return Error{std::string("cannot ") + what + " " + path + ": " + strerror(errno)};
 }
 
@@ -34,9 +34,9 @@ Status name_what_stays(const std::string& folder, const LogReader& reader) {
   // A full disk may have no room for another name. Without any, the log is read as it stands.
   if (write_newest(folder, {.number = last, .skipped_before = named.skipped_before}) != 0 &&
       unlink(path.c_str()) != 0)
-    return failed("replace", path);
+    return start_error("replace", path);
   errno = sync_folder(folder);
-  return errno == 0 ? Status(Ok{}) : failed("sync", folder);
+  return errno == 0 ? Status(Ok{}) : start_error("sync", folder);
 }
 
 // Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
@@ -47,29 +47,29 @@ Status tidy(const std::string& folder, const LogReader& reader) {
   std::ranges::sort(left_out, std::greater());
   for (const uint32_t number : left_out) {
     const std::string path = reader.path_of(number);
-    if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return failed("rename", path);
+    if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return start_error("rename", path);
     log::warning("log", "%s does not count: it is now %s.dropped", path.c_str(), path.c_str());
   }
   if (!left_out.empty()) {
     errno = sync_folder(folder);
-    if (errno != 0) return failed("sync", folder);
+    if (errno != 0) return start_error("sync", folder);
   }
   if (!reader.files().empty()) {
     const StoredFile& last = reader.files().back();
     const std::string path = reader.path_of(last.number);
     if (reader.end_offset() < last.bytes &&
         truncate(path.c_str(), static_cast<off_t>(reader.end_offset())) != 0)
-      return failed("cut", path);
+      return start_error("cut", path);
     // After a kill its end is in the system's memory alone.
     errno = sync_file(path);
-    if (errno != 0) return failed("sync", path);
+    if (errno != 0) return start_error("sync", path);
   }
   for (const uint32_t number : reader.needless()) {
     if (unlink(reader.path_of(number).c_str()) != 0 && errno != ENOENT)
-      return failed("remove", reader.path_of(number));
+      return start_error("remove", reader.path_of(number));
   }
   for (const std::string& path : reader.needless_kept()) {
-    if (unlink(path.c_str()) != 0 && errno != ENOENT) return failed("remove", path);
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) return start_error("remove", path);
   }
   return Ok{};
 }

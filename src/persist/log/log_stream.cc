@@ -22,7 +22,7 @@ void copy_frame(char* to, Bytes records, int64_t now_ms, uint32_t flags, uint32_
 }
 
 template <typename Number>
-Number number_at(const char* place) {
+Number load_number(const char* place) {
   Number value;
   memcpy(&value, place, sizeof value);
   return value;
@@ -91,10 +91,10 @@ uint64_t LogStream::count(Block& block, size_t size, uint32_t flags) {
 bool take_frame(Chunk* chunk, StreamFrame* frame) {
   if (chunk->size == 0) return false;
   const char* const place = chunk->bytes;
-  const size_t bytes = number_at<uint64_t>(place + offsetof(LogStream::Frame, bytes));
+  const size_t bytes = load_number<uint64_t>(place + offsetof(LogStream::Frame, bytes));
   frame->records = {place + sizeof(LogStream::Frame), bytes};
-  frame->now_ms = number_at<int64_t>(place + offsetof(LogStream::Frame, now_ms));
-  frame->flags = number_at<uint32_t>(place + offsetof(LogStream::Frame, flags));
+  frame->now_ms = load_number<int64_t>(place + offsetof(LogStream::Frame, now_ms));
+  frame->flags = load_number<uint32_t>(place + offsetof(LogStream::Frame, flags));
   chunk->bytes += sizeof(LogStream::Frame) + bytes;
   chunk->size -= sizeof(LogStream::Frame) + bytes;
   frame->end = chunk->end - chunk->size;
