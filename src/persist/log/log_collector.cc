@@ -15,13 +15,13 @@
 namespace cobnut::data_log {
 namespace {
 
-constexpr size_t kRecordsBytesMax = 256 << 10;  // in one frame, unless one key has more
-constexpr uint64_t kWaitingMost = 8 << 20;      // bytes that wait to be written: then it rests
+constexpr size_t kFrameRecordsBytesMax = 256 << 10;  // in one frame, unless one key has more
+constexpr uint64_t kWaitingMost = 8 << 20;           // bytes that wait to be written: then it rests
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
 constexpr std::chrono::milliseconds kRest{1};
 
-int64_t now_s() { return wall_clock_ms() / 1000; }
+int64_t unix_seconds() { return wall_clock_ms() / 1000; }
 
 }  // namespace
 
@@ -138,7 +138,7 @@ void LogCollector::run() {
       data_log.cycle_scheduled.store(false);
     }
     const int64_t began_ms = monotonic_clock_ms();
-    data_log.cycle_began_s.store(now_s());
+    data_log.cycle_began_s.store(unix_seconds());
     data_log.copied_before.store(data_log.copied.load());
     const bool ended = cycle();
     const int64_t took_ms = monotonic_clock_ms() - began_ms;
@@ -239,11 +239,12 @@ bool LogCollector::copy_slice(size_t index) {
     append_record(records_,
                   {.flags = Record::kJoined, .db = static_cast<uint16_t>(db), .words = stick});
   };
-  const bool more =
-      walks_[index].slice(keyspace, copy, [this] { return records_.size() < kRecordsBytesMax; });
+  const bool more = walks_[index].slice(keyspace, copy,
+                                        [this] { return records_.size() < kFrameRecordsBytesMax; });
   keyspace.set_time(now);
   append(index, records_);
-  if (records_.capacity() > 2 * kRecordsBytesMax) std::string().swap(records_);  // a large value
+  if (records_.capacity() > 2 * kFrameRecordsBytesMax)
+    std::string().swap(records_);  // a large value
   return more;
 }
 
