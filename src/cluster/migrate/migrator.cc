@@ -15,8 +15,8 @@ namespace {
 
 constexpr size_t kMigrateLinksMax = 16;
 constexpr int64_t kLinkIdleMs = 10'000;  // then it is closed
-constexpr int64_t kMigratorTickMs =
-    1000;                            // for idle links, and between two attempts to send strays
+// For idle links, and between two attempts to send strays.
+constexpr int64_t kMigratorTickMs = 1000;
 constexpr size_t kStrayKeys = 1024;  // of one migration
 constexpr int64_t kStrayTimeoutMs = 2000;
 constexpr int64_t kWarnEveryMs = 60'000;

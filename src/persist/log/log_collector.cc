@@ -243,8 +243,8 @@ bool LogCollector::copy_slice(size_t index) {
                                         [this] { return records_.size() < kFrameRecordsBytesMax; });
   keyspace.set_time(now);
   append(index, records_);
-  if (records_.capacity() > 2 * kFrameRecordsBytesMax)
-    std::string().swap(records_);  // a large value
+  const bool had_large_value = records_.capacity() > 2 * kFrameRecordsBytesMax;
+  if (had_large_value) std::string().swap(records_);
   return more;
 }
 
