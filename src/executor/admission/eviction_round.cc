@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "keyspace/eviction.h"
 
 namespace cobnut {
 
