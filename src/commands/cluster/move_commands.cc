@@ -4,9 +4,11 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "clients/session.h"
 #include "command/arguments.h"
 #include "process/cluster.h"
 #include "process/cluster_errors.h"
+#include "process/server.h"
 #include "process/slot_migrations.h"
 
 namespace cobnut {
