@@ -86,6 +86,7 @@ def outrun_replica(scene: LinkScene, capped: Capped) -> int:
     master, replica = capped.node, scene.start("replica")
     replica.follow(master)
     client = scene.connect(master)
+    until("the master has closed the file of the full sync", lambda: sum(capped.unnamed_files().values()) == 0)
     replica.pause()
     largest = shown = 0
     for written in range(4, 100, 4):
