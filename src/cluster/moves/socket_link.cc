@@ -57,7 +57,12 @@ void SocketLink::flush() {
     socket_->send(piece);
   }
   if (sent_ >= unsent()) out_.erase(0, std::exchange(sent_, 0));
-  const bool rests = !is_drained_ && unread() > kUnreadMax;
+  limit_reading();
+}
+
+// A request of any size must be able to arrive, so the bytes of an incomplete one do not count.
+void SocketLink::limit_reading() {
+  const bool rests = unread() > incomplete_ + kUnreadMax;
   if (socket_ != nullptr && std::exchange(rests_, rests) != rests) socket_->rest(rests);
 }
 
@@ -69,6 +74,7 @@ void SocketLink::on_bytes(Bytes bytes) {
   is_drained_ = false;
   heard_ms_ = monotonic_clock_ms();
   if (unread() > kRequestBytesMax) end("a request is too long");
+  limit_reading();  // one poll may bring many reads
 }
 
 std::optional<std::string> SocketLink::read_line() {
@@ -90,9 +96,11 @@ std::span<const Bytes> SocketLink::read_request() {
     if (outcome == RequestParser::Outcome::kError) problem_ = parser_.error();
     if (outcome != RequestParser::Outcome::kRequest) break;
     read_ += parser_.consumed();
+    incomplete_ = 0;
     if (!parser_.words().empty()) return parser_.words();
   }
   is_drained_ = true;
+  incomplete_ = unread();
   return {};
 }
 

@@ -44,6 +44,7 @@ class SocketLink final : public MoveLink,
   void on_bytes(Bytes bytes) override;
   void on_lost(const std::string& why) override;
   void end(const std::string& why);
+  void limit_reading();
 
   Loop& loop_;
   std::unique_ptr<replication::Connecting> connecting_;
@@ -53,6 +54,7 @@ class SocketLink final : public MoveLink,
 
   std::string out_, in_;
   size_t sent_ = 0, read_ = 0;  // bytes of these two
+  size_t incomplete_ = 0;       // unread bytes that are known to be no whole request
   bool is_drained_ = true, rests_ = false;
   RequestParser parser_;
   Arena arena_;
