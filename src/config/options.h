@@ -8,11 +8,12 @@
 #include <string>
 #include <vector>
 
+#include "config/map_definition.h"
+
 namespace cobnut {
 
 enum class LogLevel : int { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class Allocator : int { kPooled, kStandard };
-enum class AppendFsync : int { kEverysec, kAlways, kNo };
 enum class LogCorrupt : int { kStop, kCut, kSkip };
 enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
 enum class EndpointType : int { kIp, kHostname, kUnknown };
@@ -88,6 +89,7 @@ struct Options {
 
   // keyspace
   int64_t databases = 16;
+  std::vector<MapDefinition> maps;  // each name once; map_fields.h has their rows
 
   // types: up to here a value keeps its small encoding
   int64_t hash_max_listpack_entries = 512;

@@ -1,0 +1,79 @@
+// Whether maps fit the other options of the server.
+#include <algorithm>
+
+#include "base/text.h"
+#include "config/map_fields.h"
+
+namespace cobnut {
+namespace {
+
+std::string about_map(const MapDefinition& map, const std::string& text) {
+  return "map '" + printable(map.name) + "': " + text;
+}
+
+int strength_of(AppendFsync policy) {
+  return policy == AppendFsync::kAlways ? 2 : policy == AppendFsync::kEverysec ? 1 : 0;
+}
+
+std::string map_problem(const MapDefinition& map, const Options& options) {
+  if (const std::optional<int> db = database_of_map(map.name); db && *db >= options.databases)
+    return "the server has no such database: raise the server's option databases";
+  if (map.max_size.unit == MapSize::Unit::kPercent && options.maxmemory == 0)
+    return "max-size is a share of maxmemory, but the server has no maxmemory";
+  if (map.appendfsync && strength_of(*map.appendfsync) > strength_of(options.appendfsync))
+    return "its appendfsync is stronger than the server's: raise the server's option appendfsync";
+  if (map.backup_count > options.backup_count)
+    return "its backup-count is above the server's: raise the server's option backup-count";
+  if (!map.persistence && options.backup_count > 0) {
+    return "persistence must be on while the server's backup-count is above 0, since a backup "
+           "must restart with all keys";
+  }
+  return {};
+}
+
+void add_doubts(const MapDefinition& map, const Options& options,
+                std::vector<std::string>& doubts) {
+  const auto doubt = [&](const std::string& text) { doubts.push_back(about_map(map, text)); };
+  if (map.ttl_on == TtlOn::kWrite && map.ttl_ms == 0) doubt("ttl-on has no effect without a ttl");
+  if (map.max_size.amount > 0 && !map.eviction && options.maxmemory_policy == "noeviction")
+    doubt("it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
+  if (!options.appendonly && (!map.persistence || map.appendfsync))
+    doubt("persistence and appendfsync have no effect while appendonly is no");
+  if (map.backup_count > 0 && map.backup_count < options.backup_count)
+    doubt("its replies wait for as many backups as the server's: only backup-count 0 waits less");
+  if (database_of_map(map.name) > 0 && options.cluster_enabled)
+    doubt("it gets no keys, since a cluster has only database 0");
+}
+
+}  // namespace
+
+Status check_map(const MapDefinition& map, const Options& options) {
+  const std::string problem = map_problem(map, options);
+  return problem.empty() ? Status(Ok{}) : Error{about_map(map, problem)};
+}
+
+Status check_maps(const Options& options) {
+  if (options.maps.size() > kMapsMax)
+    return Error{"a server has at most " + std::to_string(kMapsMax) + " maps"};
+  for (const MapDefinition& map : options.maps) {
+    if (Status fits = check_map(map, options); !fits.ok()) return fits;
+  }
+  return Ok{};
+}
+
+std::vector<std::string> map_doubts(const Options& options) {
+  std::vector<std::string> doubts;
+  uint64_t limits = 0;  // their sum, up to maxmemory
+  for (const MapDefinition& map : options.maps) {
+    add_doubts(map, options, doubts);
+    limits += std::min(map_bytes_max(map, options), options.maxmemory - limits);
+  }
+  if (options.maxmemory > 0 && limits == options.maxmemory) {
+    doubts.emplace_back(
+        "the limits of the maps sum to maxmemory or more, so one map can evict the keys of "
+        "another: lower their max-size, or raise maxmemory");
+  }
+  return doubts;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,48 @@
+// A map as the operator defines it: a group of keys with a policy of its own (docs/MAPS.md).
+// map_fields.h reads and writes its fields, and process/maps.h puts definitions into force.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+enum class AppendFsync : int { kEverysec, kAlways, kNo };
+enum class TtlOn : uint8_t { kCreate, kWrite };
+enum class MapEviction : uint8_t { kLru, kLfu, kRandom, kTtl, kNone };
+
+constexpr size_t kMapsMax = 31;  // an entry has five bits for the number of its map
+
+struct MapSize {
+  enum class Unit : uint8_t { kKeys, kBytes, kPercent };  // kPercent: of maxmemory
+  Unit unit = Unit::kKeys;
+  uint64_t amount = 0;  // 0: no limit
+  bool operator==(const MapSize&) const = default;
+};
+
+// An optional field without a value means "as the server".
+struct MapDefinition {
+  std::string name;    // a prefix followed by a star, such as "session:*"; or "db:3"
+  int64_t ttl_ms = 0;  // 0: none
+  TtlOn ttl_on = TtlOn::kCreate;
+  int64_t max_idle_s = 0;  // 0: none
+  MapSize max_size;
+  std::optional<MapEviction> eviction;
+  bool persistence = true;
+  std::optional<AppendFsync> appendfsync;
+  std::optional<int64_t> backup_count;
+
+  bool operator==(const MapDefinition&) const = default;
+};
+
+// What the keys of the map with this name begin with. It is empty for "db:3".
+inline Bytes prefix_of_map(Bytes name) {
+  return name.ends_with('*') ? name.substr(0, name.size() - 1) : Bytes();
+}
+std::optional<int> database_of_map(Bytes name);  // nothing: the name is not of the form "db:3"
+
+}  // namespace cobnut

@@ -1,0 +1,261 @@
+#include "config/map_fields.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kMapNameBytesMax = 256;
+constexpr size_t kMapTextShown = 64;  // bytes of wrong input that an error repeats
+constexpr Bytes kAsServer = "server";
+
+// ---- durations
+
+struct TimeUnit {
+  Bytes suffix;
+  int64_t ms;
+};
+constexpr int64_t kDayMs = 86'400'000;
+constexpr TimeUnit kTimeUnits[] = {
+    {"d", kDayMs}, {"h", 3'600'000}, {"m", 60'000}, {"s", 1000}, {"ms", 1}};
+constexpr int64_t kMapTtlMaxMs = 36'500 * kDayMs;
+constexpr int64_t kMaxIdleMaxMs = 30 * kDayMs;  // an entry counts minutes in 16 bits: 45 days
+
+// "90s", "5m". A plain number counts seconds.
+std::optional<int64_t> parse_duration_ms(Bytes text, int64_t max_ms) {
+  if (equal_ignore_case(text, "none")) return 0;
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  const std::optional<int64_t> number = parse_int(text.substr(0, digits));
+  const Bytes suffix = digits == text.size() ? "s" : text.substr(digits);
+  for (const TimeUnit& unit : kTimeUnits) {
+    if (number && equal_ignore_case(suffix, unit.suffix) && *number <= max_ms / unit.ms)
+      return *number * unit.ms;
+  }
+  return std::nullopt;
+}
+
+std::string duration_text(int64_t ms) {
+  if (ms == 0) return "none";
+  const TimeUnit& unit =
+      *std::ranges::find_if(kTimeUnits, [ms](const TimeUnit& each) { return ms % each.ms == 0; });
+  return to_text(ms / unit.ms) + std::string(unit.suffix);
+}
+
+// ---- sizes
+
+// "40%", "2gb", or a number of keys.
+std::optional<MapSize> parse_map_size(Bytes text) {
+  if (equal_ignore_case(text, "none")) return MapSize{};
+  if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
+  MapSize::Unit unit = MapSize::Unit::kKeys;
+  std::optional<uint64_t> amount = parse_uint(text);
+  if (text.ends_with('%')) {
+    unit = MapSize::Unit::kPercent;
+    amount = parse_uint(text.substr(0, text.size() - 1));
+    if (amount > 100u) return std::nullopt;
+  } else if (text.back() > '9') {
+    unit = MapSize::Unit::kBytes;
+    amount = parse_memory(text);
+  }
+  if (!amount || *amount > INT64_MAX) return std::nullopt;
+  return *amount == 0 ? MapSize{} : MapSize{unit, *amount};
+}
+
+std::string map_size_text(const MapSize& size) {
+  if (size.amount == 0) return "none";
+  if (size.unit == MapSize::Unit::kKeys) return std::to_string(size.amount);
+  if (size.unit == MapSize::Unit::kPercent) return std::to_string(size.amount) + "%";
+  constexpr Bytes kSuffixes[] = {"b", "kb", "mb", "gb"};
+  uint64_t amount = size.amount;
+  size_t power = 0;
+  for (; power + 1 < std::size(kSuffixes) && amount % 1024 == 0; power++) amount /= 1024;
+  return std::to_string(amount) + std::string(kSuffixes[power]);
+}
+
+// ---- names of enumerators, in their order
+
+constexpr std::array<Bytes, 2> kTtlOnNames = {"create", "write"};
+constexpr std::array<Bytes, 5> kMapEvictionNames = {"lru", "lfu", "random", "ttl", "none"};
+constexpr std::array<Bytes, 3> kMapFsyncNames = {"everysec", "always", "no"};
+
+template <typename Enum>
+bool read_enumerator(std::span<const Bytes> names, Bytes text, Enum& field) {
+  const auto name =
+      std::ranges::find_if(names, [text](Bytes each) { return equal_ignore_case(each, text); });
+  if (name != names.end()) field = static_cast<Enum>(name - names.begin());
+  return name != names.end();
+}
+
+template <typename Enum>
+bool read_enumerator(std::span<const Bytes> names, Bytes text, std::optional<Enum>& field) {
+  Enum value{};
+  const bool is_name = read_enumerator(names, text, value);
+  if (!is_name && !equal_ignore_case(text, kAsServer)) return false;
+  field = is_name ? std::optional(value) : std::nullopt;
+  return true;
+}
+
+template <typename Enum>
+std::string enumerator_text(std::span<const Bytes> names, std::optional<Enum> value) {
+  return std::string(value ? names[static_cast<size_t>(*value)] : kAsServer);
+}
+
+// ---- the rows
+
+bool read_map_ttl(MapDefinition& map, Bytes text) {
+  const std::optional<int64_t> ms = parse_duration_ms(text, kMapTtlMaxMs);
+  map.ttl_ms = ms.value_or(map.ttl_ms);
+  return ms.has_value();
+}
+
+bool read_max_idle(MapDefinition& map, Bytes text) {
+  const std::optional<int64_t> ms = parse_duration_ms(text, kMaxIdleMaxMs);
+  if (!ms || *ms % 1000 != 0) return false;
+  map.max_idle_s = *ms / 1000;
+  return true;
+}
+
+bool read_max_size(MapDefinition& map, Bytes text) {
+  const std::optional<MapSize> size = parse_map_size(text);
+  map.max_size = size.value_or(map.max_size);
+  return size.has_value();
+}
+
+bool read_persistence(MapDefinition& map, Bytes text) {
+  const bool yes = equal_ignore_case(text, "yes") || equal_ignore_case(text, "true");
+  if (!yes && !equal_ignore_case(text, "no") && !equal_ignore_case(text, "false")) return false;
+  map.persistence = yes;
+  return true;
+}
+
+bool read_map_backup_count(MapDefinition& map, Bytes text) {
+  const std::optional<int64_t> count = parse_int(text);
+  if (count ? *count < 0 : !equal_ignore_case(text, kAsServer)) return false;
+  map.backup_count = count;
+  return true;
+}
+
+using Map = MapDefinition;
+
+constexpr MapField kMapFields[] = {
+    {.name = "ttl",
+     .alias = "time-to-live-seconds",
+     .read = read_map_ttl,
+     .text = [](const Map& map) { return duration_text(map.ttl_ms); },
+     .allowed = "a duration of at most 100 years, such as 500ms, 90s, 5m, 12h or 7d, or none",
+     .doc = "The TTL of keys that are written without one."},
+    {.name = "ttl-on",
+     .read = [](Map& map, Bytes text) { return read_enumerator(kTtlOnNames, text, map.ttl_on); },
+     .text = [](const Map& map) { return enumerator_text<TtlOn>(kTtlOnNames, map.ttl_on); },
+     .allowed = "create or write",
+     .doc = "Whether a key gets that TTL when it is created or replaced, or at every write."},
+    {.name = "max-idle",
+     .alias = "max-idle-seconds",
+     .read = read_max_idle,
+     .text = [](const Map& map) { return duration_text(map.max_idle_s * 1000); },
+     .allowed = "a duration in whole seconds of at most 30 days, such as 90s or 10m, or none",
+     .doc = "A key expires when nobody has read or written it for so long."},
+    {.name = "max-size",
+     .read = read_max_size,
+     .text = [](const Map& map) { return map_size_text(map.max_size); },
+     .allowed = "a size such as 2gb, a share of maxmemory such as 40%, a number of keys, or none",
+     .doc = "The limit of the map on this node."},
+    {.name = "eviction",
+     .alias = "eviction-policy",
+     .read = [](Map& map,
+                Bytes text) { return read_enumerator(kMapEvictionNames, text, map.eviction); },
+     .text = [](const Map& map) { return enumerator_text(kMapEvictionNames, map.eviction); },
+     .allowed = "lru, lfu, random, ttl, none or server",
+     .doc = "Which keys of the map are evicted. With none, a full map refuses writes."},
+    {.name = "persistence",
+     .read = read_persistence,
+     .text = [](const Map& map) { return std::string(map.persistence ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether the keys are written to the append-only log."},
+    {.name = "appendfsync",
+     .read = [](Map& map,
+                Bytes text) { return read_enumerator(kMapFsyncNames, text, map.appendfsync); },
+     .text = [](const Map& map) { return enumerator_text(kMapFsyncNames, map.appendfsync); },
+     .allowed = "always, everysec, no or server",
+     .doc = "With everysec or no, replies about the map do not wait for the disk."},
+    {.name = "backup-count",
+     .read = read_map_backup_count,
+     .text =
+         [](const Map& map) {
+           return map.backup_count ? to_text(*map.backup_count) : std::string(kAsServer);
+         },
+     .allowed = "a whole number from 0 on, or server",
+     .doc = "With 0, replies about the map do not wait for backups."},
+};
+
+}  // namespace
+
+std::span<const MapField> map_fields() { return kMapFields; }
+
+const MapField* find_map_field(Bytes name) {
+  for (const MapField& field : kMapFields) {
+    if (equal_ignore_case(field.name, name) ||
+        (!field.alias.empty() && equal_ignore_case(field.alias, name)))
+      return &field;
+  }
+  return nullptr;
+}
+
+std::optional<int> database_of_map(Bytes name) {
+  constexpr Bytes kBeginning = "db:";
+  if (!name.starts_with(kBeginning)) return std::nullopt;
+  const std::optional<uint64_t> db = parse_uint(name.substr(kBeginning.size()));
+  return db && *db <= INT32_MAX ? std::optional(static_cast<int>(*db)) : std::nullopt;
+}
+
+// Every configuration file can hold such a name, since TOML must be UTF-8.
+Status check_map_name(Bytes name) {
+  if (name.size() > kMapNameBytesMax)
+    return Error{"the name of a map has at most " + std::to_string(kMapNameBytesMax) + " bytes"};
+  if (!is_utf8(name)) return Error{"the name of a map must be UTF-8"};
+  if (database_of_map(name) || (!name.empty() && name.find('*') == name.size() - 1)) return Ok{};
+  return Error{
+      "the name of a map is a prefix with one * at the end, such as session:*, or a database, "
+      "such as db:3"};
+}
+
+Status set_map_field(MapDefinition& map, Bytes field, Bytes text) {
+  const MapField* const row = find_map_field(field);
+  if (row == nullptr) {
+    std::string known;
+    for (const MapField& each : kMapFields) (known += known.empty() ? "" : ", ") += each.name;
+    return Error{"a map has no field '" + printable(field, kMapTextShown) + "': its fields are " +
+                 known};
+  }
+  if (row->read(map, text)) return Ok{};
+  return Error{std::string(row->name) + " must be " + std::string(row->allowed) + ", not '" +
+               printable(text, kMapTextShown) + "'"};
+}
+
+std::vector<std::string> map_words(const MapDefinition& map) {
+  std::vector<std::string> words;
+  for (const MapField& field : kMapFields) {
+    std::string text = field.text(map);
+    if (text == field.text({})) continue;
+    words.emplace_back(field.name);
+    words.push_back(std::move(text));
+  }
+  return words;
+}
+
+const MapDefinition* find_map(const Options& options, Bytes name) {
+  const auto map = std::ranges::find(options.maps, name, &MapDefinition::name);
+  return map == options.maps.end() ? nullptr : &*map;
+}
+
+uint64_t map_bytes_max(const MapDefinition& map, const Options& options) {
+  const auto [unit, amount] = map.max_size;
+  if (unit != MapSize::Unit::kPercent) return unit == MapSize::Unit::kBytes ? amount : 0;
+  return std::max<uint64_t>(options.maxmemory / 100 * amount, 1);
+}
+
+}  // namespace cobnut
