@@ -19,6 +19,8 @@ struct MapField {
   std::string (*text)(const MapDefinition&);  // which read() takes back
   Bytes allowed;                              // completes "must be ..."
   Bytes doc;                                  // one line
+
+  bool is_bool() const { return text({}) == "yes" || text({}) == "no"; }
 };
 
 std::span<const MapField> map_fields();

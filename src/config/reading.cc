@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "config/map_fields.h"
 #include "config/maxmemory_doubts.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr size_t kProblemsShown = 100;    // a file that is no configuration has one in each line
 constexpr size_t kProblemShownMax = 600;  // bytes
+constexpr size_t kMapNameShownMax = 100;  // bytes
 
 constexpr char kRedisSave[] = "3600 1 300 100 60 10000";
 
@@ -77,6 +79,11 @@ void check_cluster_mode(ConfigReading& reading) {
 
 std::string Setting::message(Bytes wrong) const { return where() + ": " + std::string(wrong); }
 
+Setting map_setting(Setting::Syntax syntax, std::string place, Bytes name) {
+  const std::string directive = syntax == Setting::Syntax::kFlag ? "--map" : "map";
+  return {syntax, std::move(place), directive + " '" + printable(name, kMapNameShownMax) + "'"};
+}
+
 void ConfigReading::set(const Option& option, Bytes text, Setting written) {
   std::vector<Source>& sources = sources_[&option];
   // Save points add up, from line to line and to the flags; an empty one drops them.
@@ -95,6 +102,32 @@ void ConfigReading::set(const Option& option, Bytes text, Setting written) {
     sources.clear();
   else
     sources.push_back({std::move(written), problems.size()});
+}
+
+bool ConfigReading::define_map(Bytes name, const Setting& written) {
+  if (find_map(options, name) != nullptr) return true;
+  Status allowed = check_map_name(name);
+  if (allowed.ok() && options.maps.size() == kMapsMax)
+    allowed = Error{"a server has at most " + std::to_string(kMapsMax) + " maps"};
+  if (!allowed.ok()) {
+    problems.push_back(written.message(allowed.error()));
+    return false;
+  }
+  if (const std::string trap = trap_in(name); !trap.empty()) notes.push_back(written.message(trap));
+  options.maps.push_back({.name = std::string(name)});
+  map_steps_.push_back({options.maps.back(), written});
+  return true;
+}
+
+bool ConfigReading::set_in_map(Bytes name, Bytes field, Bytes text, const Setting& written) {
+  MapDefinition& map = *std::ranges::find(options.maps, name, &MapDefinition::name);
+  if (const Status set = set_map_field(map, field, text); !set.ok()) {
+    problems.push_back(written.message(set.error()));
+    return false;
+  }
+  if (const std::string trap = trap_in(text); !trap.empty()) notes.push_back(written.message(trap));
+  map_steps_.push_back({map, written});
+  return true;
 }
 
 void ConfigReading::rename(Bytes from, Bytes to, const Setting& written) {
@@ -148,10 +181,29 @@ void ConfigReading::finish() {
     refuse(option_that_needs_tls(options), problem);
   if (!options.cluster_seeds.empty() && !options.cluster_enabled)
     refuse("cluster-seeds", kSeedsNeedCluster);
+  refuse_unfit_maps();
   note_without_effect();
+  for (std::string& doubt : map_doubts(options)) notes.push_back(std::move(doubt));
   const std::string doubt = maxmemory_doubt(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];
   if (!doubt.empty() && !limits.empty()) notes.push_back(limits.back().written.message(doubt));
+}
+
+// A map may have several lines. The problem names the one since which the map has had this error.
+void ConfigReading::refuse_unfit_maps() {
+  for (const MapDefinition& map : options.maps) {
+    const Status fits = check_map(map, options);
+    if (fits.ok()) continue;
+    std::string place;
+    for (auto step = map_steps_.rbegin(); step != map_steps_.rend(); ++step) {
+      if (step->result.name != map.name) continue;
+      const Status then = check_map(step->result, options);
+      if (then.ok() || then.error() != fits.error()) break;
+      place = step->written.place;
+    }
+    // The error begins with "map 'page:*'", so two dashes make it name the flag.
+    problems.push_back((place.empty() ? "--" : place + ": ") + fits.error());
+  }
 }
 
 // One line for all options that do nothing for the same reason.

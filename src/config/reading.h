@@ -26,6 +26,9 @@ struct Setting {
   std::string message(Bytes wrong) const;  // "c.conf:3: port abc: " and what is wrong
 };
 
+// A line or flag about the map `name`. Its text is "map 'page:*'", without the fields.
+Setting map_setting(Setting::Syntax syntax, std::string place, Bytes name);
+
 // Gives a command another name; an empty one removes it. The error says why it cannot be renamed.
 using RenameCommand = std::function<Status(Bytes from, Bytes to)>;
 
@@ -48,6 +51,10 @@ struct ConfigReading {
 
   // Takes a value as redis.conf writes it.
   void set(const Option& option, Bytes text, Setting written);
+  // Adds the map, unless it is there already. False: it cannot be added, which is a problem.
+  bool define_map(Bytes name, const Setting& written);
+  // Takes a value as redis.conf writes it. False: it is wrong. REQUIRES: the map is defined.
+  bool set_in_map(Bytes name, Bytes field, Bytes text, const Setting& written);
   // `rename-command`, in whichever syntax.
   void rename(Bytes from, Bytes to, const Setting& written);
   // A value that only turns out to be wrong later: the problem names the line that it comes from.
@@ -69,10 +76,16 @@ struct ConfigReading {
     Setting written;
     size_t order;  // problems that were found before
   };
+  struct MapStep {
+    MapDefinition result;
+    Setting written;
+  };
   void note_without_effect();
+  void refuse_unfit_maps();
 
   std::map<const Option*, std::vector<Source>> sources_;  // of values that are no default
   std::vector<const Option*> order_;                      // as first set
+  std::vector<MapStep> map_steps_;  // each change of a map, in the order of reading
 };
 
 // What word processors make of " and ' and of a blank.

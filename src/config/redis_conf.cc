@@ -8,6 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/map_lines.h"
 #include "config/user_lines.h"
 
 namespace cobnut {
@@ -50,8 +51,8 @@ std::string known_before_sign(Bytes name) {
   const size_t end = std::min(name.find_first_of("=:"), name.find(kUnbrokenBlank));
   if (end == Bytes::npos || end == 0) return {};
   const Bytes known = name.substr(0, end);
-  const bool is_directive =
-      known == kUserDirective || known == "include" || known == "rename-command";
+  const bool is_directive = known == kUserDirective || known == kMapDirective ||
+                            known == "include" || known == "rename-command";
   return std::string(is_directive || find_option(known) != nullptr ? known : Bytes());
 }
 
@@ -152,6 +153,8 @@ void read_words(const std::string& name, const std::vector<std::string>& values,
     if (values.empty()) return fail("takes a name, and then its rules");
     return add_user(values, std::move(written), reading);
   }
+  if (equal_ignore_case(name, kMapDirective))
+    return read_map_words(values, std::move(written), reading);
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {
     reading.problems.push_back(place + (place.empty() ? "" : ": ") + unknown_option(name, syntax));

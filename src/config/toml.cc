@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/map_fields.h"
+#include "config/map_lines.h"
 #include "config/option_table.h"
 #include "config/toml_lines.h"
 #include "config/toml_parser.h"
@@ -18,6 +21,7 @@ namespace cobnut {
 namespace {
 
 constexpr std::string_view kRenameCommand = "rename-command";  // a table: flushall = ""
+constexpr Bytes kMapIsTable = "each map is one table with its name, such as [map.\"session:*\"]";
 constexpr int kCorrectionsMax = 50;  // lines that are told and corrected, each by parsing again
 
 std::string type_name(const toml::node& node) {
@@ -88,6 +92,15 @@ std::optional<std::string> redis_text(const Option& option, const toml::node& no
   return std::nullopt;
 }
 
+// The same for a field of a map.
+std::optional<std::string> redis_text(const MapField& field, const toml::node& node) {
+  if (const auto* text = node.as_string()) return text->get();
+  if (const auto* number = node.as_integer()) return std::to_string(number->get());
+  if (const auto* yes = node.as_boolean(); yes != nullptr && field.is_bool())
+    return yes->get() ? "yes" : "no";
+  return std::nullopt;
+}
+
 std::string toml_allowed(const Option& option) {
   if (option.is_bool()) return "true or false";
   if (option.is_list()) return "an array of strings";
@@ -101,6 +114,16 @@ struct Entry {
   toml::source_position at;
   const toml::node* node;
 };
+
+void sort_by_position(std::vector<Entry>& entries) {
+  std::ranges::sort(entries, {},
+                    [](const Entry& entry) { return std::pair(entry.at.line, entry.at.column); });
+}
+
+void add_entries(const std::string& name, const toml::table& table, std::vector<Entry>& entries) {
+  for (const auto& [key, value] : table)
+    entries.push_back({name, std::string(key.str()), key.source().begin, &value});
+}
 
 struct Reader {
   const std::string& path;
@@ -163,9 +186,41 @@ struct Reader {
           written.message("must be a string with the rules; a name with a dot in it needs quotes"));
   }
 
+  void read_map(const Entry& entry) {
+    const Setting written = map_setting(Setting::Syntax::kToml, place(entry.at.line), entry.key);
+    if (!entry.node->is_table()) return reading.problems.push_back(written.message(kMapIsTable));
+    if (!reading.define_map(entry.key, written)) return;
+    std::vector<Entry> fields;
+    add_entries(entry.key, *entry.node->as_table(), fields);
+    sort_by_position(fields);
+    std::set<const MapField*> seen;
+    for (const Entry& field : fields) {
+      tell_before(field.at.line);
+      read_map_field(field, seen);
+    }
+  }
+
+  // The table of `entry` is the name of the map.
+  void read_map_field(const Entry& entry, std::set<const MapField*>& seen) const {
+    const Setting written = map_setting(Setting::Syntax::kToml, place(entry.at.line), entry.table);
+    const auto fail = [&](Bytes why) { reading.problems.push_back(written.message(why)); };
+    const MapField* const field = find_map_field(entry.key);
+    if (field != nullptr && !seen.insert(field).second)
+      return fail(entry.key + " sets " + std::string(field->name) + " again: keep one of them");
+    // set_in_map() reports an unknown field, whatever its value is.
+    const auto text = field == nullptr ? std::string() : redis_text(*field, *entry.node);
+    if (!text) {
+      return fail(entry.key + " must be " + std::string(field->allowed) + ", not " +
+                  type_name(*entry.node));
+    }
+    reading.set_in_map(entry.table, entry.key, *text, written);
+  }
+
   void read_root_value(const Entry& entry) const {
     const std::string& name = entry.key;
-    if (entry.node->is_array_of_tables() && is_table(name))
+    if (name == kMapDirective)
+      add(entry.at.line, name + ": " + std::string(kMapIsTable));
+    else if (entry.node->is_array_of_tables() && is_table(name))
       add(entry.at.line, "[[" + name + "]]: write it once, as [" + name + "]");
     else if (entry.node->is_table() || entry.node->is_array_of_tables())
       add(entry.at.line, "unknown table [" + name + "]: there are " + table_names());
@@ -175,7 +230,7 @@ struct Reader {
   }
 
   static bool is_table(std::string_view name) {
-    return name == kRenameCommand || name == kUserDirective ||
+    return name == kRenameCommand || name == kUserDirective || name == kMapDirective ||
            std::ranges::any_of(option_table(), [&](const Option& o) { return o.table == name; });
   }
   static std::string table_names() {
@@ -186,7 +241,9 @@ struct Reader {
         (names += names.empty() ? "[" : " [") += std::string(option.table) + "]";
       last = option.table;
     }
-    return names + " [" + std::string(kRenameCommand) + "] [" + std::string(kUserDirective) + "]";
+    for (const Bytes name : {kMapDirective, kRenameCommand, kUserDirective})
+      names += " [" + std::string(name) + "]";
+    return names;
   }
 };
 
@@ -199,11 +256,9 @@ std::vector<Entry> entries_of(const toml::table& root) {
       entries.push_back({"", name, key.source().begin, &node});
       continue;
     }
-    for (const auto& [inner, value] : *table)
-      entries.push_back({name, std::string(inner.str()), inner.source().begin, &value});
+    add_entries(name, *table, entries);
   }
-  std::ranges::sort(entries, {},
-                    [](const Entry& entry) { return std::pair(entry.at.line, entry.at.column); });
+  sort_by_position(entries);
   return entries;
 }
 
@@ -264,6 +319,8 @@ void read_toml(Bytes text, const std::string& path, ConfigReading& reading) {
       reader.read_rename(entry);
     else if (entry.table == kUserDirective)
       reader.read_user(entry);
+    else if (entry.table == kMapDirective)
+      reader.read_map(entry);
     else
       reader.read_value(entry);
   }

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/map_lines.h"
 #include "config/option_table.h"
 #include "config/reading.h"
 
@@ -56,6 +57,16 @@ std::string as_toml(const Option* option, const std::string& value) {
   return option->unit == OptionUnit::kMemory ? toml_string(value) : "";
 }
 
+// [map.page:*], where the name lacks its quotes.
+std::optional<TomlAdvice> advice_for_map_header(Bytes line) {
+  const std::string beginning = "[" + std::string(kMapDirective) + ".";
+  if (!line.starts_with(beginning) || !line.ends_with(']')) return std::nullopt;
+  const Bytes name = trimmed(line.substr(beginning.size(), line.size() - beginning.size() - 1));
+  if (name.find_first_of("\"'") != Bytes::npos) return std::nullopt;
+  const std::string header = beginning + toml_string(plain_value(name)) + "]";
+  return TomlAdvice{std::string(line) + ": write " + header, header};
+}
+
 // Whether a multi-line string begins or ends here.
 bool triple(Bytes text, size_t at) {
   return text.size() - at >= 3 && text[at + 1] == text[at] && text[at + 2] == text[at];
@@ -83,6 +94,7 @@ std::optional<TomlAdvice> advice_for_toml_line(Bytes line, bool twice) {
   line = trimmed(line);
   if (line.starts_with("```"))
     return TomlAdvice{"``` belongs to the text around the file: delete the line", ""};
+  if (line.starts_with('[') && !twice) return advice_for_map_header(without_comment(line));
   const size_t end = std::min(line.find_first_of("=: \t"), line.size());
   const std::string name(line.substr(0, end));
   Bytes rest = trimmed(line.substr(end));

@@ -131,11 +131,11 @@ TEST_CASE("unknown names") {
   const std::string tables =
       ": there are [network] [security] [threads] [keyspace] [types] [memory] [scripts] [process] "
       "[monitoring] [log] [persistence] [backups] [replication] [cluster] [tls] [redis] "
-      "[rename-command] [user]";
+      "[map] [rename-command] [user]";
   CHECK(toml_error("[ssl]\n") == "c.toml:1: unknown table [ssl]" + tables);
   CHECK(toml_error("[[network]]\nport = 1") ==
         "c.toml:1: [[network]]: write it once, as [network]");
-  CHECK(toml_error("[[map]]\nname = 'x'") == "c.toml:1: unknown table [map]" + tables);
+  CHECK(toml_error("[[cache]]\nname = 'x'") == "c.toml:1: unknown table [cache]" + tables);
 }
 
 TEST_CASE("options of a topic stand in its table or in [redis], but not in both") {
