@@ -9,6 +9,7 @@
 
 #include "base/current_folder.h"
 #include "base/text.h"
+#include "config/map_fields.h"
 #include "config/option_table.h"
 
 namespace cobnut {
@@ -33,6 +34,20 @@ Bytes name_in_table(const Option& option, Bytes written) {
   return equal_ignore_case(option.name, written) ? option.name : option.alias;
 }
 
+struct Change {
+  const Option* option;
+  Bytes name, value;
+};
+
+// The first change after which the maps do not fit. REQUIRES: they do not fit after all changes.
+Bytes change_against_maps(Options options, std::span<const Change> changes) {
+  for (const Change& change : changes) {
+    const bool is_set = !set_option_text(options, *change.option, change.value);
+    if (is_set && !check_maps(options).ok()) return change.name;
+  }
+  return {};
+}
+
 }  // namespace
 
 Error config_set_failed(Bytes name, Bytes why) {
@@ -54,10 +69,6 @@ std::vector<std::pair<std::string, std::string>> config_get(const Options& optio
 }
 
 Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_guarded) {
-  struct Change {
-    const Option* option;
-    Bytes name, value;
-  };
   std::vector<Change> changes;
   for (const auto& [written, value] : pairs) {
     const Option* option = find_option(written);
@@ -82,6 +93,8 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
     if (!refused.empty()) return config_set_failed(change.name, refused);
     if (std::ranges::count(tls_rows(), change.name, &Option::name) > 0) changed.tls_version++;
   }
+  if (const Status fit = check_maps(changed); !fit.ok())
+    return config_set_failed(change_against_maps(options, changes), fit.error());
   options = std::move(changed);
   return Ok{};
 }

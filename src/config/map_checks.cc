@@ -68,7 +68,8 @@ std::vector<std::string> map_doubts(const Options& options) {
     add_doubts(map, options, doubts);
     limits += std::min(map_bytes_max(map, options), options.maxmemory - limits);
   }
-  if (options.maxmemory > 0 && limits == options.maxmemory) {
+  // Shares are rounded down, and those that sum to 100 % must count too.
+  if (limits > 0 && limits >= options.maxmemory / 100 * 100) {
     doubts.emplace_back(
         "the limits of the maps sum to maxmemory or more, so one map can evict the keys of "
         "another: lower their max-size, or raise maxmemory");

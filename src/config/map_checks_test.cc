@@ -1,0 +1,69 @@
+// Whether maps fit the other options: at the start, and after CONFIG SET.
+#include <doctest/doctest.h>
+
+#include "config/config_command.h"
+#include "config/map_fields.h"
+#include "config/redis_conf.h"
+
+namespace cobnut {
+namespace {
+
+Options unchecked_options(Bytes conf) {
+  ConfigReading reading;
+  read_redis_conf(conf, "r.conf", reading);
+  REQUIRE_MESSAGE(reading.problems.empty(), reading.problem_text());
+  return reading.options;
+}
+
+std::string misfit_in(Bytes conf) {
+  const Status fit = check_maps(unchecked_options(conf));
+  return fit.ok() ? "" : fit.error();
+}
+
+std::string doubts_in(Bytes conf) { return join(map_doubts(unchecked_options(conf)), "\n"); }
+
+TEST_CASE("a map can only be weaker than the server") {
+  CHECK(misfit_in("map a* appendfsync always").ends_with("raise the server's option appendfsync"));
+  CHECK(misfit_in("appendfsync no\nmap a* appendfsync everysec").ends_with("option appendfsync"));
+  CHECK(misfit_in("map a* appendfsync everysec\nmap b* appendfsync no").empty());
+  CHECK(misfit_in("map a* backup-count 1").ends_with("raise the server's option backup-count"));
+  CHECK(misfit_in("backup-count 1\nmap a* backup-count 1").empty());
+  CHECK(misfit_in("backup-count 1\nmap a* persistence no").starts_with("map 'a*': persistence"));
+}
+
+TEST_CASE("a map needs its database, and a maxmemory for a share of it") {
+  CHECK(misfit_in("map db:15\nmap db:16").starts_with("map 'db:16': the server has no such"));
+  CHECK(misfit_in("map a* max-size 1%").ends_with("the server has no maxmemory"));
+  Options options;
+  options.maps.resize(kMapsMax + 1);
+  CHECK(check_maps(options).error() == "a server has at most 31 maps");
+}
+
+TEST_CASE("doubts about maps") {
+  CHECK(doubts_in("map a* ttl 1 ttl-on write max-size 5 eviction lru").empty());
+  CHECK(doubts_in("map a* ttl-on write").ends_with("no effect without a ttl"));
+  CHECK(doubts_in("map a* max-size 5").ends_with("set eviction"));
+  CHECK(doubts_in("map a* persistence no").ends_with("while appendonly is no"));
+  CHECK(doubts_in("backup-count 2\nmap a* backup-count 1").ends_with("backup-count 0 waits less"));
+  CHECK(doubts_in("cluster-enabled yes\nmap db:0\nmap db:1").starts_with("map 'db:1': it gets no"));
+  const std::string first = "maxmemory 1gb\nmaxmemory-policy allkeys-lru\nmap a* max-size 60%\n";
+  CHECK(doubts_in(first + "map b* max-size 39%").empty());
+  CHECK(doubts_in(first + "map b* max-size 40%").starts_with("the limits of the maps sum"));
+  CHECK(doubts_in(first + "map b* max-size 1gb").starts_with("the limits of the maps sum"));
+}
+
+TEST_CASE("CONFIG SET is refused if a map would not fit afterwards") {
+  Options options = unchecked_options("maxmemory 1gb\nmap a* max-size 5%");
+  const ConfigPair pairs[] = {{"timeout", "7"}, {"maxmemory", "0"}, {"maxclients", "7"}};
+  const Status refused = config_set(options, pairs, false);
+  REQUIRE(!refused.ok());
+  CHECK(refused.error() ==
+        "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - map 'a*': max-size is "
+        "a share of maxmemory, but the server has no maxmemory");
+  CHECK(options.timeout == 0);
+  const ConfigPair larger[] = {{"maxmemory", "2gb"}};
+  CHECK(config_set(options, larger, false).ok());
+}
+
+}  // namespace
+}  // namespace cobnut
