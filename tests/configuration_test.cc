@@ -130,6 +130,25 @@ TEST_CASE("configuration: a TOML file, CONFIG REWRITE, and the same after a rest
   CHECK(get(client, "slowlog-max-len") == "9");
 }
 
+TEST_CASE("configuration: maps of the file and of flags, CONFIG SET, and CONFIG REWRITE") {
+  if (is_redis()) return;
+  const Folder folder;
+  const std::string page = "[map.\"page:*\"]\nmax-size = \"40%\"  # a cache\n";
+  const std::string file = folder.write("cobnut.toml", page + "[memory]\nmaxmemory = \"1gb\"\n");
+  ServerProcess server({file, "--map", "page:* ttl 300", "--map", "job:*", "max-idle", "60"});
+  REQUIRE(server.ok());
+  CHECK(eventually([&] { return contains(server.output(), "map 'page:*': it refuses writes"); }));
+  Connection client = server.connect();
+  CHECK(contains(set(client, "maxmemory", "0"), "'maxmemory') - map 'page:*': max-size is a"));
+  CHECK(client.run({"CONFIG", "REWRITE"}).text() == "OK");
+  const std::string text = folder.read("cobnut.toml");
+  CHECK(text.starts_with(page + "ttl = \"5m\"\n"));
+  CHECK(text.ends_with("\n[map.\"job:*\"]\nmax-idle = \"1m\"\n"));
+  const Finished check = check_config({file, "--maxmemory", "0"});
+  CHECK(check.status == 1);
+  CHECK(contains(check.output, file + ":2: map 'page:*': max-size is a share of maxmemory"));
+}
+
 TEST_CASE("configuration: CONFIG REWRITE that cannot be done is an error and changes nothing") {
   const Folder folder;
   const std::string file = folder.write("redis.conf", "timeout 5\n");

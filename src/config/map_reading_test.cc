@@ -10,6 +10,7 @@ namespace {
 
 std::string maps_in_words(const Options& options) {
   std::vector<std::string> maps;
+  maps.reserve(options.maps.size());
   for (const MapDefinition& map : options.maps)
     maps.push_back(map.name + "(" + join(map_words(map), " ") + ")");
   return join(maps, " ");

@@ -182,6 +182,12 @@ const Option* redis_conf_option(Bytes line) {
   return words && !words->empty() ? find_option(words->front()) : nullptr;
 }
 
+std::string conf_word(Bytes word) {
+  const bool is_plain = std::ranges::all_of(
+      word, [](char c) { return c > ' ' && c <= '~' && c != '"' && c != '\''; });
+  return is_plain && !word.empty() ? std::string(word) : quoted(word);
+}
+
 std::string redis_conf_line(const Options& options, const Option& option) {
   const std::string name(option.name), text = option_file_text(options, option);
   if (option.is_limit()) {

@@ -17,5 +17,7 @@ const Option* redis_conf_option(Bytes line);
 // A line that sets the option to the value that `options` has; client-output-buffer-limit is
 // several.
 std::string redis_conf_line(const Options& options, const Option& option);
+// A word of such a line, in quotes only if it needs them.
+std::string conf_word(Bytes word);
 
 }  // namespace cobnut

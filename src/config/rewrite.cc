@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/map_lines.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
 #include "config/user_lines.h"
@@ -81,6 +82,7 @@ std::string replace_conf_lines(Bytes text, const Options& before, const Options&
   for (size_t i = 0; i < lines.size(); i++) {
     if (!dropped[i]) kept.push_back(lines[i]);
   }
+  replace_map_lines(kept, before, options);
   return text_of(kept);
 }
 
@@ -92,7 +94,8 @@ void add_heading(std::string& text) {
 // `before`: what the text says so far.
 void add_conf_lines(std::string& text, const ConfigReading& before, const Options& options) {
   const std::vector<const Option*> missing = different(before.options, options);
-  if (missing.empty()) return;
+  const std::vector<std::string> maps = missing_map_lines(before.options, options);
+  if (missing.empty() && maps.empty()) return;
   add_heading(text);
   for (const Option* option : missing) {
     // Save points add up, so those of an included file have to go first.
@@ -100,6 +103,7 @@ void add_conf_lines(std::string& text, const ConfigReading& before, const Option
       text += redis_conf_line(Options{}, *option) + "\n";
     text += redis_conf_line(options, *option) + "\n";
   }
+  text += text_of(maps);
 }
 
 std::string parent_of(const std::string& path) {
@@ -143,6 +147,16 @@ std::string wrong_user(const WantedUsers& users, std::span<const UserSetting> li
   return missing.empty() ? "" : missing[0];
 }
 
+// The name of a map that only one side has, or that differs; empty: there is none.
+std::string different_map(const Options& a, const Options& b) {
+  for (const auto& [one, other] : {std::pair(&a, &b), std::pair(&b, &a)}) {
+    for (const MapDefinition& map : one->maps) {
+      if (std::ranges::count(other->maps, map) == 0) return map.name;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Status replace_file(const std::string& name, Bytes text) {
@@ -181,7 +195,7 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
     return Error{"the file has errors: " + printable(before.problems[0])};
   std::string changed(mark);
   if (is_toml(source.path, plain)) {
-    const std::string toml = rewritten_toml(plain, options);
+    const std::string toml = rewritten_toml_maps(rewritten_toml(plain, options), options);
     changed += users == nullptr ? toml : rewritten_toml_users(toml, *users);
   } else {
     const std::string conf = replace_conf_lines(plain, before.options, options);
@@ -197,6 +211,8 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
   const auto wrong = different(after.options, options);
   if (!wrong.empty())
     return Error{"its " + std::string(wrong[0]->name) + " cannot be changed; edit it by hand"};
+  if (const std::string map = different_map(after.options, options); !map.empty())
+    return Error{"its map '" + printable(map) + "' cannot be changed; edit it by hand"};
   const std::string user = users == nullptr ? "" : wrong_user(*users, after.users);
   if (!user.empty())
     return Error{"its user " + printable(user) + " cannot be changed; edit it by hand"};

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "config/map_fields.h"
 #include "config/reading.h"
 #include "config/rewrite.h"
 
@@ -17,10 +18,13 @@ void read_toml(Bytes text, const std::string& path, ConfigReading& reading);
 // added to their table; all else stays as it is, comments included. REQUIRES: read_toml() finds no
 // problem in it.
 std::string rewritten_toml(Bytes text, const Options& options);
+// The same for the maps. A deleted map loses its table, with the comments in it.
+std::string rewritten_toml_maps(Bytes text, const Options& options);
 // The same for the table of users.
 std::string rewritten_toml_users(Bytes text, const WantedUsers& wanted);
 
 // The option's value as TOML writes it.
 std::string toml_value(const Options& options, const Option& option);
+std::string toml_value(const MapDefinition& map, const MapField& field);
 
 }  // namespace cobnut

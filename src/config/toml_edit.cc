@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "config/map_lines.h"
 #include "config/option_table.h"
 #include "config/toml.h"
 #include "config/toml_lines.h"
@@ -57,26 +58,54 @@ class Editor {
 
   // The lines of a value go, from its key on. REQUIRES: its table is not inline.
   void remove(const toml::node& value) {
-    const size_t end = text_.find('\n', offset_of(value.source().end));
     edits_.push_back({line_start(text_, value.source().begin.line),
-                      end == Bytes::npos ? text_.size() : end + 1, ""});
+                      next_line(offset_of(value.source().end)), ""});
+  }
+
+  // An empty line before its header goes too. REQUIRES: its parent is not inline.
+  void remove_table(const toml::table& table) {
+    if (table.is_inline()) return remove(table);
+    if (!has_header(table)) {
+      for (const auto& [key, value] : table) remove(value);
+      return;
+    }
+    const uint32_t line = table.source().begin.line;
+    const size_t above = line_start(text_, line - 1);
+    const size_t begin = line_end(above) == above ? above : line_start(text_, line);
+    edits_.push_back({begin, next_line(end_of_values(table)), ""});
   }
 
   // In its table, whichever way that is written, or in a new one at the end.
   void add(Bytes table_name, const std::string& line) {
     const toml::table* table = root_[table_name].as_table();
-    if (table == nullptr) return add_at_end(table_name, line);
-    const size_t begin = offset_of(table->source().begin);
-    size_t end = 0;  // after its last value
-    for (const auto& [key, value] : *table) end = std::max(end, offset_of(value.source().end));
-    if (table->is_inline()) {
-      const size_t at = end == 0 ? begin + 1 : end;
-      const bool first = end == 0 && were_empty_.insert(table_name).second;
-      return edits_.push_back({at, at, (first ? "" : ", ") + line});
+    if (table != nullptr) return add_to(*table, table_name, line);
+    if (last_new_ != table_name) add_table(table_name);
+    add_to_new_table(line);
+  }
+
+  // `path` is what dotted keys of the table begin with.
+  void add_to(const toml::table& table, Bytes path, const std::string& line) {
+    const size_t end = end_of_values(table);
+    if (table.is_inline()) {
+      const bool first = table.empty() && were_empty_.insert(&table).second;
+      return edits_.push_back({end, end, (first ? "" : ", ") + line});
     }
-    const bool headed = begin < text_.size() && text_[begin] == '[';
-    const size_t at = line_end(std::max(begin, end));
-    edits_.push_back({at, at, line_end_ + (headed ? "" : std::string(table_name) + ".") + line});
+    const size_t at = line_end(end);
+    const std::string prefix = has_header(table) ? "" : std::string(path) + ".";
+    edits_.push_back({at, at, line_end_ + prefix + line});
+  }
+
+  void add_table(Bytes path) {
+    new_tables_ +=
+        (new_tables_.empty() ? "" : line_end_) + "[" + std::string(path) + "]" + line_end_;
+    last_new_ = path;
+  }
+
+  void add_to_new_table(const std::string& line) { new_tables_ += line + line_end_; }
+
+  // False: the table is inline, or dotted keys make it.
+  bool has_header(const toml::table& table) const {
+    return text_.substr(offset_of(table.source().begin)).starts_with('[');
   }
 
   std::string result() {
@@ -95,13 +124,11 @@ class Editor {
   }
 
  private:
-  void add_at_end(Bytes table, const std::string& line) {
-    if (last_new_ != table) {
-      new_tables_ +=
-          (new_tables_.empty() ? "" : line_end_) + "[" + std::string(table) + "]" + line_end_;
-    }
-    last_new_ = table;
-    new_tables_ += line + line_end_;
+  // After the table's last value. Without values, after its opening bracket.
+  size_t end_of_values(const toml::table& table) const {
+    size_t end = offset_of(table.source().begin) + 1;
+    for (const auto& [key, value] : table) end = std::max(end, offset_of(value.source().end));
+    return end;
   }
 
   // Where a position of toml++ is in the text. Columns count code points, from 1.
@@ -119,13 +146,16 @@ class Editor {
     return end > at && text_[end - 1] == '\r' ? end - 1 : end;
   }
 
+  size_t next_line(size_t at) const { return std::min(text_.find('\n', at), text_.size() - 1) + 1; }
+
   const Bytes text_;
   const toml::table& root_;
   const std::string line_end_;
   std::vector<Edit> edits_;
   std::string new_tables_;
-  Bytes last_new_;
-  std::set<Bytes> were_empty_;  // inline tables that have got a value: the next one needs a comma
+  std::string last_new_;
+  // Inline tables that have got their first value: the next one needs a comma.
+  std::set<const toml::table*> were_empty_;
 };
 
 const toml::node* value_in(const toml::table& root, Bytes table, const Option& option) {
@@ -144,7 +174,59 @@ bool uses_second_tables(const toml::table& root) {
   return uses;
 }
 
+std::string map_field_line(const MapDefinition& map, const MapField& field) {
+  return std::string(field.name) + " = " + toml_value(map, field);
+}
+
+// The lines of a map that a file does not have yet.
+std::vector<std::string> map_field_lines(const MapDefinition& map) {
+  std::vector<std::string> lines;
+  for (const MapField* field : changed_fields({}, map))
+    lines.push_back(map_field_line(map, *field));
+  return lines;
+}
+
+std::string maps_inline(const Options& options) {
+  std::vector<std::string> maps;
+  maps.reserve(options.maps.size());
+  for (const MapDefinition& map : options.maps)
+    maps.push_back(toml_key(map.name) + " = {" + join(map_field_lines(map), ", ") + "}");
+  return "{" + join(maps, ", ") + "}";
+}
+
+// The field may stand there under its alias. nullptr: the table does not have it.
+const toml::node* value_in(const toml::table& table, const MapField& field) {
+  for (const auto& [key, value] : table) {
+    if (find_map_field(key.str()) == &field) return &value;
+  }
+  return nullptr;
+}
+
+// `maps` is the file's table of all maps, if it has one. `before` is what the file says.
+void write_map(Editor& editor, const toml::table* maps, const Options& before,
+               const MapDefinition& map) {
+  const std::string key = toml_key(map.name), path = std::string(kMapDirective) + "." + key;
+  const toml::table* const table = maps == nullptr ? nullptr : (*maps)[map.name].as_table();
+  if (table == nullptr) {
+    editor.add_table(path);
+    for (const std::string& line : map_field_lines(map)) editor.add_to_new_table(line);
+    return;
+  }
+  for (const MapField* field : changed_fields(before, map)) {
+    if (const toml::node* const value = value_in(*table, *field))
+      editor.replace(*value, toml_value(map, *field));
+    else
+      editor.add_to(*table, editor.has_header(*maps) ? key : path, map_field_line(map, *field));
+  }
+}
+
 }  // namespace
+
+std::string toml_value(const MapDefinition& map, const MapField& field) {
+  const std::string text = field.text(map);
+  if (field.is_bool()) return text == "yes" ? "true" : "false";
+  return parse_int(text) ? text : toml_string(text);
+}
 
 std::string toml_value(const Options& options, const Option& option) {
   const std::string text = option_file_text(options, option);
@@ -180,6 +262,27 @@ std::string rewritten_toml(Bytes text, const Options& options) {
       editor.add(in_second ? option.second_table : option.table,
                  std::string(option.name) + " = " + toml_value(options, option));
     }
+  }
+  return editor.result();
+}
+
+std::string rewritten_toml_maps(Bytes text, const Options& options) {
+  ConfigReading reading;
+  read_toml(text, "", reading);
+  if (!reading.problems.empty()) return std::string(text);  // the caller finds them too
+  const Options& before = reading.options;
+  if (std::ranges::is_permutation(before.maps, options.maps)) return std::string(text);
+  const toml::parse_result parsed = toml::parse(text);
+  Editor editor(text, parsed.table());
+  const toml::table* const maps = parsed.table()[kMapDirective].as_table();
+  if (maps != nullptr && maps->is_inline()) {  // one line holds all maps
+    editor.replace(*maps, maps_inline(options));
+    return editor.result();
+  }
+  for (const MapDefinition& map : options.maps) write_map(editor, maps, before, map);
+  for (const MapDefinition& map : before.maps) {
+    if (maps != nullptr && find_map(options, map.name) == nullptr)
+      editor.remove_table(*(*maps)[map.name].as_table());
   }
   return editor.result();
 }

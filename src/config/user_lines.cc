@@ -5,17 +5,9 @@
 
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/redis_conf.h"
 
 namespace cobnut {
-namespace {
-
-std::string conf_word(Bytes word) {
-  const bool is_plain = std::ranges::all_of(
-      word, [](char c) { return c > ' ' && c <= '~' && c != '"' && c != '\''; });
-  return is_plain ? std::string(word) : quoted(word);
-}
-
-}  // namespace
 
 std::vector<std::string> split_rules(std::string text) {
   std::ranges::replace_if(text, is_space, ' ');
