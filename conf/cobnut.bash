@@ -286,6 +286,7 @@ _cobnut_flags="
   --shutdown-on-sigint
   --shutdown-on-sigterm
   --socket-mark-id
+  --map
 "
 
 _cobnut() {
@@ -509,6 +510,9 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction persistence appendfsync backup-count"
+  while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
+  [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags
   if [[ -n $words ]]; then
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$current")

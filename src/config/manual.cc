@@ -31,6 +31,27 @@ std::vector<std::string> names_of(const Option& option) {
   return names;
 }
 
+std::string manual_of_maps() {
+  std::string out =
+      ".SH MAPS\n.B \\-\\-map\n\\(aq" + troff(kMapSyntax) + "\\(aq\n.PP\n" + troff(kMapsDoc) + "\n";
+  for (const MapField& field : map_fields()) {
+    out += ".TP\n.B " + troff(field.name) + "\n" + troff(map_field_doc(field)) + "\n";
+    out += "Value: " + troff(field.allowed) + ".\nDefault: " + troff(default_text(field)) + ".\n";
+  }
+  return out;
+}
+
+// After --map and the name, it offers the fields, except where a value must follow.
+std::string completion_of_maps() {
+  std::string fields;
+  for (const MapField& field : map_fields()) (fields += fields.empty() ? "" : " ") += field.name;
+  return "  local flag=$COMP_CWORD fields=\"" + fields +
+         "\"\n"
+         "  while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done\n"
+         "  [[ ${COMP_WORDS[flag]} == --map && \" --map $fields \" != *\" $previous \"* ]] && "
+         "words=$fields\n";
+}
+
 }  // namespace
 
 std::string manual_page() {
@@ -69,7 +90,7 @@ std::string manual_page() {
     if (!option.doc.empty()) out += "Value: " + troff(option_allowed(option)) + ".\n";
     out += "Default: " + troff(default_text(option)) + ".\n";
   }
-  return out + ".SH SEE ALSO\n.BR redis\\-cli (1)\n";
+  return out + manual_of_maps() + ".SH SEE ALSO\n.BR redis\\-cli (1)\n";
 }
 
 std::string bash_completion() {
@@ -88,6 +109,7 @@ std::string bash_completion() {
         values.append("    --").append(name).append(") words=\"").append(words).append("\" ;;\n");
     }
   }
+  flags += "  --map\n";
   return "# Completion of cobnut's flags for bash. Generated from the option table (make docs): do "
          "not edit.\n"
          "_cobnut_flags=\"\n" +
@@ -102,8 +124,7 @@ std::string bash_completion() {
          "    previous=${COMP_WORDS[COMP_CWORD-2]}\n"
          "  fi\n"
          "  case $previous in\n" +
-         values +
-         "  esac\n"
+         values + "  esac\n" + completion_of_maps() +
          "  [[ $current == -* ]] && words=$_cobnut_flags\n"
          "  if [[ -n $words ]]; then\n"
          "    mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"

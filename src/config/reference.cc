@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/flags.h"
+#include "config/map_fields.h"
 #include "config/option_table.h"
 #include "config/toml.h"
 
@@ -60,7 +61,41 @@ void add_actions(std::string& out) {
   }
 }
 
+// The table is a comment, since a server has no map by default.
+void add_reference_map(std::string& out) {
+  out += "\n";
+  wrap(out, "# ", kMapsDoc);
+  out += "# [map.\"session:*\"]\n";
+  for (const MapField& field : map_fields()) {
+    out += "\n";
+    wrap(out, "# ", map_field_doc(field));
+    wrap(out, "# ",
+         "Value: " + std::string(field.is_bool() ? "true or false" : field.allowed) + ".");
+    out += "# " + std::string(field.name) + " = " + toml_value({}, field) + "\n";
+  }
+}
+
+void add_map_help(std::string& out) {
+  out += "\nmap\n  --map '" + std::string(kMapSyntax) + "'\n";
+  wrap(out, "      ", kMapsDoc);
+  for (const MapField& field : map_fields()) {
+    wrap(out, "    ", std::string(field.name) + "  (default: " + default_text(field) + ")");
+    wrap(out, "      ", map_field_doc(field));
+    wrap(out, "      ", "Value: " + std::string(field.allowed) + ".");
+  }
+}
+
 }  // namespace
+
+std::string map_field_doc(const MapField& field) {
+  const std::string doc(field.doc);
+  return field.alias.empty() ? doc : doc + " Alias: " + std::string(field.alias) + ".";
+}
+
+std::string default_text(const MapField& field) {
+  const std::string text = field.text({});
+  return text.empty() ? "empty" : text;
+}
 
 std::string option_doc(const Option& option) {
   std::string text(option.doc);
@@ -93,6 +128,7 @@ std::string reference_toml() {
     if (!option.doc.empty()) wrap(out, "# ", allowed_and_when(option));
     out += std::string(option.name) + " = " + toml_value(Options{}, option) + "\n";
   }
+  add_reference_map(out);
   return out;
 }
 
@@ -116,6 +152,7 @@ std::string help_text() {
     out += "  " + padded("--" + std::string(name)) + summary(option.doc) + " (" +
            default_text(option) + ")\n";
   }
+  out += "  " + padded("--map") + "A policy for a group of keys: 'page:* max-size 1gb ttl 5m'\n";
   out += "\nOther flags:\n";
   add_actions(out);
   return out +
@@ -141,6 +178,7 @@ std::string help_text_all() {
     if (!repeated) wrap(out, "      ", doc);
     if (!option.doc.empty()) wrap(out, "      ", "Value: " + option_allowed(option) + ".");
   }
+  add_map_help(out);
   return out;
 }
 
