@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: d1fc28444a44407d
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: dfb695fe10f6e7ff
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -16,6 +16,8 @@ config:
   memory:
     maxmemory: 75%  # of `memory`
     maxmemory-policy: noeviction  # allkeys-lru makes a cache
+  # map:
+  #   "page:*": {max-size: 40%, eviction: lru, ttl: 5m}
 
 # A volume for each pod, with the data log. The log takes up to five times the size of the data.
 persistence:

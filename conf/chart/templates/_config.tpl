@@ -48,7 +48,14 @@ backups:
 {{- range $table, $options := $tables -}}
 [{{ $table }}]
 {{ range $name, $value := $options -}}
+{{ if eq $table "map" -}}
+[map.{{ include "cobnut.key" $name }}]
+{{ range $field, $setting := $value -}}
+{{ include "cobnut.key" $field }} = {{ include "cobnut.literal" $setting }}
+{{ end -}}
+{{ else -}}
 {{ include "cobnut.key" $name }} = {{ include "cobnut.literal" $value }}
+{{ end -}}
 {{ end -}}
 {{- end -}}
 {{- end -}}
