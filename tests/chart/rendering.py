@@ -32,6 +32,7 @@ REFUSED: list[tuple[Values, str]] = [
     ({"config": {"network]\n[log": {}}}, "pattern"),
     ({"config": {"memory": {"maxmemory": 2 ** 60}}}, "rounds larger numbers"),
     ({"config": {"memory": {"maxmemory": {"a": 1}}}}, "maxmemory"),
+    ({"config": {"map": {"page:*": "ttl 5m"}}}, "page:*"),
     ({"memory": "1Gi}\n"}, "memory"),
     ({"password": {"secret": "a\nb: c"}}, "secret")]
 TEXTS = ["", "yes", "null", "1e3", "a: b", "- a", "# a", "'\"\\", "\n---\nkind: Secret\n", "\n[log]\nlogfile = 'x'",
@@ -98,6 +99,15 @@ def literals(_: Kubernetes) -> None:
                   pod["spec"]["tolerations"][0], of_kind(manifests, "Service")[0]["metadata"]["annotations"],
                   of_kind(manifests, "ServiceMonitor")[0]["metadata"]["labels"]):
         assert selects(texts, found), found
+
+
+def maps(_: Kubernetes) -> None:
+    """each map becomes a table, whatever its name is, and may have the fields that the chart sets for the server"""
+    fields = {"max-size": 1000000, "ttl": "5m", "persistence": False, "backup-count": 0}
+    wanted: Values = {f"{text}*": fields for text in TEXTS} | {"db:3": {}}
+    manifests = parse(render({"config": {"map": wanted}}))
+    read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])["map"]
+    assert json.dumps(read, sort_keys=True) == json.dumps(wanted, sort_keys=True), read
 
 
 def typed_program(manifests: list[Manifest]) -> str:
