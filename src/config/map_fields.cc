@@ -57,7 +57,7 @@ std::optional<MapSize> parse_map_size(Bytes text) {
     unit = MapSize::Unit::kPercent;
     amount = parse_uint(text.substr(0, text.size() - 1));
     if (amount > 100u) return std::nullopt;
-  } else if (text.back() > '9') {
+  } else if (text.back() == 'b' || text.back() == 'B') {  // "100k" could mean keys or bytes
     unit = MapSize::Unit::kBytes;
     amount = parse_memory(text);
   }

@@ -77,7 +77,7 @@ TEST_CASE("durations of a map") {
 TEST_CASE("sizes of a map") {
   CHECK(field_after("max-size", "1024") == "1024");
   CHECK(field_after("max-size", "2048MB") == "2gb");
-  CHECK(field_after("max-size", "1k") == "1000b");
+  CHECK(field_after("max-size", "1000B") == "1000b");
   CHECK(field_after("max-size", "100%") == "100%");
   for (const Bytes none : {"0", "0%", "0mb", "NONE"})
     CHECK(field_after("max-size", none) == "none");
