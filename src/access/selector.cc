@@ -151,9 +151,11 @@ bool Selector::allows_first_argument(size_t number, Bytes argument) const {
   });
 }
 
-bool Selector::reads_all_keys() const {
-  return all_keys_ || std::ranges::any_of(keys_, [](const KeyRule& rule) {
-           return (rule.grants & kReads) != 0 && rule.pattern.text() == "*";
+bool Selector::allows_prefix(Bytes prefix, KeyNeeds needs) const {
+  return all_keys_ || std::ranges::any_of(keys_, [&](const KeyRule& rule) {
+           const GlobBeginning beginning = glob_beginning(rule.pattern.text());
+           return (rule.grants & needs) == needs && beginning.rest == "*" &&
+                  prefix.starts_with(beginning.literal);
          });
 }
 

@@ -38,7 +38,10 @@ class Selector {
     }
     return all_keys_;
   }
-  bool reads_all_keys() const;
+  // Whether one rule allows every key that begins so. "user:?" matches the text "user:*", but does
+  // not allow that prefix.
+  bool allows_prefix(Bytes prefix, KeyNeeds needs) const;
+  bool reads_all_keys() const { return allows_prefix("", kReads); }
   bool allows_channel(Bytes channel) const;
   bool allows_channel_pattern(Bytes pattern) const;  // a rule must have exactly this pattern
 

@@ -410,4 +410,13 @@ constexpr const char* kDebugUnknown =
 constexpr const char* kNoLatencySamples = "ERR No samples available for event '%.*s'";
 constexpr const char* kNoSuchUser = "ERR No such user '%.*s'";
 
+// maps
+constexpr Bytes kNoSuchMap = "ERR no such map";
+constexpr Bytes kSwapdbWithMap = "ERR SWAPDB is not allowed for a database that has a map db:N";
+constexpr Bytes kOtherThanItsKey = "ERR A function that MAP.FCALL calls may use only KEYS[1]";
+constexpr Bytes kMapFcallNeedsFcall = "NOPERM MAP.FCALL needs the permission to run FCALL";
+constexpr Bytes kLogLacksMap =
+    "the append-only log does not yet hold the keys of a map whose persistence was turned on: try "
+    "again when its rewrite has ended";
+
 }  // namespace cobnut::err

@@ -122,6 +122,16 @@ bool glob_match(Bytes pattern, Bytes text, bool ignore_case) {
   }
 }
 
+GlobBeginning glob_beginning(Bytes pattern) {
+  std::string literal;
+  while (!pattern.empty() && pattern[0] != '*' && pattern[0] != '?' && pattern[0] != '[') {
+    if (pattern[0] == '\\' && pattern.size() > 1) pattern.remove_prefix(1);
+    literal += pattern[0];
+    pattern.remove_prefix(1);
+  }
+  return {literal, pattern};
+}
+
 bool equal_ignore_case(Bytes a, Bytes b) {
   if (a.size() != b.size()) return false;
   for (size_t i = 0; i < a.size(); ++i) {

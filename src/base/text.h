@@ -11,6 +11,12 @@ namespace cobnut {
 // Redis's glob: * ? [a-z] [^a] and \ as escape (KEYS, SCAN MATCH, CONFIG GET, COMMAND LIST FILTERBY
 // PATTERN).
 bool glob_match(Bytes pattern, Bytes text, bool ignore_case = false);
+// The text with which every match of a glob begins, and the glob from its first wildcard on.
+struct GlobBeginning {
+  std::string literal;
+  Bytes rest;
+};
+GlobBeginning glob_beginning(Bytes pattern);
 bool equal_ignore_case(Bytes a, Bytes b);  // ASCII only
 std::string to_lower(Bytes text);
 std::string to_upper(Bytes text);

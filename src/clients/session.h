@@ -131,6 +131,8 @@ class Session : public SessionState {
   // The reply that the session waited for is in `output`. False: the session does not go on, and
   // may be destroyed already.
   virtual bool on_completed() { return true; }
+  // Whether the client has closed its side of the connection.
+  virtual bool has_peer_left() const { return false; }
   // A command that ran elsewhere has begun to wait. May destroy the session.
   virtual void on_waiting() {}
 

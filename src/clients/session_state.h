@@ -24,13 +24,13 @@
 // that ask for the state do in it, and add a row to tests/states_test.cc.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
 
 #include "base/assert.h"
 #include "clients/blocking.h"
+#include "shard/awaited_positions.h"
 
 namespace cobnut {
 
@@ -38,14 +38,14 @@ class Session;
 
 // What must hold before the output of a session may leave (executor/waits/reply_gate.h).
 struct ReplyNeeds {
-  uint64_t position = 0;      // the disk and the backups have the changes up to here; 0: none
+  AwaitedPositions positions;
   uint32_t lease_losses = 0;  // with `lease`: as they were before the commands ran
   bool lease = false;         // this master has a lease again
   bool any = false;           // one of the above is needed
 
-  void add_position(uint64_t more) {
-    position = std::max(position, more);
-    any |= more != 0;
+  void add_positions(const AwaitedPositions& more, Awaits which = kAwaitsBoth) {
+    positions.raise(more, which);
+    any |= positions.any();
   }
   void add_lease(uint32_t losses_before) {
     if (!lease) lease_losses = losses_before;

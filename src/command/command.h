@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/hash.h"
@@ -37,6 +38,7 @@ struct Client {
   bool replays = false;     // it repeats what was allowed once (replay.h): nor do other limits
   // For EXEC and scripts: a command that would wait is answered as if its time were over.
   bool never_waits = false;
+  bool has_one_key = false;  // MAP.FCALL calls its function, which may use only KEYS[1]
   bool notes_reads = false;  // tracking.h wants to know which keys it reads
   ClientInfo* info = nullptr;
 };
@@ -134,6 +136,13 @@ struct KeyUse {
   std::string_view flags;  // as CommandSpec::key_flags
 };
 
+// All keys that begin with `text`, which word `word` of a request names.
+struct KeyPrefix {
+  size_t word = 0;
+  std::string text;
+  std::string_view flags;  // as CommandSpec::key_flags
+};
+
 // A row. tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
 // except the function, the route and the sentences. tools/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
@@ -166,6 +175,8 @@ struct CommandSpec {
   // repeat the change: by Effects::write(), once for each changed key that is there. command/
   // effects.h has the rules.
   void (*record)(Context&, Args, const Key&, Found) = nullptr;
+  // For a command over all keys with some prefix. Its user needs the rights for all such keys.
+  KeyPrefix (*prefix)(std::span<const Bytes> words) = nullptr;
   // ACL categories beyond those that follow from the flags: "@string", "@keyspace".
   std::string_view acl;
 

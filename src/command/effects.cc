@@ -8,6 +8,7 @@
 #include "command/change_listeners.h"
 #include "command/record_content.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/map_table.h"
 #include "rdb/codec.h"
 #include "rdb/key_use.h"
 #include "shard/shard.h"
@@ -51,10 +52,16 @@ Bytes removal_of(Event event) {
 void Effects::begin(const ChangeListeners& readers) {
   ASSERT(readers_ == nullptr);
   readers_ = &readers;
+  weaker_replies_.clear();
 }
 
 void Effects::attach(Shard& shard) {
-  if (attached_.empty()) with_records_ = readers_->want_records();
+  if (attached_.empty()) {
+    const MapTable& maps = shard.keyspace.map_table();
+    with_records_ = readers_->want_records();
+    has_weaker_maps_ = maps.sets().weaker != 0;
+    log_lacks_keys_ = maps.sets().unlogged != 0 || !maps.refilled().empty();
+  }
   shard.keyspace.set_recorder(this);
   attached_.push_back(&shard);
 }
@@ -65,14 +72,14 @@ void Effects::begin(const ChangeListeners& readers, std::span<Shard* const> shar
   for (Shard* shard : shards) attach(*shard);
 }
 
-uint64_t Effects::finish_records() {
-  if (readers_ == nullptr) return 0;
+AwaitedPositions Effects::finish_records() {
+  if (readers_ == nullptr) return {};
   write_removed();
   if (!bookmark_.empty()) records_ += bookmark_;
   for (Shard* shard : attached_) shard->keyspace.set_recorder(nullptr);
   if (!records_.empty() || !changes_.empty()) readers_->hear(*this, true);
-  uint64_t needs = 0;
-  for (const Shard* shard : attached_) needs = std::max(needs, shard->log_needs);
+  AwaitedPositions needs;
+  for (const Shard* shard : attached_) needs.raise(shard->log_needs);
   return needs;
 }
 
@@ -84,7 +91,7 @@ void Effects::tell() {
 }
 
 void Effects::clear() {
-  nothing_due_ = false;
+  nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
   readers_ = nullptr;
   attached_.clear();
   changes_.clear();
@@ -114,6 +121,10 @@ void Effects::on_mutation(const Mutation& mutation) {
   const uint64_t by = is_expired_or_evicted(mutation.event) ? 0 : client_;
   changes_.push_back(
       {mutation.kind, mutation.event, mutation.made, mutation.db, keep(mutation.key), by});
+  if (mutation.map_ttl != Mutation::MapTtl::kNone) [[unlikely]] {
+    changes_.back().map_ttl = mutation.map_ttl;
+    has_map_ttl_ = true;
+  }
   if (!with_records_) return;
   if (mutation.made) made_ = mutation.key.position;
   if (is_expired_or_evicted(mutation.event)) write_expired(mutation);
@@ -172,10 +183,13 @@ void Effects::write_removed() {
 // -- commands
 
 void Effects::end_command(Context& cx, Args args) {
+  if (has_map_ttl_) restart_ttls(cx.keys);
   if (with_records_ && first_change_ < changes_.size()) write_changed(cx, args);
+  has_map_ttl_ = false;
   first_change_ = changes_.size();
   written_.clear();
   made_.reset();
+  whole_.reset();
   in_command_ = false;
   if (transactions_ == 0) joins_ = false;
 }
@@ -205,7 +219,10 @@ void Effects::write_changed(Context& cx, Args args) {
                          args.key_count() == 1 && changed_[0].db == cx.keys.db() &&
                          changed_[0].key.bytes == args.key().bytes && cx.spec.record == nullptr &&
                          !cx.reply.failed();
-  for (const Change& change : changed_) write_one(cx, args, change, own_words);
+  for (const Change& change : changed_) {
+    write_one(cx, args, change, own_words);
+    if (has_map_ttl_ || log_lacks_keys_) write_for_maps(cx.keys.at(change.key), change);
+  }
 }
 
 // DEBUG RELOAD is a FLUSHALL that makes keys again afterwards, whose values follow.
@@ -238,10 +255,10 @@ void Effects::write_one(Context& cx, Args args, const Change& change, bool own_w
 void Effects::write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags) {
   words_.assign(args.words().begin(), args.words().end());
   words_[0] = cx.spec.name.substr(0, cx.spec.name.find('|'));
-  append({.flags = flags,
-          .key_word = static_cast<uint8_t>(key_word),
-          .db = static_cast<uint16_t>(cx.keys.db()),
-          .words = words_});
+  append_words({.flags = flags,
+                .key_word = static_cast<uint8_t>(key_word),
+                .db = static_cast<uint16_t>(cx.keys.db()),
+                .words = words_});
 }
 
 void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word) {
@@ -252,13 +269,13 @@ void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, ui
   if (gone && words.size() > kWordsOfGoneMax) {
     write_gone(db, key, "DEL");
   } else {
-    append({.flags = flags, .key_word = key_word, .db = db, .words = words});
+    append_words({.flags = flags, .key_word = key_word, .db = db, .words = words});
   }
   written_.emplace(Place(db, keep(key).bytes), gone);
 }
 
 void Effects::write_whole(Keys& keys, const Key& key, Words words) {
-  made_ = key.position;
+  made_ = whole_ = key.position;
   write(keys, key, words);
 }
 
@@ -268,6 +285,7 @@ void Effects::write_value(Keys& keys, const Key& key, Found found) {
 
 void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found found) {
   std::string value;
+  whole_ = key.position;
   append(record_of_value(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry, &value));
   if (!found->stays()) return;
   const Bytes stick[] = {"STICK", key.bytes};
@@ -291,7 +309,7 @@ void Effects::write_without_key(Words words) {
 }
 
 void Effects::write_bookmark(const Bookmark& bookmark) {
-  if (with_records_) bookmark_ = record_of(bookmark);
+  if (with_records_ && !log_lacks_keys_) bookmark_ = record_of(bookmark);
 }
 
 // kMade for the first record of a new key.
@@ -301,7 +319,18 @@ uint8_t Effects::made_flag(const Key& key) {
   return Record::kMade;
 }
 
+// For words that need the value that the key had before.
+void Effects::append_words(Record record) {
+  if (log_lacks_keys_ && record.has_key() && !(record.flags & (Record::kMade | Record::kGone)))
+    record.is_unlogged = log_may_lack(record.db, Key(record.key_name()));
+  append(record);
+}
+
 void Effects::append(Record record) {
+  if (log_lacks_keys_ && record.has_key()) [[unlikely]] {
+    record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
+    has_unlogged_ |= record.is_unlogged;
+  }
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
   append_record(records_, record);

@@ -19,6 +19,10 @@
 //      has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
 //   6. All others: the whole value of each changed key.
 //
+// Maps add to these. A key that has got the TTL of its map is recorded with its expiry time. The
+// records of a map without persistence are marked, and the log leaves them out. While the log may
+// lack a key (MapTable::refilled()), it gets the whole value instead of the words.
+//
 // What holds for every record: replayed at now_ms() on the same value, it gives the same value,
 // whatever other keys there are, whatever the options say, and however random the command was. So a
 // command that is random, or looks at the clock or at options, needs 2 or 4. Rows with several keys
@@ -47,6 +51,7 @@
 #include "command/command.h"
 #include "command/record.h"
 #include "keyspace/mutation.h"
+#include "shard/awaited_positions.h"
 
 namespace cobnut {
 
@@ -54,6 +59,8 @@ struct Bookmark;
 class ChangeListeners;
 class LoopPort;
 class Message;
+class MapTable;
+struct Request;
 struct Shard;
 
 class Effects final : public MutationListener {
@@ -76,6 +83,7 @@ class Effects final : public MutationListener {
     enum class Whole : uint8_t { kNo, kFlushed, kAllFlushed, kSwapped };
     Whole whole = Whole::kNo;
     uint16_t other_db = 0;
+    Mutation::MapTtl map_ttl = Mutation::MapTtl::kNone;
 
     bool is_whole() const { return whole != Whole::kNo; }
   };
@@ -92,21 +100,24 @@ class Effects final : public MutationListener {
   bool nothing_due() const { return nothing_due_; }             // see set_nothing_due()
   int64_t now_ms() const;                                       // when all this happened: Unix time
   std::span<Shard* const> shards() const { return attached_; }  // those that are held
+  const MapTable& maps() const;                                 // REQUIRES: there is such a shard
+  bool has_unlogged() const { return has_unlogged_; }           // Record::is_unlogged
+  bool has_weaker_maps() const { return has_weaker_maps_; }     // MapTable::Sets::weaker
 
   // -- for the thread that holds shards
   void begin(const ChangeListeners& readers);
   void attach(Shard& shard);
   // Both, if somebody listens.
   void begin(const ChangeListeners& readers, std::span<Shard* const> shards);
-  // Without begin() it does nothing. Returns the position in the log that a reply depends on which
-  // shows something of these shards (append_only_log.h); 0: none.
-  uint64_t finish() {
-    const uint64_t needs = finish_records();
+  // Without begin() it does nothing. Returns what a reply depends on that shows something of these
+  // shards.
+  AwaitedPositions finish() {
+    const AwaitedPositions needs = finish_records();
     tell();
     return needs;
   }
   // Its two steps: the log gets the records, then clients are told of the changes.
-  uint64_t finish_records();
+  AwaitedPositions finish_records();
   void tell();
   // A message that shows changes: finish() posts it when the log has them.
   void post_later(LoopPort& port, Message* message) { letters_.emplace_back(&port, message); }
@@ -121,6 +132,11 @@ class Effects final : public MutationListener {
   void end_command(Context& cx, Args args);
   // A client that tracking.h follows has read the keys of this request.
   void note_read(uint64_t client, const Args& args);
+  // With has_weaker_maps(): a reply waits only for what the keys that were touched for it ask for.
+  // The second form ends a command. take_awaits() may be called until the next begin().
+  void note_touched(Awaits awaits) { touched_ |= awaits; }
+  void note_touched(const Request& request, Awaits awaits);
+  Awaits take_awaits(const Request& request);
   // What commands change from here on takes effect at once: EXEC, and scripts, which EXEC may run.
   void begin_transaction() { transactions_++; }
   void end_transaction() { joins_ &= --transactions_ > 0; }
@@ -174,6 +190,12 @@ class Effects final : public MutationListener {
   void write_expired(const Mutation& mutation);
   void write_removed();
   void append(Record record);
+  void append_words(Record record);
+  // -- effects_maps.cc
+  void restart_ttls(Keys& keys);
+  void write_for_maps(Keyspace& home, const Change& change);
+  bool log_may_lack(int db, const Key& key) const;
+
   uint8_t made_flag(const Key& key);
   void clear();
 
@@ -187,6 +209,11 @@ class Effects final : public MutationListener {
   std::string records_;
   std::string bookmark_;
   bool nothing_due_ = false;
+  bool has_weaker_maps_ = false;
+  bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
+  bool has_unlogged_ = false;
+  using WeakerReply = std::pair<const Request*, Awaits>;
+  std::vector<WeakerReply> weaker_replies_;
 
   // of the current command
   uint64_t client_ = 0;
@@ -194,9 +221,12 @@ class Effects final : public MutationListener {
   std::vector<Change> changed_;    // each key once
   std::map<Place, bool> written_;  // keys that write() has dealt with, and whether they were gone
   std::optional<Position> made_;   // a key that no record has made yet
+  std::optional<Position> whole_;  // the key of the last record with a whole value and its expiry
   int transactions_ = 0;           // that have begun, one inside the other
   bool joins_ = false;             // the next record belongs to the one before
   bool in_command_ = false;
+  bool has_map_ttl_ = false;  // some change of it has
+  Awaits touched_ = kAwaitsNothing;
   std::vector<Bytes> words_;
 
   // The keys of changes_ are copies: the entry that a key was a view of may be gone.

@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kUnit = 8;         // bytes: records are multiples of it
 constexpr size_t kHeaderBytes = 8;  // size, kind and flags, key word, database
 constexpr unsigned kFlagsShift = 4;
+constexpr uint16_t kUnloggedBit = 1 << 15;  // of the database
 
 using record_bytes::append_fixed;
 using record_bytes::append_length;
@@ -68,7 +69,8 @@ void append_record(std::string& to, const Record& record) {
                                  static_cast<unsigned>(record.flags) << kFlagsShift));
   const bool counted = record.last_use_s == Record::kNoLastUse;
   to.push_back(static_cast<char>(counted ? record.frequency : record.key_word));
-  append_fixed(to, record.db);
+  append_fixed(to,
+               record.is_unlogged ? static_cast<uint16_t>(record.db | kUnloggedBit) : record.db);
   if (record.kind == Record::Kind::kWords) {
     append_length(to, record.words.size());
     for (const Bytes word : record.words) append_text(to, word);
@@ -90,6 +92,24 @@ void append_record(std::string& to, const Record& record) {
   memcpy(to.data() + begin, &stored, sizeof stored);
 }
 
+// If the first record of a transaction is left out, the next one begins the transaction.
+void append_logged_records(std::string& to, Bytes records) {
+  constexpr size_t kFlagsAt = sizeof(uint32_t);
+  std::vector<Bytes> words;
+  Record record;
+  bool has_begun = false;
+  while (!records.empty()) {
+    const Bytes from = records;
+    ASSERT(read_record(&records, &words, &record));
+    has_begun &= (record.flags & Record::kJoined) != 0;
+    if (record.is_unlogged) continue;
+    const size_t at = to.size();
+    to += from.substr(0, from.size() - records.size());
+    if (!std::exchange(has_begun, true))
+      to[at + kFlagsAt] &= static_cast<char>(~(Record::kJoined << kFlagsShift));
+  }
+}
+
 bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   *record = {};
   Rest rest{*bytes};
@@ -101,6 +121,10 @@ bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   record->flags = static_cast<uint8_t>(kind >> kFlagsShift);
   record->key_word = rest.fixed<uint8_t>();
   record->db = rest.fixed<uint16_t>();
+  if ((record->db & kUnloggedBit) != 0 && record->has_key()) {
+    record->is_unlogged = true;
+    record->db &= ~kUnloggedBit;
+  }
   bytes->remove_prefix(size);
   if (record->kind == Record::Kind::kWords) return read_words(rest, words, record);
   if (record->kind == Record::Kind::kCycle) return read_cycle(rest, record);

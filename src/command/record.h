@@ -5,7 +5,7 @@
 //   u8   kind (low 4 bits) and flags (high 4 bits)
 //   u8   kWords: which word is the key; 0: the record concerns whole databases
 //        kValue: how often the key is used, where no last use is given
-//   u16  database
+//   u16  database. In memory, its highest bit is Record::is_unlogged
 //   kWords: their count, then each as text
 //   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
 //           rdb::value_body()
@@ -49,6 +49,7 @@ struct Record {
   uint8_t flags = 0;
   uint8_t key_word = 1;
   uint16_t db = 0;
+  bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key()
   std::span<const Bytes> words;  // kWords: a request
   Bytes key;                     // kValue and kPart, as all that follow
   int64_t expiry_ms = -1;
@@ -73,6 +74,9 @@ struct Record {
 };
 
 void append_record(std::string& to, const Record& record);
+
+// Appends the records that are not marked as unlogged. REQUIRES: all are well formed.
+void append_logged_records(std::string& to, Bytes records);
 
 // Takes the first record off `bytes`; its words are kept in `words`, and all are views of `bytes`.
 // False: malformed.

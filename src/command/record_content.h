@@ -78,7 +78,7 @@ std::optional<MarksContent> marks_in(const Record& record);
 std::optional<StoreContent> store_in(const Record& record);
 std::optional<ClearContent> clear_in(const Record& record);
 
-// For tests, and for what will write these records.
+// The server writes only the last of these so far. The others are for tests.
 void append_part(std::string& to, const Record& record, const PartContent& part);
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
 void append_store(std::string& to, const StoreContent& store);

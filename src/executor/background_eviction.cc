@@ -1,6 +1,7 @@
 #include "executor/background_eviction.h"
 
 #include "executor/admission/eviction_round.h"
+#include "executor/admission/map_round.h"
 #include "executor/held_shards.h"
 
 namespace cobnut {
@@ -26,10 +27,9 @@ bool is_far_over_limit(const Server& server) {
 }
 
 bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us) {
-  const Options& options = server.options.current();
   if (!server.lifecycle.has_data()) server.budget.mark();
   EvictionRound round(server, budget_us);
-  if (own_limit(server) == 0 || options.maxmemory_policy == "noeviction" || round.done()) {
+  if (own_limit(server) == 0 || !evicts_at_maxmemory(server) || round.done()) {
     let_writers_go_on(server);
     return false;
   }
@@ -47,6 +47,26 @@ bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us) {
     server.holds.begin(Hold::kEvictionBehind);
   }
   return round.may_free_more() && round.excess() > 0;
+}
+
+bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us) {
+  if (!server.maps.any_limit() || server.replication.is_replica.load() ||
+      server.lifecycle.phase() != Phase::kServing)
+    return false;
+  const MapTablePointer table = server.maps.table();
+  bool more = false;
+  for_maps(table->sets().evicted_last, [&](MapNumber map) {
+    MapRound round(server, *table, map, {}, budget_us);
+    const bool may_free_more = round.visit_fullest_first([&](Shard& shard) {
+      Shard* const shards[] = {&shard};
+      const HeldShards held(server, shards, &me);
+      const bool is_current = held.entered() && &server.maps.in_force() == table.get();
+      if (is_current) round.evict_from(shard);
+      return is_current;
+    });
+    more |= may_free_more && !has_room(*table, map, {});
+  });
+  return more;
 }
 
 }  // namespace cobnut

@@ -18,4 +18,7 @@ bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us);
 // Whether so much more than maxmemory is used that this should not wait for the loop's timer.
 bool is_far_over_limit(const Server& server);
 
+// The same for each map that is above its max-size.
+bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us);
+
 }  // namespace cobnut

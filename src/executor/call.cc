@@ -2,6 +2,7 @@
 
 #include "base/ticks.h"
 #include "command/effects.h"
+#include "executor/admission/request_keys.h"
 #include "executor/command_clock.h"
 #include "executor/waits/key_waits.h"
 
@@ -20,6 +21,22 @@ namespace cobnut {
   return {spec, client_, keys, reply, server_, at_home ? request_.session : nullptr};
 }
 
+// EXEC and scripts touch what their commands touch. A command that finds keys by itself may have
+// touched any.
+Awaits Call::awaits_of_keys(const Effects& effects) const {
+  const CommandSpec& spec = *request_.spec;
+  if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kRests))
+    return kAwaitsNothing;
+  if (spec.keys.first == 0 || spec.name.starts_with("sort") || spec.name == "copy" ||
+      spec.name == "move")
+    return kAwaitsBoth;
+  Awaits awaits = kAwaitsNothing;
+  for_each_key(spec, request_.args, [&](const Key& key) {
+    awaits |= effects.maps().policy_of(keys.db(), key.bytes).awaits;
+  });
+  return awaits;
+}
+
 template <typename Function>
 Outcome Call::perform_recorded(Function function) {
   Context cx = context();
@@ -28,6 +45,7 @@ Outcome Call::perform_recorded(Function function) {
   function(cx);
   if (effects == nullptr) return Outcome::kRan;
   effects->end_command(cx, request_.args);
+  if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
   if (client_.notes_reads && (request_.spec->flags & kReadonly))
     effects->note_read(client_.id, request_.args);
   return Outcome::kRan;

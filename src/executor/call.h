@@ -59,6 +59,7 @@ class Call {
   Outcome perform_recorded(Function function);
   Outcome perform_watched();
   void save_served_keys(const KeyTaker& taker, size_t key);
+  Awaits awaits_of_keys(const Effects& effects) const;
   Context context();
   void set_touching(bool touching);
 

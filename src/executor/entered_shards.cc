@@ -43,7 +43,7 @@ void EnteredShards::record() {
 
 void EnteredShards::leave() {
   if (recording_ != nullptr) [[unlikely]] {
-    log_position_ = effects_.finish();
+    log_needs_ = effects_.finish();
     recording_ = nullptr;
   }
   for (const uint32_t index : indexes_) {

@@ -45,9 +45,10 @@ class EnteredShards {
   void leave();
   // Somebody else holds these shards from now on, and will leave them.
   void give_away(std::span<Shard* const> shards);
-  // The position in the log on which replies from the shards that were left depend; 0: none.
-  uint64_t log_position() const { return log_position_; }
-  uint64_t take_log_position() { return std::exchange(log_position_, 0); }
+  // What replies from the shards that were left depend on.
+  bool has_log_needs() const { return log_needs_.any(); }
+  AwaitedPositions take_log_needs() { return std::exchange(log_needs_, {}); }
+  Awaits take_awaits(const Request& request) { return effects_.take_awaits(request); }
 
  private:
   Server& server_;
@@ -58,7 +59,7 @@ class EnteredShards {
   int64_t now_ms_ = 0;
   bool have_waiters_ = false;
   Effects* recording_ = nullptr;  // effects_, or nullptr
-  uint64_t log_position_ = 0;
+  AwaitedPositions log_needs_;
   Effects effects_;
 };
 

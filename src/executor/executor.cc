@@ -154,7 +154,7 @@ void Executor::run_gathered() {
   if (home_.clock.in_run()) home_.clock.end_run(batch_[batch_size_ - 1]);
   close_output();
   home_.entered.leave();
-  if (home_.entered.log_position() != 0) [[unlikely]]
+  if (home_.entered.has_log_needs()) [[unlikely]]
     gate_replies();
   for (size_t r = 0; r < batch_size_; r++) {
     Session& session = *batch_[r].session;
@@ -254,13 +254,13 @@ void Executor::run_transaction(const Request& exec) {
 }
 
 [[gnu::cold]] void Executor::gate_replies() {
-  const uint64_t position = home_.entered.take_log_position();
+  const AwaitedPositions needs = home_.entered.take_log_needs();
   for (const Request& request : std::span(batch_, batch_size_)) {
     if (std::ranges::find(refused_, &request) != refused_.end()) continue;
     // PING, say, shows nothing of what others have changed.
     const bool is_exec = request.spec != nullptr && request.spec->route == Route::kQueued;
     if (request.args.key_count() > 0 || is_exec)
-      request.session->reply_needs.add_position(position);
+      request.session->reply_needs.add_positions(needs, home_.entered.take_awaits(request));
   }
 }
 
@@ -297,9 +297,9 @@ void Executor::run_solo(Session& session, Request& request) {
   }
   close_output();
   home_.entered.leave();
-  const uint64_t position = home_.entered.take_log_position();
+  const AwaitedPositions needs = home_.entered.take_log_needs();
   if (tells_of_keys(*request.spec, server_.backups) && refused_.empty())
-    session.reply_needs.add_position(position);
+    session.reply_needs.add_positions(needs, home_.entered.take_awaits(request));
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);
 }
 

@@ -31,6 +31,7 @@ class Served final : public Message {
     client.judged |= wait_->info->has_new_rights();
     Call call(server, request, client, held, output_);
     call.serve(wait_->taker, key);
+    if (held.effects != nullptr) awaits_ = held.effects->take_awaits(request);
     took_ns_ = call.took_ns();
     error_code_ = call.reply.error_code();
     output_.close();
@@ -44,7 +45,7 @@ class Served final : public Message {
   }
   void deliver() override {
     if (lease_losses_) wait_->home->gate.check(*wait_->info->session, *lease_losses_);
-    wait_->home->blocked.served(*wait_, output_, took_ns_, error_code_);
+    wait_->home->blocked.served(*wait_, output_, took_ns_, error_code_, awaits_);
     delete this;
   }
 
@@ -53,6 +54,7 @@ class Served final : public Message {
   Output output_;
   uint64_t took_ns_ = 0;
   std::string error_code_;
+  Awaits awaits_ = kAwaitsBoth;
   std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (reply_gate.h)
 };
 

@@ -154,6 +154,10 @@ void run_queue(Context& cx) {
   Session& session = *cx.session;
   if (!session.queueing()) return cx.reply.error(err::kExecWithoutMulti);
   Transaction& transaction = *session.transaction;
+  if (Effects* effects = cx.keys.effects(); effects != nullptr && effects->has_weaker_maps()) {
+    for (const Transaction::Watched& key : transaction.watched())
+      effects->note_touched(effects->maps().policy_of(key.db, key.name).awaits);
+  }
   const bool changed = transaction.changed_and_unwatch(cx.server.shards);
   Admission admission;
   if (transaction.failed()) {

@@ -20,6 +20,8 @@ constexpr CommandSpec kRow{.name = "del",
 
 }  // namespace
 
+const CommandSpec& removal_row() { return kRow<Event::kDel>; }
+
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies) {
   const Bytes words[] = {"del", key.bytes};
   Request request{nullptr, notifies == Notifies::kYes ? &kRow<Event::kDel> : &kRow<Event::kNone>,

@@ -14,4 +14,7 @@ enum class Notifies : bool { kNo, kYes };  // subscribers of keyspace events
 // REQUIRES: the key's shard is held, and `effects` records its changes (nullptr: nobody listens).
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies);
 
+// A DEL of one key that replies nothing, whatever rename-command says.
+const CommandSpec& removal_row();
+
 }  // namespace cobnut

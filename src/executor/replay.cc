@@ -11,6 +11,7 @@
 #include "command/effects.h"
 #include "command/table.h"
 #include "executor/call.h"
+#include "keyspace/without_map_ttl.h"
 #include "rdb/codec.h"
 
 namespace cobnut {
@@ -49,6 +50,15 @@ bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
   if (spec.name == "getex") return has(2, "ex") || has(2, "px");
   return spec.group == "stream" || spec.name == "expire" || spec.name == "pexpire" ||
          spec.name == "setex" || spec.name == "psetex";
+}
+
+// As WithoutMapTtl, for all shards that the request may write to.
+void set_applies_map_ttl(const Request& request, Keys& keys, bool applies) {
+  if (request.spec->route != Route::kKeys) {
+    for (Shard* shard : keys.shards()) shard->keyspace.set_applies_map_ttl(applies);
+  }
+  for (size_t i = 0; i < request.args.key_count(); i++)
+    keys.at(request.args.key(i)).set_applies_map_ttl(applies);
 }
 
 std::string text_of(const Output& output) {
@@ -142,6 +152,7 @@ Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64
 }
 
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
+  const WithoutMapTtl as_recorded(keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
     return Error{"the value of " + printable(key.bytes, kNameShown) + " is malformed"};
@@ -258,7 +269,9 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
     const Request request{nullptr, &spec, args};
     Call call(server_, request, client_, {now_ms, nullptr, effects}, output);
     call.keys.narrow(shards);
+    set_applies_map_ttl(request, call.keys, false);
     const Outcome outcome = call.run(Way::kReplay);
+    set_applies_map_ttl(request, call.keys, true);
     output.close();
     if (client_.in_script || outcome != Outcome::kRan || call.reply.failed())
       reply = text_of(output);

@@ -145,7 +145,7 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   if (words_.any_taken()) shown_words_ = slow_log_words(*spec_, words_.args());
   output_.close();
   for (Shard* shard : shards) shard->publish_memory();
-  log_position_ = effects.finish_records();
+  log_needs_.raise(effects.finish_records(), effects.take_awaits(request));
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.
@@ -189,7 +189,7 @@ void Completion::deliver() {
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))
-    session_.reply_needs.add_position(log_position_);
+    session_.reply_needs.add_positions(log_needs_);
   if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
     home_.gate.check(session_, lease_losses_);
   if (session_.info().key_wait != nullptr) {

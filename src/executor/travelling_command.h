@@ -85,7 +85,7 @@ class Completion final : public Message {
   Output output_;
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
-  uint64_t log_position_ = 0;  // what the reply depends on
+  AwaitedPositions log_needs_;  // what the reply depends on
   std::string error_code_;
 };
 

@@ -53,7 +53,8 @@ bool CollectionHeap::free_step() {
 }
 
 Collection::Collection(CollectionHeap& heap, size_t object_bytes)
-    : heap_(&heap), bytes_(object_bytes), object_bytes_(object_bytes) {
+    : heap_(&heap), bytes_(object_bytes), object_bytes_(object_bytes & UINT16_MAX) {
+  ASSERT_EQ(size_t{object_bytes_}, object_bytes);
   heap.used_bytes_ += object_bytes;
 }
 

@@ -69,7 +69,7 @@ class Collection {
  public:
   // REQUIRES: every block was released. Inline, as reap(): tests derive from it with RTTI.
   virtual ~Collection() {
-    ASSERT_EQ(bytes_, object_bytes_);
+    ASSERT_EQ(bytes_, size_t{object_bytes_});
     heap_->used_bytes_ -= bytes_;
   }
   Collection(const Collection&) = delete;
@@ -97,6 +97,9 @@ class Collection {
 
   // The object and its blocks, as they are rounded up.
   size_t bytes() const { return bytes_; }
+  // The size with which it counts in its map (M2 of shard_maps.h). 0: it has not been counted.
+  size_t counted_bytes() const { return counted_bytes_; }
+  void count_bytes() { counted_bytes_ = bytes_ & ((uint64_t{1} << 48) - 1); }
   void move_to(CollectionHeap& heap);  // to another shard. REQUIRES: both shards are held
 
   static void* operator new(size_t bytes);
@@ -113,7 +116,8 @@ class Collection {
  private:
   CollectionHeap* heap_;
   size_t bytes_;
-  const size_t object_bytes_;
+  const size_t object_bytes_ : 16;
+  size_t counted_bytes_ : 48 = 0;
 };
 
 }  // namespace cobnut

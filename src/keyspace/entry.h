@@ -32,6 +32,12 @@ constexpr size_t kInlineKeyMax = 1024;    // bytes
 constexpr size_t kEmbstrMax = 44;         // bytes, Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT
 constexpr int64_t kNoExpiry = -1;
 
+// The number of a map (map_table.h), and a set of such numbers with one bit for each.
+using MapNumber = uint8_t;
+using MapSet = uint32_t;
+constexpr MapNumber kNoMap = 0, kMapNumbers = 32;
+constexpr MapSet map_bit(MapNumber map) { return MapSet{1} << map; }
+
 // The five bits that move the key come first, so that they index a table of offsets.
 enum EntryFlag : uint16_t {
   kExpiry6 = 1 << 0,
@@ -45,8 +51,10 @@ enum EntryFlag : uint16_t {
   kCollection = 1 << 8,     // the value is a pointer to a Collection
   kMembersExpire = 1 << 9,  // some member of the collection may have a deadline
   kCountsUses = 1 << 10,    // access holds a frequency, and no time
+  kMapBits = 31 << 11,      // the number of its map
 };
 constexpr uint16_t kEntryShapeFlags = 31;
+constexpr int kMapBitsAt = 11;
 constexpr uint32_t kAccessMask = (1u << 24) - 1;
 
 // What stands in the entry for bytes that live outside of it.
@@ -71,6 +79,12 @@ class Entry {
   int64_t expiry_ms() const;  // Unix ms, or kNoExpiry
   // A key's deadline or its members'.
   bool has_deadline() const { return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire)) != 0; }
+  // A key in a map may also idle too long. These two test for both at once, so that other keys pay
+  // nothing for maps.
+  bool may_expire() const { return (flags() & (kExpiry6 | kExpiry8 | kMapBits)) != 0; }
+  bool may_be_due() const {
+    return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire | kMapBits)) != 0;
+  }
   int64_t next_deadline_ms() const;  // the earlier of both, or INT64_MAX
   int64_t integer() const;           // REQUIRES: Encoding::kInt
   // The bytes of a string, the blob of a small collection. REQUIRES: neither Encoding::kInt nor a
@@ -85,6 +99,7 @@ class Entry {
   // `clock_ms` is monotonic. If the last use was under an LFU policy, only its minute is known.
   uint32_t idle_seconds(int64_t clock_ms) const;
   bool stays() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
+  MapNumber map() const { return static_cast<MapNumber>(flags() >> kMapBitsAt); }
 
  private:
   friend class EntryStore;

@@ -115,8 +115,8 @@ void EntryStore::release_large(char* block, size_t bytes) {
 
 bool EntryStore::touch(Entry* entry) const {
   if (!touching_) return false;
-  if (!by_frequency_) {
-    if (access_now_ != entry->access()) note_time(entry);
+  if (!counts_uses(*entry)) {
+    if ((clock_s_ & kAccessMask) != entry->access()) entry->set_time_of_use(clock_s_);
     return true;
   }
   const uint32_t word =
@@ -131,10 +131,14 @@ uint32_t EntryStore::frequency_word(const Entry& entry) const {
   return FrequencyRule::word_after_idling(clock_s_ / 60, idle_seconds(entry) / 60);
 }
 
-void EntryStore::count_uses(bool by_frequency, bool each, const FrequencyRule& rule) {
+void EntryStore::begin_use(Entry* entry) const {
+  counts_uses(*entry) ? set_frequency(entry, FrequencyRule::kOfNewKey) : set_idle_seconds(entry, 0);
+}
+
+void EntryStore::count_uses(MapSet by_frequency, bool each, const FrequencyRule& rule) {
   by_frequency_ = by_frequency;
-  access_flag_ = by_frequency ? kCountsUses : 0;
-  each_use_is_new_ = by_frequency || each;
+  access_flag_ = (by_frequency & map_bit(kNoMap)) != 0 ? kCountsUses : 0;
+  each_use_is_new_ = by_frequency != 0 || each;
   set_touching(touching_);
   frequency_rule_ = rule;
   set_clock_ms(int64_t{clock_s_} * 1000);
@@ -228,10 +232,10 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
 Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
   const Entry* const before = at(old);
-  const uint16_t stays = before->flags() & kNoEvict;
-  if (handle == kNoHandle || (changes_are_uses_ && stays == 0)) [[likely]]
+  const uint16_t kept = before->flags() & (kNoEvict | kMapBits);
+  if (handle == kNoHandle || (changes_are_uses_ && kept == 0)) [[likely]]
     return handle;
-  set_flags(pool_.at(handle), at(handle)->flags() | stays);
+  set_flags(pool_.at(handle), at(handle)->flags() | kept);
   if (changes_are_uses_) return handle;
   if (before->flags() & kCountsUses) {
     at(handle)->set_count_of_uses(before->access());
@@ -415,6 +419,10 @@ void EntryStore::set_stays(Handle handle, bool stays) {
   set_flags(pool_.at(handle), stays ? others | kNoEvict : others);
 }
 
+void EntryStore::set_map(Entry* entry, MapNumber map) const {
+  entry->set_flags(static_cast<uint16_t>((entry->flags() & ~kMapBits) | map << kMapBitsAt));
+}
+
 void EntryStore::forget_value(Handle handle) {
   const Entry* entry = at(handle);
   const size_t value_at = entry->value_offset();
@@ -442,15 +450,19 @@ bool EntryStore::move_long_value(Handle handle) {
 }
 
 size_t EntryStore::bytes_of(Handle handle) const {
+  const Collection* const collection = at(handle)->collection();
+  return own_bytes_of(handle) + (collection == nullptr ? 0 : collection->bytes());
+}
+
+size_t EntryStore::own_bytes_of(Handle handle) const {
   const Entry* entry = at(handle);
   size_t bytes = pool_.block_bytes_of(handle);
   const auto add_outside = [&](size_t offset) {
     const EntryOutside outside = entry->outside_at(offset);
-    bytes += large_.held_bytes(outside.block, outside.bytes);
+    if (outside.block != nullptr) bytes += large_.held_bytes(outside.block, outside.bytes);
   };
   if (entry->flags() & kLargeKey) add_outside(entry->key_offset());
   if (entry->flags() & kLargeValue) add_outside(entry->value_offset());
-  if (entry->flags() & kCollection) bytes += entry->collection()->bytes();
   return bytes;
 }
 

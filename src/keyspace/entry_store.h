@@ -55,8 +55,8 @@ class EntryStore {
   }
 
   Handle create(const EntryContent& content);  // kNoHandle: no memory
-  // The same for an entry that replaces another one of its key. Whether eviction spares the key
-  // stays, and so does its use, unless the change counts as one.
+  // The same for an entry that replaces another one of its key. It keeps the map, whether
+  // eviction spares the key, and the last use, unless the change counts as one.
   Handle create_successor(Handle old, const EntryContent& content);
   void destroy(Handle handle);  // a Collection is discarded
 
@@ -73,6 +73,7 @@ class EntryStore {
   void set_integer(Handle handle, int64_t value);
   void note_members_expire(Handle handle);
   void set_stays(Handle handle, bool stays);  // Entry::stays()
+  void set_map(Entry* entry, MapNumber map) const;
   // Another entry has taken over the Collection or the block of this one, which may only be
   // destroyed now.
   void forget_value(Handle handle);
@@ -91,8 +92,11 @@ class EntryStore {
   bool only_times() const { return only_times_; }
   void note_time(Entry* entry) const { entry->set_time_of_use(access_now_); }
   bool touch(Entry* entry) const;
-  // `by_frequency`: entries keep how often they are used, not when. `each`: each use is new.
-  void count_uses(bool by_frequency, bool each, const FrequencyRule& rule);
+  // `by_frequency`: the maps, kNoMap among them, whose entries keep how often they are used, not
+  // when. `each`: each use is new.
+  void count_uses(MapSet by_frequency, bool each, const FrequencyRule& rule);
+  bool counts_uses(const Entry& entry) const { return (by_frequency_ & map_bit(entry.map())) != 0; }
+  void begin_use(Entry* entry) const;  // as that of a new key in its map
   uint32_t frequency(const Entry& entry) const;
   void set_frequency(Entry* entry, uint32_t frequency) const;
   void set_idle_seconds(Entry* entry, uint32_t seconds) const;  // at most 2^24 - 1
@@ -102,7 +106,7 @@ class EntryStore {
   void set_touching(bool touching) {  // false: no use counts
     touching_ = touching;
     only_times_ = touching && !each_use_is_new_;
-    changes_are_uses_ = touching && !by_frequency_;
+    changes_are_uses_ = touching && by_frequency_ == 0;
   }
   // How many bytes of an entry a batch prefetches: the mean size of a block when look_at_sizes()
   // was last called. The size of the entry itself is not known before it is read.
@@ -113,15 +117,16 @@ class EntryStore {
   }
   void set_clock_ms(int64_t clock_ms) {  // monotonic: access times serve to tell idle times
     clock_s_ = static_cast<uint32_t>(clock_ms / 1000);
-    access_now_ = by_frequency_ ? FrequencyRule::word(clock_s_ / 60, FrequencyRule::kOfNewKey)
-                                : clock_s_ & kAccessMask;
+    access_now_ = access_flag_ != 0 ? FrequencyRule::word(clock_s_ / 60, FrequencyRule::kOfNewKey)
+                                    : clock_s_ & kAccessMask;
     access_seen_ = each_use_is_new_ ? kNeverSeen : access_now_;
   }
 
   CollectionHeap& heap() { return heap_; }
   const CollectionHeap& heap() const { return heap_; }
 
-  size_t bytes_of(Handle handle) const;  // of one entry, with what lies outside
+  size_t bytes_of(Handle handle) const;      // of one entry, with what lies outside
+  size_t own_bytes_of(Handle handle) const;  // the same without its Collection
   // Without what was discarded and waits to be freed.
   size_t used_bytes() const { return pool_.used_bytes() + large_bytes_ + heap_.living_bytes(); }
   // By how much it has changed since the last call, modulo 2^64.
@@ -161,8 +166,8 @@ class EntryStore {
   uint32_t access_seen_ = 0;  // an entry that has it was used at this time already
   uint32_t access_now_ = 0;   // what a new entry gets
   uint32_t clock_s_ = 0;      // monotonic
-  uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if by_frequency_
-  bool by_frequency_ = false;
+  uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if keys outside of maps count uses
+  MapSet by_frequency_ = 0;
   bool each_use_is_new_ = false;
   bool only_times_ = true;  // touching_ && !each_use_is_new_
   // Whether a change notes the time as a use. By frequency, the lookup before it was counted.

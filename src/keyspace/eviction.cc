@@ -95,8 +95,9 @@ void Eviction::age_line(Line* line) {
   if (std::exchange(is_line_aged_, true)) return;
   for_bits(line->present(), [&](uint32_t i) { prefetch(entries_.at(line->handles[i])); });
   for_bits(line->present(), [&](uint32_t i) {
-    const uint32_t idle_seconds = entries_.idle_seconds(*entries_.at(line->handles[i]));
-    line->eviction[i] = ages_.after_idling(idle_seconds, line->eviction[i]);
+    const Entry& entry = *entries_.at(line->handles[i]);
+    if (passed_over_ & map_bit(entry.map())) return;
+    line->eviction[i] = ages_.after_idling(entries_.idle_seconds(entry), line->eviction[i]);
   });
 }
 
@@ -128,7 +129,8 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
   uint32_t may_go = 0;
   for_bits(among, [&](uint32_t i) {
     const Entry& entry = *entries_.at(line.handles[i]);
-    const bool goes = (any_deadline || entry.has_expiry()) && !entry.stays();
+    const bool goes = (any_deadline || entry.has_expiry()) && !entry.stays() &&
+                      (passed_over_ & map_bit(entry.map())) == 0;
     may_go |= static_cast<uint32_t>(goes) << i;
   });
   met_staying_ |= may_go != among;

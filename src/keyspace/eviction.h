@@ -19,6 +19,8 @@
 // change of maxmemory, the policy or the favour, the hand's first round takes the age of each key
 // from the time of its last use.
 //
+// The hand passes over the keys of maps that have a hand of their own (map_hand.h).
+//
 // Owner: the thread that holds the shard.
 #pragma once
 
@@ -51,6 +53,7 @@ class Eviction {
 
   const EvictionSettings& settings() const { return settings_; }
   void set(const EvictionSettings& settings);
+  void pass_over(MapSet maps) { passed_over_ = maps; }
   void set_favour(Favour favour) {
     if (favour != ages_.favour()) change_favour(favour);
   }
@@ -97,7 +100,9 @@ class Eviction {
   };
 
   void change_favour(Favour favour);
-  bool reads_entries() const { return many_stay_ || settings_.order == EvictionOrder::kTtl; }
+  bool reads_entries() const {
+    return many_stay_ || passed_over_ != 0 || settings_.order == EvictionOrder::kTtl;
+  }
   Segment* segment_at_hand();
   void pass_line(const Segment& segment);
   void pass_segment();
@@ -115,6 +120,7 @@ class Eviction {
   EvictionSettings settings_;
   Ages ages_;
   bool counts_hits_ = false;
+  MapSet passed_over_ = 0;
 
   // The hand: the line to look at next.
   uint32_t class_ = 0;

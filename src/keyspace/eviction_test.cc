@@ -281,13 +281,13 @@ TEST_CASE("a search ends when no key may go, and begins again when one has chang
       if (i < kStaying) store.keyspace.set_stays(0, key, store.keyspace.peek(0, key), true);
     }
     for (int i = kStaying; i < kKeys; i++) REQUIRE(store.evict());
-    CHECK(store.keyspace.may_evict());
+    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) > 0);
     CHECK(!store.evict());
-    CHECK(!store.keyspace.may_evict());
+    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) == 0);
     CHECK(store.keyspace.size(0) == kStaying);
     const std::string text = name(7);
     store.keyspace.set_stays(0, Key(text), store.keyspace.peek(0, Key(text)), false);
-    CHECK(store.keyspace.may_evict());
+    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) > 0);
     CHECK(store.evict());
     CHECK(store.evictions.keys.back() == text);
     CHECK(!store.evict());

@@ -1,4 +1,5 @@
 // Lookups and changes of single keys. Whole databases and the background slice: keyspace_whole.cc.
+// What maps add: keyspace_maps.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
@@ -25,11 +26,13 @@ void Keyspace::change_time(const Moment& now) {
   clock_ms_ = now.clock_ms;
   parts_->entries.look_at_sizes(stats_.keys.get());
   parts_->entries.set_clock_ms(clock_ms_);
+  parts_->maps.set_time(now);
 }
 
 // As Redis: a key lives through the millisecond of its deadline.
-bool Keyspace::due(const Entry& entry) const {
-  return entry.has_expiry() && now_ms_ > entry.expiry_ms();
+bool Keyspace::due(int db, const Entry& entry) const {
+  if (entry.has_expiry() && now_ms_ > entry.expiry_ms()) return true;
+  return entry.map() != kNoMap && now_ms_ > parts_->maps.idle_deadline_ms(db, entry);
 }
 
 // -- reads
@@ -38,7 +41,7 @@ bool Keyspace::due(const Entry& entry) const {
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
-  if (found && due(*found.entry)) [[unlikely]] {
+  if (found && found->may_expire() && due(db, *found.entry)) [[unlikely]] {
     if (!expiry_paused()) take_out(*t, key, found, Event::kExpired);
     return {};
   }
@@ -53,10 +56,17 @@ void Keyspace::remove_due(int db, const Key& key) {
   if (found) take_out(*t, key, found, Event::kExpired);
 }
 
-// For eviction, or not at all.
+// For eviction and for the statistics of maps, or not at all.
 [[gnu::noinline]] void Keyspace::count_use(Found found, bool write) {
+  const MapNumber map = found->map();
+  if (map != kNoMap && !write) parts_->maps.stats(map).hits.add();
   if (!parts_->entries.touch(found.entry)) return;
-  if (parts_->eviction.counts_hits()) parts_->eviction.hit(Spot::of(found.slot), write);
+  if (map != kNoMap && (map_table().sets().own_hand & map_bit(map))) {
+    if (write || map_table()[map].order != EvictionOrder::kLrm)
+      parts_->hands[map].note_use(Spot::of(found.slot));
+  } else if (parts_->eviction.counts_hits()) {
+    parts_->eviction.hit(Spot::of(found.slot), write);
+  }
 }
 
 [[gnu::always_inline]] inline void Keyspace::note_use(Found found, bool write) {
@@ -70,6 +80,8 @@ void Keyspace::remove_due(int db, const Key& key) {
 void Keyspace::set_touching(bool touching) { parts_->entries.set_touching(touching); }
 
 void Keyspace::tell_miss(int db, const Key& key) {
+  if (has_maps_) parts_->maps.stats(map_table().match(db, key.bytes)).misses.add();
+  if (recorder_ == nullptr) return;
   recorder_->on_mutation(
       {Mutation::Kind::kNotice, Event::kKeymiss, static_cast<uint16_t>(db), key});
 }
@@ -78,7 +90,7 @@ Found Keyspace::find(int db, const Key& key) {
   const Found found = live(db, key);
   if (!found) {
     stats_.misses.add(1);
-    if (recorder_ != nullptr) [[unlikely]]
+    if (heard_) [[unlikely]]
       tell_miss(db, key);
     return found;
   }
@@ -87,13 +99,13 @@ Found Keyspace::find(int db, const Key& key) {
   return found;
 }
 
-// One test of the entry serves both kinds of deadlines, so that SET pays nothing for the second.
+// One test of the entry serves all kinds of deadlines, so that SET pays for only one.
 Found Keyspace::edit(int db, const Key& key) {
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
   if (!found) return found;
-  if (found->has_deadline() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
+  if (found->may_be_due() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
     return {};
   note_use(found, true);
   return found;
@@ -101,7 +113,7 @@ Found Keyspace::edit(int db, const Key& key) {
 
 // Removes what is due before a write. False: the key is gone, or counts as gone.
 bool Keyspace::is_left_by_deadlines(Table& t, const Key& key, const Found& found) {
-  if (due(*found.entry)) {
+  if (due(t.db(), *found.entry)) {
     if (!expiry_paused()) take_out(t, key, found, Event::kExpired);
     return false;
   }
@@ -145,8 +157,7 @@ void Keyspace::prefetch_members(int db, const Key& key, std::span<const Bytes> m
 // -- writes
 
 void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
-  const bool change = kind != Mutation::Kind::kNotice;
-  if (change && event != Event::kExpired && event != Event::kEvicted) stats_.dirty.add(1);
+  if (event != Event::kExpired && event != Event::kEvicted) stats_.dirty.add(1);
   if (heard_) [[unlikely]]
     tell({kind, event, static_cast<uint16_t>(db), key});
 }
@@ -154,6 +165,8 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
 [[gnu::cold]] void Keyspace::tell(Mutation mutation) {
   if (mutation.kind != Mutation::Kind::kNotice)
     mutation.made = std::exchange(inserted_, std::nullopt) == mutation.key.position;
+  if (mutation.kind != Mutation::Kind::kRemoved)
+    mutation.map_ttl = std::exchange(map_ttl_, Mutation::MapTtl::kNone);
   if (recorder_ != nullptr) recorder_->on_mutation(mutation);
   for (MutationListener* listener : listeners_) listener->on_mutation(mutation);
 }
@@ -168,6 +181,8 @@ void Keyspace::publish_counts(int db) {
 void Keyspace::take_out(Table& t, const Key& key, const Found& found, Event event) {
   const Handle handle = t.handle_of(found);
   t.charge();
+  if (found->map() != kNoMap) [[unlikely]]
+    count_removal(t, found, event);
   t.erase(key.position, found);
   publish_counts(t.db());
   stats_.keys.add(0 - uint64_t{1});
@@ -178,12 +193,23 @@ void Keyspace::take_out(Table& t, const Key& key, const Found& found, Event even
 }
 
 Written Keyspace::insert(int db, const Key& key, Found* found, const EntryContent& content) {
+  if (has_maps_) [[unlikely]]
+    return insert_with_maps(db, key, found, content);
+  return insert_entry(db, key, found, content, kNoMap);
+}
+
+Written Keyspace::insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
+                               MapNumber map) {
   if (expiry_paused()) [[unlikely]]
     remove_due(db, key);
   Table& t = table_for_write(db);
   t.charge();
   const Handle handle = parts_->entries.create(content);
   if (handle == kNoHandle) return Written::kNoMemory;
+  if (map != kNoMap) [[unlikely]] {
+    parts_->entries.set_map(parts_->entries.at(handle), map);
+    parts_->entries.begin_use(parts_->entries.at(handle));
+  }
   if (!t.insert(key.position, handle, found)) {
     // Still the caller's.
     if (content.collection != nullptr || content.block_bytes > 0)
@@ -211,6 +237,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
   const Handle old = t.handle_of(found);
   Handle now = old;
   if (!parts_->entries.overwrite(old, content)) {
+    const Reweigh reweigh(*this, t, found);
     now = parts_->entries.create_successor(old, content);
     if (now == kNoHandle) return Written::kNoMemory;
     t.replace(&found, now);
@@ -224,6 +251,13 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
 
 Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
                       Event event) {
+  if (has_maps_) [[unlikely]]
+    return put_with_maps(db, key, found, value, expiry_ms, event);
+  return store(db, key, found, value, expiry_ms, event);
+}
+
+Written Keyspace::store(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                        Event event) {
   if (expiry_ms == kKeepExpiry) expiry_ms = found ? found->expiry_ms() : kNoExpiry;
   const char* integer = reinterpret_cast<const char*>(&value.integer);
   const Bytes bytes =
@@ -250,6 +284,7 @@ char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes
     return const_cast<char*>(found->bytes().data());
   }
   Table& t = *table(db);
+  const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
   if (found->encoding() == Encoding::kInt) {
     char text[kIntTextMax];
@@ -282,6 +317,7 @@ char* Keyspace::resize_blob(int db, const Key& key, Found& found, Type type, Enc
   }
   DEBUG_ASSERT(found->type() == type);
   Table& t = *table(db);
+  const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
   Handle now = old;
   char* blob = parts_->entries.resize_value(&now, encoding, bytes);
@@ -291,6 +327,7 @@ char* Keyspace::resize_blob(int db, const Key& key, Found& found, Type type, Enc
 
 Written Keyspace::reform(int db, const Key& key, Found& found, const Value& value) {
   Table& t = *table(db);
+  const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
   const EntryContent content{.type = value.type,
                              .encoding = value.encoding,
@@ -322,6 +359,7 @@ Written Keyspace::arm_members(int db, const Key& key, Found found) {
 }
 
 void Keyspace::forget_value(int db, Found found) {
+  const Reweigh reweigh(*this, *table(db), found);
   parts_->entries.forget_value(table(db)->handle_of(found));
 }
 
@@ -341,11 +379,20 @@ void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, E
 }
 
 void Keyspace::committed(int db, const Key& key, Event event) {
-  emit(Mutation::Kind::kPut, event, db, key);
+  stats_.dirty.add(1);
+  if (heard_) [[unlikely]]
+    tell_committed(Mutation::Kind::kPut, event, db, key);
 }
 
 void Keyspace::announce(int db, const Key& key, Event event) {
-  emit(Mutation::Kind::kNotice, event, db, key);
+  if (heard_) [[unlikely]]
+    tell_committed(Mutation::Kind::kNotice, event, db, key);
+}
+
+[[gnu::noinline]] void Keyspace::tell_committed(Mutation::Kind kind, Event event, int db,
+                                                const Key& key) {
+  if (has_maps_) commit_with_maps(db, key, kind == Mutation::Kind::kPut);
+  tell({kind, event, static_cast<uint16_t>(db), key});
 }
 
 Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event) {
@@ -354,9 +401,12 @@ Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry
   if (expiry_ms != kNoExpiry && !t.arm(key.position, expiry_ms)) return Written::kNoMemory;
   const bool had_expiry = found->has_expiry();
   const Handle old = t.handle_of(found);
-  const Handle now = parts_->entries.with_expiry(old, expiry_ms);
-  if (now == kNoHandle) return Written::kNoMemory;
-  if (now != old) t.replace(&found, now);
+  {
+    const Reweigh reweigh(*this, t, found);
+    const Handle now = parts_->entries.with_expiry(old, expiry_ms);
+    if (now == kNoHandle) return Written::kNoMemory;
+    if (now != old) t.replace(&found, now);
+  }
   t.note_expiry(found, had_expiry);
   publish_counts(db);
   emit(Mutation::Kind::kExpiry, event, db, key);

@@ -17,6 +17,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -34,9 +35,12 @@ class CollectionHeap;
 struct CompactionCounts;
 struct CompactionLimits;
 class LargeAllocator;
+class MapTable;
 class PagePool;
+class ShardMaps;
 class Table;
 struct EvictionSettings;
+struct MapWeight;
 enum class Favour : uint8_t;
 
 // A value that put() is to store. put() copies the bytes; they may be a view into this keyspace.
@@ -98,17 +102,17 @@ class Keyspace {
   // REQUIRES: the listener outlives the keyspace.
   void add_listener(MutationListener* listener) {
     listeners_.push_back(listener);
-    heard_ = true;
+    look_for_listeners();
   }
   void remove_listener(MutationListener* listener) {
     std::erase(listeners_, listener);
-    heard_ = recorder_ != nullptr || !listeners_.empty();
+    look_for_listeners();
   }
   // One more listener, which the thread that holds the shard sets and, before it leaves, resets to
   // nullptr.
   void set_recorder(MutationListener* recorder) {
     recorder_ = recorder;
-    heard_ = recorder_ != nullptr || !listeners_.empty();
+    look_for_listeners();
   }
   bool has_recorder() const { return recorder_ != nullptr; }
 
@@ -151,7 +155,8 @@ class Keyspace {
   // -- writes. `found` is what find(), edit() or peek() returned for the same key, and nothing may
   // have changed since.
   // put() stores a value with an expiry: Unix ms, kNoExpiry, or kKeepExpiry for the one that the
-  // key has. It also arms the wheel for the deadlines of a collection's members.
+  // key has. It also arms the wheel for the deadlines of a collection's members. A key that would
+  // have no expiry gets the TTL of its map, unless it only keeps that state.
   static constexpr int64_t kKeepExpiry = -2;
   Written put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
               Event event);
@@ -195,7 +200,9 @@ class Keyspace {
   void remove(int db, const Key& key, Found found, Event event);
   // Notes how the key was used before it came here: for eviction, and for OBJECT.
   void set_past_use(Found found, const PastUse& use);
-  // How often the key is used, 0 to 255, as Redis counts it (frequency.h). REQUIRES: *-lfu.
+  // Whether the policy of the key goes by how often it is used, and not by when.
+  bool counts_uses(const Entry& entry) const;
+  // How often the key is used, 0 to 255, as Redis counts it (frequency.h). REQUIRES: counts_uses().
   uint32_t frequency(Found found) const;
   // Whether evict() spares the key.
   void set_stays(int db, const Key& key, Found found, bool stays);
@@ -214,6 +221,10 @@ class Keyspace {
   void for_each(int db, const Visit& visit);  // KEYS
   void for_each_in_slot(int db, uint32_t slot, size_t limit,
                         const Visit& visit);  // CLUSTER GETKEYSINSLOT
+  // Visits the keys from a position to the end of its segment, and returns the position after them;
+  // 0: the shard ends there. Unlike scan(), a walk by this function meets no key twice.
+  Position visit_segment(int db, Position from, const Visit& visit);
+  uint64_t swaps() const { return swaps_; }  // how often swap() was called
   // A random key; each has the same chance. It may have expired: then the caller asks again.
   bool random_key(int db, uint64_t random, std::string* key);
   uint32_t keys_in_slot(int db, uint32_t slot) const;
@@ -241,8 +252,9 @@ class Keyspace {
   // CLIENT PAUSE: keys that have expired are not removed until clock_ms() is this (0: pause no
   // longer). Reads do not find them all the same.
   void pause_expiry(int64_t until_ms) { expiry_paused_until_ms_ = until_ms; }
-  // A replica: the same, until its master removes them, or until this is set to false.
-  void hold_expiry(bool holds) { holds_expiry_ = holds; }
+  // A replica: the same, until its master removes them, or until this is set to false. No key idles
+  // meanwhile.
+  void hold_expiry(bool holds);
   bool expiry_paused() const { return holds_expiry_ || clock_ms_ < expiry_paused_until_ms_; }
   // CLIENT NO-TOUCH: with false, find() and edit() do not count as a use of the key. The caller
   // sets it to true again before it leaves the shard.
@@ -255,13 +267,27 @@ class Keyspace {
   const EvictionSettings& eviction() const;
   void set_eviction(const EvictionSettings& settings);
   void set_favour(Favour favour);
-  // Removes the key that is worth least. kNotYet: the search takes longer, call again. kNone: no
-  // key may go. `spared`: the positions of keys that stay, sorted.
+  // Removes the key that is worth least, but none of a map with a limit. kNotYet: the search takes
+  // longer, call again. kNone: no key may go. `spared`: the positions of keys that stay, sorted.
   enum class Evicted : uint8_t { kYes, kNotYet, kNone };
   Evicted evict(std::span<const Position> spared = {});
-  // Whether some key may go, as far as is known. Any thread.
-  bool may_evict() const { return none_to_evict_at_.get() != stats_.dirty.get() + 1; }
+  // The same for the largest of these maps that has a key to give. A large map gives up to three.
+  // REQUIRES: each has a hand of its own (map_table.h).
+  Evicted evict_from_maps(MapSet maps, std::span<const Position> spared = {});
+  // At most so many keys may go by evict(). Any thread.
+  uint64_t eviction_candidates(const EvictionSettings& of_server) const;
   void expire_due(int64_t budget_us);  // removes keys that have expired, if there may be some
+
+  // -- maps (shard_maps.h)
+  // REQUIRES: all shards are held, and all get this table.
+  void set_maps(std::shared_ptr<const MapTable> table);
+  const MapTable& map_table() const;
+  ShardMaps& maps();
+  const ShardMaps& maps() const;
+  // With false, no key gets the TTL of its map (without_map_ttl.h). Returns what was set before.
+  bool set_applies_map_ttl(bool applies) { return std::exchange(applies_map_ttl_, applies); }
+  // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
+  void restart_ttl(int db, const Key& key);
 
   // -- memory
   // What a key takes: its block, the parts outside of the block, and its place in the table.
@@ -279,12 +305,14 @@ class Keyspace {
 
  private:
   struct Parts;
+  class Reweigh;
   struct Detached {  // a flushed table, and what it still takes
     std::unique_ptr<Table> table;
     size_t entry_bytes = 0;
     size_t metadata_bytes = 0;
   };
 
+  void look_for_listeners() { heard_ = has_maps_ || recorder_ != nullptr || !listeners_.empty(); }
   void change_time(const Moment& now);
   Found live(int db, const Key& key);
   void remove_due(int db, const Key& key);
@@ -292,6 +320,10 @@ class Keyspace {
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
   Written insert(int db, const Key& key, Found* found, const struct EntryContent& content);
+  Written insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
+                       MapNumber map);
+  Written store(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                Event event);
   Written overwrite(int db, const Key& key, Found found, const EntryContent& content, Event event);
   void note_use(Found found, bool write);
   [[gnu::cold, gnu::noinline]] void tell_miss(int db, const Key& key);
@@ -300,6 +332,7 @@ class Keyspace {
   void publish_counts(int db);
   void emit(Mutation::Kind kind, Event event, int db, const Key& key);
   void tell(Mutation mutation);
+  void tell_committed(Mutation::Kind kind, Event event, int db, const Key& key);
   void drop_keys(int db);
   void detach_table(int db);
   uint64_t scan(const Table* table, uint64_t cursor, size_t count, const Visit& visit) const;
@@ -310,9 +343,29 @@ class Keyspace {
   void weigh(Detached& detached);
   size_t all_metadata_bytes() const;
   bool shrink_slice(int64_t deadline_us);
-  bool due(const Entry& entry) const;
+  bool due(int db, const Entry& entry) const;
   bool reap_members(Table& table, const Key& key, const Found& found);
+  Evicted evict_by_server_policy(std::span<const Position> spared);
   Evicted end_search();
+  uint64_t candidates_of_server(const EvictionSettings& settings) const;
+
+  // -- keyspace_maps.cc
+  void follow_maps();
+  Written put_with_maps(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                        Event event);
+  Written insert_with_maps(int db, const Key& key, Found* found, EntryContent content);
+  void commit_with_maps(int db, const Key& key, bool is_write);
+  MapWeight weight_of(const Found& found) const;
+  void add_weight(Table& table, MapNumber map, const MapWeight& difference);
+  void begin_reweighing(const Found& found);
+  void end_reweighing(Table& table, const Found& found);
+  void count_removal(Table& table, const Found& found, Event event);
+  void subtract_weights(const Table& table);
+  void begin_sorting();
+  bool sort_slice(int64_t deadline_us);
+  bool sort_into_map(Table& table, const Found& found);
+  MapNumber largest_evictable(MapSet maps) const;
+  Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
 
   // One cache line with the first of the stats. Every batch writes to this line, to the lock, and
   // else only to what its commands change.
@@ -326,7 +379,11 @@ class Keyspace {
   int64_t evicted_ms_ = INT64_MIN / 2;  // clock_ms_ of the last evict()
   bool active_expire_ = true;
   bool holds_expiry_ = false;
-  bool heard_ = false;               // there is a listener or a recorder
+  bool has_maps_ = false;  // or entries that still hold the number of one
+  bool heard_ = false;     // has_maps_, or there is a listener or a recorder
+  bool applies_map_ttl_ = true;
+  Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
+  uint64_t swaps_ = 0;
   size_t detached_entry_bytes_ = 0;  // sums over both kinds of detached tables
   size_t detached_metadata_bytes_ = 0;
   std::unique_ptr<Parts> parts_;

@@ -11,12 +11,12 @@ const EvictionSettings& Keyspace::eviction() const { return parts_->eviction.set
 
 void Keyspace::set_eviction(const EvictionSettings& settings) {
   parts_->eviction.set(settings);
-  none_to_evict_at_.clear();
-  const bool by_frequency = settings.order == EvictionOrder::kLfu;
-  parts_->entries.count_uses(by_frequency, parts_->eviction.counts_hits(), settings.frequency);
+  follow_maps();
 }
 
 void Keyspace::set_favour(Favour favour) { parts_->eviction.set_favour(favour); }
+
+bool Keyspace::counts_uses(const Entry& entry) const { return parts_->entries.counts_uses(entry); }
 
 uint32_t Keyspace::frequency(Found found) const { return parts_->entries.frequency(*found.entry); }
 
@@ -25,7 +25,9 @@ void Keyspace::set_past_use(Found found, const PastUse& use) {
   const Spot spot = Spot::of(found.slot);
   uint8_t& byte = spot.line->eviction[spot.index];
   const Ages& ages = parts_->eviction.ages();
-  if (eviction().order == EvictionOrder::kLfu) {
+  if (map_table()[found->map()].max_idle_s > 0) {
+    parts_->entries.begin_use(found.entry);  // M3
+  } else if (counts_uses(*found.entry)) {
     if (use.frequency < 0) return;
     const auto frequency = static_cast<uint32_t>(use.frequency);
     parts_->entries.set_frequency(found.entry, frequency);
@@ -38,15 +40,95 @@ void Keyspace::set_past_use(Found found, const PastUse& use) {
 }
 
 void Keyspace::set_stays(int db, const Key& key, Found found, bool stays) {
-  parts_->entries.set_stays(*found.slot, stays);
+  {
+    const Reweigh reweigh(*this, *table(db), found);
+    parts_->entries.set_stays(*found.slot, stays);
+  }
   committed(db, key, stays ? Event::kBless : Event::kUnbless);
 }
 
+uint64_t Keyspace::candidates_of_server(const EvictionSettings& settings) const {
+  if (!settings.evicts() || none_to_evict_at_.get() == stats_.dirty.get() + 1) return 0;
+  const ShardMaps& maps = parts_->maps;
+  uint64_t keys = stats_.keys.get(), passed_over = maps.keys_with_own_hand.get();
+  if (settings.only_expiring) {
+    keys = 0;
+    for (const KeyspaceStats::Database& db : stats_.databases) keys += db.expiring.get();
+    passed_over = maps.expiring_with_own_hand.get();
+  }
+  return keys - std::min(keys, passed_over);
+}
+
+uint64_t Keyspace::eviction_candidates(const EvictionSettings& of_server) const {
+  return candidates_of_server(of_server) + parts_->maps.evicted_first.get();
+}
+
+// The keys under the server's policy are one group, and each map with an eviction of its own is
+// another. The largest group gives, so a flood evicts itself before it empties the others.
 Keyspace::Evicted Keyspace::evict(std::span<const Position> spared) {
+  if (!has_maps_) return evict_by_server_policy(spared);
+  const MapTable::Sets& sets = map_table().sets();
+  uint64_t rest = entry_bytes() + stats_.keys.get() * kPlaceBytes;
+  for_maps(sets.own_hand,
+           [&](MapNumber map) { rest -= std::min(rest, parts_->maps.weight(map).bytes); });
+  const MapNumber largest = largest_evictable(sets.evicted_first);
+  Evicted evicted = Evicted::kNone;
+  if (parts_->maps.weight(largest).bytes > rest) evicted = evict_from_map(largest, spared);
+  if (evicted == Evicted::kNone && candidates_of_server(eviction()) > 0)
+    evicted = evict_by_server_policy(spared);
+  return evicted == Evicted::kNone ? evict_from_maps(sets.evicted_first, spared) : evicted;
+}
+
+MapNumber Keyspace::largest_evictable(MapSet maps) const {
+  MapNumber largest = kNoMap;
+  for_maps(maps, [&](MapNumber map) {
+    if (parts_->maps.stats(map).candidates.get() > 0 &&
+        parts_->maps.weight(map).bytes > parts_->maps.weight(largest).bytes)
+      largest = map;
+  });
+  return largest;
+}
+
+Keyspace::Evicted Keyspace::evict_from_maps(MapSet maps, std::span<const Position> spared) {
+  for (MapNumber map = kNoMap; (map = largest_evictable(maps)) != kNoMap; maps &= ~map_bit(map)) {
+    if (const Evicted evicted = evict_from_map(map, spared); evicted != Evicted::kNone)
+      return evicted;
+  }
+  return Evicted::kNone;
+}
+
+// Three victims share the cost of one search. A small map gives no more than it has to.
+Keyspace::Evicted Keyspace::evict_from_map(MapNumber map, std::span<const Position> spared) {
+  constexpr uint64_t kLargeMapKeys = 1024;  // in one shard
+  const uint64_t candidates = parts_->maps.stats(map).candidates.get();
+  const size_t wanted = candidates >= kLargeMapKeys ? 3 : 1;
+  MapHand::Sample sample;
+  const std::span<MapHand::Candidate> coldest_first = parts_->hands[map].search(
+      {parts_->segments, parts_->entries, map, map_table()[map], candidates}, sample);
+  size_t victims = 0, named = 0;
+  for (const MapHand::Candidate& candidate : coldest_first) {
+    if (victims == wanted) break;
+    Table& t = *static_cast<Table*>(candidate.segment->owner);
+    const Found found = t.found_at(candidate.spot);
+    const Key key(found->key(), parts_->entries.position_of(*found.slot));
+    if (std::ranges::binary_search(spared, key.position)) {
+      named++;
+    } else if (parts_->maps.of(t.db(), *found.entry) != map) {
+      sort_into_map(t, found);
+    } else {
+      take_out(t, key, found, due(t.db(), *found.entry) ? Event::kExpired : Event::kEvicted);
+      victims++;
+    }
+  }
+  return victims > 0 ? Evicted::kYes : named == candidates ? Evicted::kNone : Evicted::kNotYet;
+}
+
+Keyspace::Evicted Keyspace::evict_by_server_policy(std::span<const Position> spared) {
   constexpr size_t kSparedMax = 64;  // found in one search
   constexpr size_t kLooksMax = 2 * kSparedMax;
   Eviction& eviction = parts_->eviction;
-  if (!eviction.settings().evicts() || !may_evict()) return Evicted::kNone;
+  if (!eviction.settings().evicts() || none_to_evict_at_.get() == stats_.dirty.get() + 1)
+    return Evicted::kNone;
   constexpr int64_t kRestMs = 10'000;
   if (clock_ms_ - std::exchange(evicted_ms_, clock_ms_) > kRestMs) eviction.end_rest();
   if (!eviction.is_searching()) search_began_at_ = stats_.dirty.get();
@@ -70,12 +152,15 @@ Keyspace::Evicted Keyspace::evict(std::span<const Position> spared) {
       except[exceptions++] = victim.spot;
       continue;
     }
+    if (parts_->maps.is_sorting() && sort_into_map(t, found) &&
+        (map_table().sets().own_hand & map_bit(found->map())))
+      continue;
     if (found->stays() || (eviction.settings().only_expiring && !found->has_expiry())) {
       eviction.spare(victim);
       if (++staying == kSparedMax) eviction.read_entries();
       continue;
     }
-    take_out(t, key, found, due(*found.entry) ? Event::kExpired : Event::kEvicted);
+    take_out(t, key, found, due(t.db(), *found.entry) ? Event::kExpired : Event::kEvicted);
     searches_again_ = false;
     return Evicted::kYes;
   }

@@ -5,7 +5,9 @@
 #include "keyspace/entry_store.h"
 #include "keyspace/eviction.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/map_hand.h"
 #include "keyspace/segment_store.h"
+#include "keyspace/shard_maps.h"
 #include "keyspace/table.h"
 #include "keyspace/value_compaction.h"
 #include "keyspace/wheel.h"
@@ -20,9 +22,38 @@ struct Keyspace::Parts {
   Compaction compaction{entries.pool(), segments};
   ValueCompaction value_compaction{entries, segments, compaction.counts()};
   size_t table_bytes = 0;  // the tables' own, without segments
+  ShardMaps maps;
+  std::array<MapHand, kMapNumbers> hands;
+  struct Sorting {  // where the walk of M1 goes on
+    int db = 0;
+    Position from = 0;
+  } sorting;
+  MapWeight before_change;  // of the entry that a Reweigh watches
 
   Parts(PagePool& pages, LargeAllocator& large, int64_t origin_ms)
       : entries(pages, large), segments(pages), wheel(origin_ms) {}
+};
+
+// Keeps the weight of a key's map right (M2) while its scope changes or replaces the entry.
+class Keyspace::Reweigh {
+ public:
+  Reweigh(Keyspace& keyspace, Table& table, const Found& found)
+      : keyspace_(keyspace), table_(table), found_(found), map_(found->map()) {
+    if (map_ != kNoMap) [[unlikely]]
+      keyspace.begin_reweighing(found);
+  }
+  ~Reweigh() {
+    if (map_ != kNoMap) [[unlikely]]
+      keyspace_.end_reweighing(table_, found_);
+  }
+  Reweigh(const Reweigh&) = delete;
+  Reweigh& operator=(const Reweigh&) = delete;
+
+ private:
+  Keyspace& keyspace_;
+  Table& table_;
+  const Found& found_;
+  const MapNumber map_;
 };
 
 }  // namespace cobnut

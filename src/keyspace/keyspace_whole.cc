@@ -36,9 +36,9 @@ Table& Keyspace::table_for_write(int db) {
     const auto free_id = std::find(table_by_id_.begin(), table_by_id_.end(), nullptr);
     const uint32_t id = static_cast<uint32_t>(free_id - table_by_id_.begin());
     if (free_id == table_by_id_.end()) table_by_id_.push_back(nullptr);
-    const TableParts parts{parts_->entries,  parts_->segments, parts_->wheel,
-                           parts_->eviction, last_found_,      parts_->table_bytes,
-                           stats_.returned,  first_slot_,      slot_count_};
+    const TableParts parts{parts_->entries, parts_->segments, parts_->wheel,       parts_->eviction,
+                           parts_->maps,    last_found_,      parts_->table_bytes, stats_.returned,
+                           first_slot_,     slot_count_};
     t = std::make_unique<Table>(parts, id, db);
     table_by_id_[id] = t.get();
   }
@@ -67,6 +67,7 @@ void Keyspace::drop_keys(int db) {
   for (MutationListener* listener : listeners_) listener->on_flush(db);
   stats_.dirty.add(t->keys());
   stats_.keys.add(0 - uint64_t{t->keys()});
+  subtract_weights(*t);
   detach_table(db);
   publish_counts(db);
 }
@@ -92,6 +93,12 @@ void Keyspace::swap(int db_a, int db_b) {
   if (table(db_b) != nullptr) table(db_b)->mount(db_b);
   publish_counts(db_a);
   publish_counts(db_b);
+  swaps_++;
+  parts_->maps.logged_whole.clear();
+  // Clients may not swap the map of a database, but a master or an old log may.
+  const MapTable& maps = map_table();
+  if (parts_->maps.is_sorting() || maps.of_database(db_a) != maps.of_database(db_b))
+    begin_sorting();
 }
 
 void Keyspace::hold_tables() {
@@ -113,7 +120,7 @@ size_t Keyspace::held_size(int db) const {
 Found Keyspace::peek_held(int db, const Key& key) const {
   const Table* const held = held_[static_cast<size_t>(db)];
   const Found found = held == nullptr ? Found() : held->find(key);
-  return found && due(*found.entry) ? Found() : found;
+  return found && due(db, *found.entry) ? Found() : found;
 }
 
 // -- walks
@@ -129,7 +136,7 @@ uint64_t Keyspace::scan_held(int db, uint64_t cursor, size_t count, const Visit&
 uint64_t Keyspace::scan(const Table* t, uint64_t cursor, size_t count, const Visit& visit) const {
   if (t == nullptr || t->keys() == 0) return scan_cursor_at(first_slot_ + slot_count_);
   return t->scan(cursor, count, [&](const Entry& entry) {
-    if (!due(entry)) visit(entry.key(), entry);
+    if (!due(t->db(), entry)) visit(entry.key(), entry);
   });
 }
 
@@ -157,6 +164,13 @@ void Keyspace::for_each_in_slot(int db, uint32_t slot, size_t limit, const Visit
   }
 }
 
+Position Keyspace::visit_segment(int db, Position from, const Visit& visit) {
+  if (table(db) == nullptr) return 0;
+  return table(db)->visit_segment(from, [&](Found found) {
+    if (!due(db, *found.entry)) visit(found->key(), *found.entry);
+  });
+}
+
 bool Keyspace::random_key(int db, uint64_t random, std::string* key) {
   const Table* t = table(db);
   if (t == nullptr || t->keys() == 0) return false;
@@ -171,11 +185,17 @@ uint32_t Keyspace::keys_in_slot(int db, uint32_t slot) const {
 
 // -- background
 
+void Keyspace::hold_expiry(bool holds) {
+  if (std::exchange(holds_expiry_, holds) == holds) return;
+  holds ? parts_->maps.pause_idling() : parts_->maps.resume_idling();
+}
+
 bool Keyspace::background(int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   bool more = expire_slice(deadline_us);
   more |= free_slice(deadline_us);
   more |= shrink_slice(deadline_us);
+  more |= sort_slice(deadline_us);
   return more;
 }
 
@@ -197,7 +217,7 @@ bool Keyspace::expire_slice(int64_t deadline_us) {
     if (t == nullptr) return;
     t->fire(item_start(item), tick, now_ms_, [&](Position position, const Found& found) {
       const Key key(found->key(), position);
-      if (!due(*found.entry)) return reap_members(*t, key, found);
+      if (!due(t->db(), *found.entry)) return reap_members(*t, key, found);
       take_out(*t, key, found, Event::kExpired);
       return false;
     });
@@ -219,8 +239,14 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   if (reaped == 0) return true;
   const Event event = row_of(found->type()).members_expired;
   stats_.dirty.add(1);
-  if (heard_)
-    tell({Mutation::Kind::kPut, event, static_cast<uint16_t>(t.db()), key, false, members});
+  if (has_maps_) commit_with_maps(t.db(), key, false);
+  if (heard_) {
+    tell({.kind = Mutation::Kind::kPut,
+          .event = event,
+          .db = static_cast<uint16_t>(t.db()),
+          .key = key,
+          .members = members});
+  }
   if (collection->elements() > 0) return true;
   take_out(t, key, found, Event::kDel);
   return false;
@@ -313,7 +339,6 @@ int64_t Keyspace::next_expiry_ms() const {
 // -- account
 
 size_t Keyspace::memory_of(int db, const Found& found) const {
-  constexpr size_t kPlaceBytes = sizeof(Line) / kLineSlots;
   return parts_->entries.bytes_of(table(db)->handle_of(found)) + kPlaceBytes;
 }
 

@@ -109,6 +109,13 @@ struct Mutation {
   uint16_t db;
   Key key;            // a view, valid during the call
   bool made = false;  // kPut: there was no such key before
+  // kPut: what the TTL of the key's map means for this change.
+  enum class MapTtl : uint8_t {
+    kNone,
+    kApplied,  // the key has got it, although the command has given none
+    kOwed,     // the key gets it when the command ends: Keyspace::restart_ttl()
+  };
+  MapTtl map_ttl = MapTtl::kNone;
   // The members that have expired, with the events hexpired, sexpired and zexpired. Only the
   // recorder is told them (Keyspace::set_recorder).
   std::span<const std::string> members = {};

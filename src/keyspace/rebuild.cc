@@ -19,7 +19,8 @@ void Rebuild::add(Position position, Handle handle, uint8_t eviction) {
 
 Tick Rebuild::tick_of(Handle handle, uint8_t eviction) const {
   if ((eviction & kTtlBit) == 0) return 0;
-  return table_.tick_of(table_.parts_.entries.at(handle)->next_deadline_ms());
+  const Entry& entry = *table_.parts_.entries.at(handle);
+  return table_.tick_of(table_.parts_.maps.next_deadline_ms(table_.db(), entry));
 }
 
 void Rebuild::take_old(SegmentRef old) {

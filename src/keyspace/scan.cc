@@ -81,6 +81,24 @@ uint64_t Table::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   return at.slot >= end ? scan_cursor_at(end) : scan_cursor(at);
 }
 
+Position Table::visit_segment(Position from, const std::function<void(Found)>& visit) const {
+  constexpr uint32_t kAhead = 2;  // lines
+  const SegmentRef ref = leaf(from);
+  const bool was_merged = from != base_of(from, ref.depth());  // with one that the walk has passed
+  const uint32_t lines = ref ? ref.segment()->line_count() : 0;
+  for (uint32_t l = 0; l < lines; l++) {
+    Line& line = ref.lines()[l];
+    const Line& ahead = ref.lines()[std::min(l + kAhead, lines - 1)];
+    for_bits(ahead.present(), [&](uint32_t i) { prefetch(parts_.entries.at(ahead.handles[i])); });
+    for_bits(line.present(), [&](uint32_t i) {
+      if (!was_merged || parts_.entries.position_of(line.handles[i]) >= from)
+        visit(found_at({&line, i}));
+    });
+  }
+  const Position next = leaf_end(from, ref.depth());
+  return in_shard(next) ? next : 0;
+}
+
 namespace {
 
 uint64_t next_random(uint64_t* state) {  // splitmix64

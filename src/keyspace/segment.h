@@ -79,6 +79,8 @@ struct alignas(64) Line {
 };
 static_assert(sizeof(Line) == 64);
 
+constexpr size_t kPlaceBytes = sizeof(Line) / kLineSlots;  // of one key
+
 // Calls f(index) for each bit that is set.
 template <typename F>
 inline void for_bits(uint32_t bits, F f) {
@@ -126,6 +128,7 @@ struct alignas(64) Segment {
   uint16_t keys;
   uint8_t depth;  // bits of the position that all of its keys share
   SegmentClass segment_class;
+  uint32_t lacks_maps;  // a bit for each map that is known to have no key here (map_hand.h)
 
   uint32_t homes() const { return homes_of(segment_class); }
   Line* lines() { return reinterpret_cast<Line*>(this + 1); }  // homes, then the stash

@@ -273,7 +273,7 @@ bool Table::insert(Position position, Handle handle, Found* found) {
   forget_last();
   const Entry* entry = parts_.entries.at(handle);
   const SegmentRef ref = leaf(position);
-  const bool expires = entry->has_deadline();
+  const bool expires = parts_.maps.has_timer(*entry);
   const uint8_t age = age_with(*entry, parts_.eviction.ages(), first_age(ref, position));
   const auto eviction = static_cast<uint8_t>(age | (expires ? kTtlBit : uint8_t{0}));
   const Spot spot = ref ? place_key(ref, position, handle, eviction) : Spot{};
@@ -288,7 +288,7 @@ bool Table::insert(Position position, Handle handle, Found* found) {
   slot_keys_[root_index(position)]++;
   if (!expires) return true;
   if (entry->has_expiry()) expiring_keys_++;
-  if (arm(position, entry->next_deadline_ms())) return true;
+  if (arm(position, parts_.maps.next_deadline_ms(db_, *entry))) return true;
   erase(position, *found);
   return false;
 }
@@ -319,7 +319,8 @@ void Table::replace(Found* found, Handle handle) {
 void Table::note_expiry(const Found& found, bool had_expiry) {
   const Spot spot = Spot::of(found.slot);
   uint8_t& eviction = spot.line->eviction[spot.index];
-  eviction = static_cast<uint8_t>((eviction & ~kTtlBit) | (found->has_deadline() ? kTtlBit : 0));
+  const bool has_timer = parts_.maps.has_timer(*found.entry);
+  eviction = static_cast<uint8_t>((eviction & ~kTtlBit) | (has_timer ? kTtlBit : 0));
   expiring_keys_ += found->has_expiry();
   expiring_keys_ -= had_expiry;
 }

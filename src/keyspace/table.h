@@ -22,11 +22,13 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "keyspace/entry_store.h"
 #include "keyspace/eviction.h"
 #include "keyspace/segment_store.h"
+#include "keyspace/shard_maps.h"
 #include "keyspace/wheel.h"
 #include "metrics/counters.h"
 
@@ -38,6 +40,7 @@ struct TableParts {
   SegmentStore& segments;
   Wheel& wheel;
   const Eviction& eviction;
+  const ShardMaps& maps;
   LastFound& last;
   size_t& table_bytes;  // sum of metadata_bytes() of the shard's tables, kept by them
   Counter& returned;    // KeyspaceStats::returned
@@ -102,6 +105,12 @@ class Table final : public SegmentOwner {
       charge_anew();
   }
 
+  // What each map has in this table, so that a flush can subtract it. nullptr: no map had a key.
+  std::unique_ptr<MapWeights> map_weights;
+  void note_map(Position position, MapNumber map) {  // it has a key there now
+    leaf(position).segment()->lacks_maps &= ~map_bit(map);
+  }
+
   // -- expiry. fire() looks through the cell that an item of the wheel names, and calls `due` for
   // each key that has expired or has members that have. `due` removes them, and returns true if the
   // entry is still there.
@@ -112,6 +121,11 @@ class Table final : public SegmentOwner {
   using Visit = std::function<void(const Entry& entry)>;
   // See keyspace.h. Visits about `count` keys or 10 * count lines.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
+  // Visits the keys from a position to the end of its segment, which are at most 920. Returns the
+  // position after them; 0: the shard ends there. Positions only rise, so a walk by this function
+  // meets no key twice, however the table changes between the calls. `visit` may change what an
+  // entry holds and arm it, but must neither add nor remove a key.
+  Position visit_segment(Position from, const std::function<void(Found)>& visit) const;
   // Uniform over all keys. REQUIRES: keys() > 0.
   const Entry* random_entry(uint64_t random) const;
 

@@ -35,10 +35,12 @@ struct Bench {
   SegmentStore segments{pages};
   Wheel wheel{kNow};
   Eviction eviction{segments, entries};
+  ShardMaps maps;
   LastFound last;
   size_t table_bytes = 0;
   Counter returned;
-  Table table{{entries, segments, wheel, eviction, last, table_bytes, returned, 0, kSlots}, 0, 0};
+  Table table{
+      {entries, segments, wheel, eviction, maps, last, table_bytes, returned, 0, kSlots}, 0, 0};
 
   Bench() { entries.set_position_function(position_in_key); }
   bool insert(Position position, int64_t expiry_ms = kNoExpiry) {

@@ -126,7 +126,7 @@ void Connection::flush() {
     keep_unwritten();
     return check_output_limits();
   }
-  over_soft_ms_ = 0;
+  output.end_excess();
   if (closing || done()) return finish();
   resume_if_drained();
 }
@@ -165,10 +165,9 @@ void Connection::check_output_limits() {
   const bool over_hard = limit.hard > 0 && owed > limit.hard;
   bool over_soft = limit.soft > 0 && owed > limit.soft;
   if (over_soft) {
-    if (over_soft_ms_ == 0) over_soft_ms_ = loop_.now_ms();
-    over_soft = loop_.now_ms() - over_soft_ms_ >= limit.soft_seconds * 1000;
+    over_soft = output.excess_ms(loop_.now_ms()) >= limit.soft_seconds * 1000;
   } else {
-    over_soft_ms_ = 0;
+    output.end_excess();
   }
   if (over_hard || over_soft) close_over_limit();
 }

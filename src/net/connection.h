@@ -49,6 +49,7 @@ class Connection final : private Stream::Owner, public Session {
   void on_closed() override;
   void on_handshake(const TlsSession& tls) override;
   bool on_completed() override;
+  bool has_peer_left() const override { return stream_.ended(); }
   void on_waiting() override;
   void on_pushed() override;
 
@@ -60,7 +61,6 @@ class Connection final : private Stream::Owner, public Session {
   void resume_if_drained();
 
   LoopThread& loop_;
-  int64_t over_soft_ms_ = 0;  // since when the output is above the soft limit; 0: it is not
   Stream stream_;
 };
 

@@ -170,6 +170,7 @@ void LoopThread::run_background() {
   const int64_t eviction_us =
       server_.holds.has(Hold::kEvictionBehind) ? kSliceForWritersUs : kSliceUs;
   if (evict_in_background(server_, *this, eviction_us)) period_ms = kTickOverdueMs;
+  if (evict_maps_in_background(server_, *this, kSliceUs)) period_ms = kTickOverdueMs;
   loop_.set_timer(period_ms);
 }
 
@@ -231,6 +232,7 @@ void LoopThread::stop_now() {
     connection->close();
   }
   executor_.travelling().drop_queued();
+  executor_.home().held.resume();  // a command in slices ends when it sees its connection closed
   stopped_.store(true);
 }
 

@@ -7,11 +7,19 @@
 
 namespace cobnut::data_log {
 
-bool is_expiry(const Effects::Change& change) {
-  return !change.is_whole() &&
-         (change.event == Event::kExpired || change.event == Event::kHexpired ||
-          change.event == Event::kSexpired || change.event == Event::kZexpired);
+namespace {
+
+// Whether a start, or a new master, would come to the same change by the clock. That is not so for
+// a key that has idled too long, since both restart its idle time.
+bool is_expiry(const Effects::Change& change, const MapTable& maps) {
+  if (change.is_whole()) return false;
+  if (change.event == Event::kExpired)
+    return maps.sets().idling == 0 || maps.policy_of(change.db, change.key.bytes).max_idle_s == 0;
+  return change.event == Event::kHexpired || change.event == Event::kSexpired ||
+         change.event == Event::kZexpired;
 }
+
+}  // namespace
 
 void ChangeFeed::add_reader(StreamReader& reader, Follower* follower) {
   if (stream_.readers().empty()) server_.change_listeners.add(*this);
@@ -41,12 +49,15 @@ void ChangeFeed::hear(const Effects& effects) {
   if (!bookmark.empty()) [[unlikely]]
     stream_.need_later_format();
   const bool changes = records.size() != bookmark.size();
-  const bool expired =
-      !effects.changes().empty() && std::ranges::all_of(effects.changes(), is_expiry);
+  const bool expired = !effects.changes().empty() &&
+                       std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {
+                         return is_expiry(change, effects.maps());
+                       });
   uint32_t flags = changes ? 0 : uint32_t{FrameHeader::kCollector};
   if (effects.nothing_due()) flags |= FrameHeader::kNothingDue;
-  const uint64_t position =
-      stream_.append(records, effects.now_ms(), flags, expired ? uint32_t{LogStream::kExpiry} : 0);
+  uint32_t note = expired ? uint32_t{LogStream::kExpiry} : 0;
+  if (effects.has_unlogged()) note |= LogStream::kHasUnlogged;
+  const uint64_t position = stream_.append(records, effects.now_ms(), flags, note);
   if (!bookmark.empty()) [[unlikely]]
     remember(bookmark, position);
   if (follower_ != nullptr) follower_->appended(effects);
@@ -58,15 +69,18 @@ void ChangeFeed::hear(const Effects& effects) {
 }
 
 void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
+  const AwaitedPositions after = AwaitedPositions::both(position);
   bool all = effects.changes().empty();
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
-    // A start, or a new master, removes by the clock what has expired. So nobody waits for that.
-    if (!change.is_whole() && !is_expiry(change))
-      server_.shards.of(change.key.position).log_needs = position;
+    if (change.is_whole() || is_expiry(change, effects.maps())) continue;
+    const Awaits awaits = effects.has_weaker_maps()
+                              ? effects.maps().policy_of(change.db, change.key.bytes).awaits
+                              : kAwaitsBoth;
+    server_.shards.of(change.key.position).log_needs.raise(after, awaits);
   }
   if (!all) return;
-  for (Shard* shard : effects.shards()) shard->log_needs = position;
+  for (Shard* shard : effects.shards()) shard->log_needs = after;
 }
 
 uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
@@ -79,6 +93,13 @@ uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
   return position;
 }
 
+void ChangeFeed::write_for_log(Bytes records) {
+  stream_.need_later_format();
+  const uint64_t position = stream_.append(records, wall_clock_ms(), 0);
+  for (Shard* shard : server_.shards) shard->log_needs.raise({.disk = position});
+  for (StreamReader* reader : stream_.readers()) reader->nudge();
+}
+
 // ---- bookmarks
 
 void ChangeFeed::remember(Bytes bookmark, uint64_t position) {
@@ -88,6 +109,7 @@ void ChangeFeed::remember(Bytes bookmark, uint64_t position) {
 }
 
 bool ChangeFeed::bookmark(const Bookmark& bookmark, uint64_t since) {
+  if (server_.data_log.lacks_keys.load()) return false;
   stream_.need_later_format();
   return append_bookmark(record_of(bookmark), since);
 }
@@ -100,7 +122,7 @@ void ChangeFeed::repeat_bookmark() {
     bookmark = bookmark_;
     since = bookmarked_;
   }
-  if (!bookmark.empty()) append_bookmark(bookmark, since);
+  if (!bookmark.empty() && !server_.data_log.lacks_keys.load()) append_bookmark(bookmark, since);
 }
 
 // Nobody is woken for it: this thread may hold no shard, and the log's thread looks once a second.

@@ -51,10 +51,13 @@ class ChangeFeed final : private ChangeListener {
   // Sets a group record, in a frame of its own. Returns the position after that. REQUIRES: all
   // shards are held, and the stream has a reader.
   uint64_t write_group_record(Bytes name, Bytes value);
+  // Appends records of format 2 that replicas pass over. They count as a change, so they void the
+  // bookmark before them. REQUIRES: the same.
+  void write_for_log(Bytes records);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
-  // has changed since position `since`: that up to which the offset counts. False: something has. A
-  // replica writes its bookmarks with its changes instead (Effects::write_bookmark).
+  // has changed since position `since`: that up to which the offset counts. False: something has, or the
+  // log lacks keys. A replica writes its bookmarks with its changes (Effects::write_bookmark).
   bool bookmark(const Bookmark& bookmark, uint64_t since);
   // The same once more, if nothing has changed since the last one. The collector calls it at the
   // beginning of a cycle.
@@ -80,8 +83,5 @@ class ChangeFeed final : private ChangeListener {
   std::string bookmark_ GUARDED_BY(mutex_);     // the last record; empty: there was none
   uint64_t bookmarked_ GUARDED_BY(mutex_) = 0;  // the position after it
 };
-
-// Whether something has expired, and nobody has asked for the change.
-bool is_expiry(const Effects::Change& change);
 
 }  // namespace cobnut::data_log

@@ -14,6 +14,7 @@
 
 namespace cobnut {
 
+class MapTable;
 struct Options;
 
 class AppendOnlyLog {
@@ -39,6 +40,8 @@ class AppendOnlyLog {
 
   // -- REQUIRES: all shards are held. For follow() only if appendonly or appendfsync changes.
   virtual Status follow(const Options& before, const Options& after) = 0;  // CONFIG SET
+  // The maps have changed while the log is on, perhaps in their persistence.
+  virtual void follow_maps(const MapTable& before, const MapTable& after) = 0;
   // DEBUG LOADAOF: syncs the log, drops all keys and libraries, and reads them from the log. If the
   // log is damaged, they stay as they are. REQUIRES: nobody records what changes.
   virtual Status reload() = 0;
@@ -57,6 +60,10 @@ struct AppendOnlyLogState {
   // The disk has failed, and what it has is not known. Until all keys are written once more,
   // replies that would wait become errors, and commands that write are refused.
   std::atomic<bool> failed{false};
+
+  // A restart would not bring all keys back, because a map has no persistence or has just got it.
+  // So the log gets no bookmark.
+  std::atomic<bool> lacks_keys{false};
 
   // Whether a client has to wait for this position.
   bool must_wait(uint64_t position) const { return holds.load() && position > durable.load(); }

@@ -34,6 +34,7 @@
 #include "process/group_records.h"
 #include "process/lifecycle.h"
 #include "process/loop_waker.h"
+#include "process/maps.h"
 #include "process/replication.h"
 #include "process/saver.h"
 #include "process/set_dueling.h"
@@ -73,6 +74,7 @@ struct Server {
   Clients clients;
   MemoryBudget budget;
   SetDueling dueling;
+  Maps maps{*this};
   std::vector<LoopCounters> counters;  // one a loop, written by it
   std::vector<LoopStats> stats;        // one a loop, written by it
   Samples samples;

@@ -12,6 +12,7 @@ enum class WriteGuard : uint8_t {
   kLog,          // the disk of the append-only log is full or has failed
   kReplication,  // this server is a read-only replica, or lacks replicas
   kBackups,      // the backups have not answered for too long
+  kMaps,         // some map has a limit
 };
 
 class WriteGuards {

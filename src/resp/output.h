@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "base/arena.h"
 #include "base/bytes.h"
@@ -91,6 +92,13 @@ class Output {
   // bytes(), and those that have left a block which is not freed yet: for
   // client-output-buffer-limit.
   size_t held_bytes() const;
+  // For how long these have been above the soft limit: since the first call after end_excess().
+  // `now_ms` is monotonic. The time begins anew after 49 days.
+  int64_t excess_ms(int64_t now_ms) {
+    if (!std::exchange(has_excess_, true)) excess_since_ms_ = static_cast<uint32_t>(now_ms);
+    return static_cast<uint32_t>(now_ms) - excess_since_ms_;
+  }
+  void end_excess() { has_excess_ = false; }
 
  private:
   char* refill(size_t n);
@@ -118,6 +126,8 @@ class Output {
   bool is_open_ = false;
   bool leaves_spare_ = false;
   Cut cut_ = Cut::kNo;
+  bool has_excess_ = false;
+  uint32_t excess_since_ms_ = 0;
 
   Segment* head_ = nullptr;
   Segment* tail_ = nullptr;

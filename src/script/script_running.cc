@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "executor/admission/eviction.h"
+#include "executor/admission/map_limits.h"
 #include "executor/admission/request_keys.h"
 #include "executor/home_loop.h"
 #include "process/cluster_errors.h"
@@ -29,6 +30,16 @@ void RunningScripts::end(RunningScript& script) {
   running_.erase(std::ranges::find(running_, &script));
 }
 
+void RunningScripts::begin_walk(std::atomic<bool>& is_killed) {
+  const MutexLock guard(mutex_);
+  walks_.push_back(&is_killed);
+}
+
+void RunningScripts::end_walk(std::atomic<bool>& is_killed) {
+  const MutexLock guard(mutex_);
+  std::erase(walks_, &is_killed);
+}
+
 Bytes RunningScripts::kill(RunningScript::Kind kind) {
   const MutexLock guard(mutex_);
   bool killed = false, found = false;
@@ -41,6 +52,8 @@ Bytes RunningScripts::kill(RunningScript::Kind kind) {
     script->killed.store(true, std::memory_order_relaxed);
     killed = true;
   }
+  for (std::atomic<bool>* is_killed : walks_) is_killed->store(true);
+  if (!walks_.empty()) return {};
   if (!found && other)
     return kind == RunningScript::Kind::kScript ? err::kBusyFunction : err::kBusyScript;
   if (!found) return err::kNoScriptRuns;
@@ -226,6 +239,8 @@ std::optional<ScriptWords> script_words(Context& cx, Args args, Bytes not_intege
 // Makes room before the script runs: no key is evicted between two of its commands.
 bool has_room(Context& cx, Args args, const ScriptFlags& flags) {
   if (flags.no_writes || cx.client.over_limit) return true;
+  if (!(cx.spec.flags & kReadonly))
+    make_room_in_maps({cx.session, &cx.spec, args}, cx.keys, cx.server);
   if (cx.server.options.current().maxmemory == 0) return true;
   return memory_admits({cx.session, &cx.spec, args}, &cx.keys, cx.server);
 }
@@ -269,13 +284,16 @@ void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std
   const bool has_one_slot =
       cx.server.cluster.enabled() && flags.declared && !flags.allow_cross_slot_keys;
   uint32_t slot = has_one_slot ? slot_of_keys(cx.spec, args) : kNoSlot;
-  CommandHost host(cx,
-                   {.reads_only = reads_only,
-                    .allow_oom = flags.allow_oom || room,
-                    .declared_keys_only = only_declared_keys(cx),
-                    .slot = has_one_slot ? &slot : nullptr,
-                    .admission = &admission},
-                   running);
+  CommandHost host(
+      cx,
+      {.reads_only = reads_only,
+       .allow_oom = flags.allow_oom || room,
+       .declared_keys_only = only_declared_keys(cx),
+       .slot = has_one_slot ? &slot : nullptr,
+       .only_key =
+           cx.client.has_one_key ? std::optional(std::pair(cx.client.db, args[3])) : std::nullopt,
+       .admission = &admission},
+      running);
   run(interpreter, host);
   running_scripts().end(running);
 }

@@ -32,6 +32,9 @@ class RunningScripts {
  public:
   void begin(RunningScript& script);
   void end(RunningScript& script);  // before it dies
+  // The same for MAP.FCALL, which kill() ends between two keys, whatever the kind.
+  void begin_walk(std::atomic<bool>& is_killed);
+  void end_walk(std::atomic<bool>& is_killed);
   // Ends all of this kind that have written nothing yet. An error if that is none; empty: done.
   Bytes kill(RunningScript::Kind kind);
   // Calls f(script) for the function that runs longest, if there is one.
@@ -49,6 +52,7 @@ class RunningScripts {
  private:
   Mutex mutex_;
   std::vector<RunningScript*> running_ GUARDED_BY(mutex_);
+  std::vector<std::atomic<bool>*> walks_ GUARDED_BY(mutex_);
 };
 
 RunningScripts& running_scripts();

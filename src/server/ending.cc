@@ -204,7 +204,7 @@ Status Ending::save() {
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok()) log::warning("log", "at the end: %s", saved.error().c_str());
-  const bool is_logged = saved.ok() && keeper_.is_whole();
+  const bool is_logged = saved.ok() && keeper_.is_whole() && !server_.data_log.lacks_keys.load();
   const bool saves = wish.save || !server_.options.current().save.empty();
   if ((saved.ok() || wish.force) && saves && !wish.nosave && !server_.lifecycle.hurries()) {
     const OnInterrupt exits(nullptr);

@@ -40,8 +40,9 @@
 #include "config/config_command.h"
 #include "config/option_checks.h"
 #include "config/seeds.h"
-#include "executor/admission/eviction.h"
+#include "executor/held_shards.h"
 #include "http/http_port.h"
+#include "keyspace/shard_maps.h"
 #include "memory/large.h"
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
@@ -57,6 +58,7 @@
 #include "server/background.h"
 #include "server/descriptors.h"
 #include "server/ending.h"
+#include "server/map_tender.h"
 #include "server/memory_tender.h"
 #include "server/signals.h"
 #include "server/threads.h"
@@ -176,7 +178,8 @@ void build_shards(Server& server, const Options& options, size_t count) {
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
-  follow_eviction_options(server);
+  server.maps.follow(options);
+  for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
   server.notifications.follow_options();
   server.tracking.prepare();
 }
@@ -231,7 +234,12 @@ bool prepare_process(const CommandLine& line, const Options& options, Background
 class Tender {
  public:
   Tender(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper, TlsKeeper& tls)
-      : server_(server), saver_(saver), keeper_(keeper), tls_(tls), memory_(server) {}
+      : server_(server),
+        saver_(saver),
+        keeper_(keeper),
+        tls_(tls),
+        memory_(server),
+        maps_(server) {}
 
   void tick() {
     saver_.tick();
@@ -243,6 +251,7 @@ class Tender {
     }
     server_.pages.tend();
     memory_.tick();
+    maps_.tick();
   }
 
  private:
@@ -251,6 +260,7 @@ class Tender {
   data_log::LogKeeper& keeper_;
   TlsKeeper& tls_;
   MemoryTender memory_;
+  MapTender maps_;
 };
 
 // Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.
@@ -409,6 +419,8 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
     server.lifecycle.enter(Phase::kUnreadable);
   } else {
     services.saver.end_loading();
+    for (size_t i = 0; i < server.shards.size(); i++)
+      with_shard(server, i, [&] { server.shards[i]->keyspace.maps().resume_idling(); });
     server.lifecycle.enter(Phase::kServing);
     print_start(options, server, threads);
     if (!options.logfile.empty()) log::info("server", "ready to accept connections");

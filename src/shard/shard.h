@@ -10,6 +10,7 @@
 #include "keyspace/waits.h"
 #include "keyspace/watches.h"
 #include "memory/budget.h"
+#include "shard/awaited_positions.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
@@ -59,10 +60,9 @@ struct alignas(64) Shard {
   WatchTable watches{keyspace};
   MemoryBudget& budget;
   int64_t published_bytes = 0;
-  Counter entry_bytes;        // of the above, without tables: read by INFO from anywhere
-  WaitTable waits{keyspace};  // each batch looks whether it is empty, and reads the line before
-  // Position of the last change in the data log; only while replies wait for the disk.
-  uint64_t log_needs = 0;
+  Counter entry_bytes;         // of the above, without tables: read by INFO from anywhere
+  WaitTable waits{keyspace};   // each batch looks whether it is empty, and reads the line before
+  AwaitedPositions log_needs;  // after the last change; only while replies wait
 };
 
 }  // namespace cobnut

@@ -8,6 +8,7 @@
 #include "command/table.h"
 #include "executor/background_eviction.h"
 #include "executor/held_shards.h"
+#include "keyspace/shard_maps.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
 
@@ -21,13 +22,20 @@ constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for s
 bool is_out_of_memory(const Server& server) {
   const Options& options = server.options.current();
   if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
-  const bool needs_ttl = options.maxmemory_policy.starts_with("volatile");
-  const auto may_evict = [&](const Shard* shard) {
-    const KeyspaceStats::Database& keys = shard->keyspace.stats().databases[0];
-    return shard->keyspace.may_evict() && (needs_ttl ? keys.expiring : keys.keys).get() > 0;
-  };
-  return options.maxmemory_policy == "noeviction" ||
-         std::ranges::none_of(server.shards.all(), may_evict);
+  return std::ranges::none_of(server.shards.all(), [&](const Shard* shard) {
+    return shard->keyspace.eviction_candidates(server.maps.eviction()) > 0 ||
+           shard->keyspace.maps().evicted_last.get() > 0;
+  });
+}
+
+// Clients still read the keys on the source, so these must not idle here.
+std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
+  std::vector<ShardMaps*> all;
+  for (uint32_t slot = 0; slot < kSlots; slot++) {
+    ShardMaps* const maps = &server.shards[server.shards.index_of_slot(slot)]->keyspace.maps();
+    if (slots[slot] && (all.empty() || all.back() != maps)) all.push_back(maps);
+  }
+  return all;
 }
 
 // Whether the key is the same afterwards, whatever it was before.
@@ -48,11 +56,17 @@ bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
 
 IncomingKeys::IncomingKeys(const ServerHost& host, const SlotSet& slots)
     : host_(host), server_(host.server()), slots_(slots), replay_(server_) {
-  run_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
+  run_with_all_shards(server_, [this] {
+    server_.change_listeners.add(*this);
+    for (ShardMaps* maps : maps_of_slots(server_, slots_)) maps->pause_idling();
+  }).wait();
 }
 
 IncomingKeys::~IncomingKeys() {
-  run_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
+  run_with_all_shards(server_, [this] {
+    server_.change_listeners.remove(*this);
+    for (ShardMaps* maps : maps_of_slots(server_, slots_)) maps->resume_idling();
+  }).wait();
 }
 
 Result<bool> IncomingKeys::has_room(int64_t now_ms) {

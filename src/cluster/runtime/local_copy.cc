@@ -85,7 +85,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   backups.holds.store(false);
   set_fate(Fate::kWaits);
   lock.unlock();
-  for (Shard* shard : server_.shards) shard->log_needs = std::min(shard->log_needs, answered);
+  for (Shard* shard : server_.shards) shard->log_needs.lower(answered);
   tell_loops();
 }
 
@@ -98,7 +98,7 @@ void LocalCopy::write_slots(const action::WriteSlots& action, std::optional<Effe
     return;
   }
   const Place place = replicator_.write_group_record(SlotRecord::kRecordName, text);
-  for (Shard* shard : server_.shards) shard->log_needs = place;
+  for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(place);
   if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
 }
 
@@ -118,7 +118,7 @@ void LocalCopy::write_roster(const action::WriteRoster& action) {
       replicator_.write_group_record(Roster::kRecordName, cluster::write_roster(*action.roster));
   if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
   if (action.is_first) {
-    for (Shard* shard : server_.shards) shard->log_needs = place;
+    for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(place);
   }
   const MutexLock lock(mutex_);
   if (action.is_first || !term_)
@@ -180,7 +180,7 @@ CopyFacts LocalCopy::facts(int64_t now_ms) {
       .slot_writes_answered = server_.backups.is_answered(slots_place_) ? slot_writes_ : 0,
       .gate = gate_.number,
       .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
-  if (data_log.on.load() && data_log.log->is_whole()) {
+  if (data_log.on.load() && data_log.log->is_whole() && !data_log.lacks_keys.load()) {
     facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;
   }

@@ -79,7 +79,7 @@ const Stay kStays[] = {
     {"the disk", State::kAwaitsDisk,
      [](Scene& s) {
        s.party.server.data_log.holds = true;
-       s.session.reply_needs.add_position(kPosition);
+       s.session.reply_needs.add_positions(AwaitedPositions::both(kPosition));
        CHECK(s.party.executor.home().gate.holds(s.session));
      },
      [](Scene& s) {

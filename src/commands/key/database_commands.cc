@@ -57,6 +57,10 @@ void cmd_swapdb(Context& cx, Args args) {
   const int64_t databases = cx.server.options.current().databases;
   if (*first < 0 || *first >= databases || *second < 0 || *second >= databases)
     return cx.reply.error(err::kDbIndex);
+  for (const int64_t db : {*first, *second}) {
+    if (!cx.client.replays && cx.server.maps.in_force().of_database(static_cast<int>(db)) != kNoMap)
+      return cx.reply.error(err::kSwapdbWithMap);
+  }
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.swap(static_cast<int>(*first), static_cast<int>(*second));
   cx.reply.ok();

@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "keyspace/collection.h"
+#include "keyspace/without_map_ttl.h"
 #include "process/server.h"
 #include "rdb/codec.h"
 
@@ -76,6 +77,8 @@ void cmd_restore(Context& cx, Args args) {
     if (old) cx.keys.remove(key, old, Event::kDel);
     return cx.reply.ok();
   }
+  std::optional<WithoutMapTtl> as_migrated;
+  if (cx.spec.flags & kAsking) as_migrated.emplace(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;
   loaded.stored();
   if (old) begin_use_anew(keyspace, cx.keys.db(), key);

@@ -183,14 +183,14 @@ void cmd_object_encoding(Context& cx, Args args) {
 void cmd_object_freq(Context& cx, Args args) {
   const Found found = object_or_null(cx, args);
   if (!found) return;
-  if (!policy_has(cx, "lfu")) return cx.reply.error(err::kNoLfu);
+  if (!cx.keys.at(args.key()).counts_uses(*found.entry)) return cx.reply.error(err::kNoLfu);
   cx.reply.integer(cx.keys.at(args.key()).frequency(found));
 }
 
 void cmd_object_idletime(Context& cx, Args args) {
   const Found found = object_or_null(cx, args);
   if (!found) return;
-  if (policy_has(cx, "lfu")) return cx.reply.error(err::kLfu);
+  if (cx.keys.at(args.key()).counts_uses(*found.entry)) return cx.reply.error(err::kLfu);
   cx.reply.integer(found->idle_seconds(cx.keys.at(args.key()).clock_ms()));
 }
 

@@ -83,6 +83,8 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
   Status set = config_set(options, pairs, allows(options.enable_protected_configs, client.local));
   if (set.ok() && !server.lifecycle.has_data()) set = refuse_while_loading(before, options);
   if (!set.ok()) return set;
+  if (options.backup_count > before.backup_count && !server.maps.table()->refilled().empty())
+    return config_set_failed("backup-count", err::kLogLacksMap);
   if (options.dir != before.dir) {
     if (const Status entered = enter_folder(options); !entered.ok())
       return config_set_failed("dir", entered.error());
@@ -138,7 +140,7 @@ void cmd_config_set(Context& cx, Args args) {
   if (limit < limit_before) cx.server.budget.mark(limit_before);
   log::set_level(static_cast<log::Level>(cx.server.options.current().loglevel));
   if (concerns_shards(args)) {
-    follow_eviction_options(cx.server);
+    cx.server.maps.follow(cx.server.options.current());
     cx.server.notifications.follow_options();
   }
   cx.reply.ok();

@@ -249,7 +249,8 @@ Bounded add_within_bounds(Number value, const IncrexRequest<Number>& request, Nu
 }
 
 // The time to live of a counter that has just been written. False: no memory, the error is replied.
-bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int64_t expiry_ms) {
+bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int64_t expiry_ms,
+                      bool had_ttl) {
   Keyspace& keyspace = cx.keys.at(key);
   const Found found = keyspace.peek(cx.keys.db(), key);
   const bool has_ttl = found->expiry_ms() != kNoExpiry;
@@ -257,7 +258,7 @@ bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int
     if (!has_ttl) return true;
     return written(cx, keyspace.set_expiry(cx.keys.db(), key, found, kNoExpiry, Event::kPersist));
   }
-  if (!words.expiry || (words.only_without_ttl && has_ttl)) return true;
+  if (!words.expiry || (words.only_without_ttl && had_ttl)) return true;
   if (expiry_ms <= cx.keys.now_ms()) {
     keyspace.remove(cx.keys.db(), key, found, Event::kDel);
     return true;
@@ -279,8 +280,9 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
   const Bounded bounded = add_within_bounds(*value, request, &sum, &applied);
   if (bounded == Bounded::kError) return cx.reply.error(err::kAppliedOverflow);
   if (bounded == Bounded::kApplied) {
+    const bool had_ttl = found && found->has_expiry();  // storing may apply the TTL of its map
     if (!Counting<Number>::store(cx, key, found, sum)) return;
-    if (!apply_increx_ttl(cx, key, words, *expiry_ms)) return;
+    if (!apply_increx_ttl(cx, key, words, *expiry_ms, had_ttl)) return;
   }
   cx.reply.array(2);
   Counting<Number>::reply(cx, sum);

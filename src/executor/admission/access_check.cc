@@ -24,6 +24,11 @@ bool allows_command(const acl::Selector& rights, const CommandSpec& spec,
 
 std::optional<Denial> denied_key(const acl::Selector& rights, const CommandSpec& spec,
                                  std::span<const Bytes> words) {
+  if (spec.prefix != nullptr) {
+    const KeyPrefix prefix = spec.prefix(words);
+    if (!rights.allows_prefix(prefix.text, needs_of(prefix.flags)))
+      return Denial{Reason::kKey, prefix.word};
+  }
   const KeyUse only{spec.keys, spec.key_flags};
   for (const KeyUse& use : spec.key_uses.empty() ? std::span(&only, 1) : spec.key_uses) {
     const KeyRange range = key_range_by_rule(use.keys, words);

@@ -12,6 +12,7 @@
 #include "clients/transaction.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/eviction.h"
+#include "executor/admission/map_limits.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 
@@ -73,8 +74,18 @@ Bytes script_may_call(const AdmissionRequest& q) {
   return {};
 }
 
+Bytes script_keeps_to_its_key(const AdmissionRequest& q) {
+  const auto& [db, its_key] = *q.script->only_key;
+  const Args& args = q.request.args;
+  bool is_kept =
+      q.request.spec->route <= Route::kKeys && (args.key_count() == 0 || q.client.db == db);
+  for (size_t i = 0; i < args.key_count(); i++) is_kept &= args.key(i).bytes == its_key;
+  return is_kept && q.request.spec->name != "move" ? Bytes() : err::kOtherThanItsKey;
+}
+
 // With script-keys declared, only the shards of KEYS are held.
 Bytes script_declared_keys(const AdmissionRequest& q) {
+  if (q.script->only_key) return script_keeps_to_its_key(q);
   if (!q.script->declared_keys_only) return {};
   if (q.request.spec->route > Route::kKeys) return err::kScriptUndeclaredKey;
   for (size_t i = 0; i < q.request.args.key_count(); i++) {
@@ -139,7 +150,7 @@ Bytes queue_has_memory(const AdmissionRequest& q) {
   return memory_admits(q.request, nullptr, q.server) ? Bytes() : err::kOutOfMemory;
 }
 
-[[gnu::cold]] Bytes write_error(const AdmissionRequest& q) {
+[[gnu::noinline]] Bytes write_error(const AdmissionRequest& q) {
   const WriteGuards& guards = q.server.write_guards;
   if (guards.has(WriteGuard::kLog)) {
     std::string refused = q.server.data_log.log->refusal(q.flags());
@@ -149,10 +160,15 @@ Bytes queue_has_memory(const AdmissionRequest& q) {
     return err::kMisconf;
   const bool minds_copies =
       guards.has(WriteGuard::kReplication) || guards.has(WriteGuard::kBackups);
-  return minds_copies ? q.server.replication.write_refusal() : Bytes();
+  if (const Bytes error = minds_copies ? q.server.replication.write_refusal() : Bytes();
+      !error.empty())
+    return error;
+  if (!guards.has(WriteGuard::kMaps) || q.keys == nullptr) return {};
+  std::string full = map_refusal(q);
+  return full.empty() ? Bytes() : say(std::move(full));
 }
 
-// The disk may be full or have failed, or this server may be a replica.
+// The disk may be full or have failed, this server may be a replica, or a map may be full.
 [[gnu::always_inline]] inline Bytes takes_writes(const AdmissionRequest& q) {
   if (!(q.flags() & kWrite)) return {};
   return q.server.write_guards.any() ? write_error(q) : Bytes();

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "clients/session.h"
 #include "command/request.h"
@@ -40,7 +42,8 @@ struct ScriptRights {
   // In cluster mode: the one slot that it may use, or kNoSlot until it has used one (redirects.h).
   // nullptr: any of this node.
   uint32_t* slot = nullptr;
-  Admission* admission = nullptr;  // of the script's transaction
+  std::optional<std::pair<int, Bytes>> only_key;  // MAP.FCALL: its database and name
+  Admission* admission = nullptr;                 // of the script's transaction
 };
 
 // A request, and what the checks look at.

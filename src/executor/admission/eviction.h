@@ -8,6 +8,8 @@
 // nothing to give, or much less than the others, free shards are entered. One command spends about
 // 500 us at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
 //
+// Maps with a limit give their keys last, when no shard has another key that may go.
+//
 // A command is refused only if no key may go, or if its own words are larger than maxmemory. It is
 // admitted although more than the limit is used if its time is up, or if other threads hold the
 // shards with the keys that may go. But when the data have grown by 1 % of maxmemory above the
@@ -29,9 +31,7 @@
 
 namespace cobnut {
 
-EvictionSettings eviction_settings(const Options& options);
-// Tells every shard what the options say now. REQUIRES: all are held, or no loop runs yet.
-void follow_eviction_options(Server& server);
+int64_t eviction_budget_us(const Options& options);  // of one command
 
 // Whether maxmemory allows a command that may need memory. `keys`: nullptr if it holds no shard, as
 // when MULTI queues it.

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "keyspace/eviction.h"
+#include "keyspace/shard_maps.h"
 
 namespace cobnut {
 
@@ -13,15 +14,11 @@ EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const 
       spared_(spared),
       limit_(static_cast<int64_t>(data_limit(server))),
       budget_us_(budget_us),
-      only_expiring_(server.options.current().maxmemory_policy.starts_with("volatile-")) {}
+      settings_(server.maps.eviction()) {}
 
 uint64_t EvictionRound::candidates_of(const Shard& shard) const {
-  if (!shard.keyspace.may_evict()) return 0;
-  const KeyspaceStats& stats = shard.keyspace.stats();
-  if (!only_expiring_) return stats.keys.get();
-  uint64_t expiring = 0;
-  for (const KeyspaceStats::Database& db : stats.databases) expiring += db.expiring.get();
-  return expiring;
+  return takes_limited_maps_ ? shard.keyspace.maps().evicted_last.get()
+                             : shard.keyspace.eviction_candidates(settings_);
 }
 
 bool EvictionRound::look_at_clock(uint64_t victims) {
@@ -55,7 +52,9 @@ void EvictionRound::evict_from(Shard& shard) {
   uint64_t victims = 0;
   auto evicted = Keyspace::Evicted::kYes;
   while (used() > target) {
-    evicted = keyspace.evict(spared_);
+    evicted = takes_limited_maps_
+                  ? keyspace.evict_from_maps(keyspace.map_table().sets().evicted_last, spared_)
+                  : keyspace.evict(spared_);
     if (evicted != Keyspace::Evicted::kYes || look_at_clock(++victims)) break;
     if (victims % kVictimsPerLook != 0) continue;
     shard.publish_all_memory();  // others evict for the same excess
@@ -65,10 +64,18 @@ void EvictionRound::evict_from(Shard& shard) {
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.free_piece();) pieces++;
   shard.publish_all_memory();
-  if (victims > 0 && SetDueling::takes_part(index, count)) count_for_dueling(index, victims);
+  if (victims > 0 && !takes_limited_maps_ && SetDueling::takes_part(index, count))
+    count_for_dueling(index, victims);
 }
 
 void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
+  visit_once(visit);
+  if (done() || may_free_more_ || !server_.maps.any_limit()) return;
+  takes_limited_maps_ = true;
+  visit_once(visit);
+}
+
+void EvictionRound::visit_once(const std::function<bool(Shard&)>& visit) {
   std::vector<std::pair<uint64_t, Shard*>> by_keys;
   by_keys.reserve(server_.shards.size());
   for (Shard* shard : server_.shards) by_keys.emplace_back(candidates_of(*shard), shard);

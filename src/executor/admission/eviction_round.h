@@ -21,6 +21,11 @@ inline uint64_t own_limit(const Server& server) {
   return server.replication.is_replica.load() ? 0 : server.options.current().maxmemory;
 }
 
+// The server's policy may be noeviction while a map names an eviction of its own.
+inline bool evicts_at_maxmemory(const Server& server) {
+  return server.options.current().maxmemory_policy != "noeviction" || server.maps.any_evicts();
+}
+
 // Above it keys are evicted.
 inline uint64_t data_limit(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;
@@ -51,13 +56,15 @@ class EvictionRound {
   uint64_t candidates_of(const Shard& shard) const;
   void evict_from(Shard& shard);  // REQUIRES: it is held
   // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
-  // and calls evict_from(). It returns false if the shard is busy.
+  // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a second
+  // pass.
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);
 
  private:
   static constexpr uint64_t kVictimsPerLook = 16;  // at the clock
   static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
 
+  void visit_once(const std::function<bool(Shard&)>& visit);
   bool look_at_clock(uint64_t victims);
   void count_for_dueling(size_t index, uint64_t victims);
 
@@ -65,7 +72,8 @@ class EvictionRound {
   const std::span<const Position> spared_;
   const int64_t limit_;
   const int64_t budget_us_;
-  const bool only_expiring_;
+  const EvictionSettings settings_;
+  bool takes_limited_maps_ = false;
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
   bool may_free_more_ = false;

@@ -43,7 +43,7 @@ struct Full : Harness {
                 })
                 .ok());
     run(*session, "");  // the loop takes note
-    follow_eviction_options(server);
+    server.maps.follow(server.options.current());
     server.budget.mark();
   }
   std::string put(const std::string& name, size_t bytes) {

@@ -71,15 +71,15 @@ void BlockedClients::wake(uint64_t client, Wake how) {
   end_wait(*session, output, 0, error_code);
 }
 
-void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns,
-                            Bytes error_code) {
+void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code,
+                            Awaits awaits) {
   Session* session = blocked_.take(wait.info->id);
   ASSERT(session != nullptr);  // B4
   unblock(*session);
   // Who served it has removed it from that key.
   if (wait.sources > 1) forget_keys(server_, session->blocked->keys, port_);
   // The log has what the reply shows since before the message was posted.
-  need_all_changes(*session, server_);
+  need_all_changes(*session, server_, awaits);
   end_wait(*session, reply, took_ns, error_code);
 }
 

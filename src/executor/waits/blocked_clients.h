@@ -26,7 +26,8 @@ class BlockedClients {
   void wake(uint64_t client, Wake how);
   void post_wake(uint64_t client, Wake how);  // the same on any thread
   // The same for one that got something from a key that it waited for.
-  void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code);
+  void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code,
+              Awaits awaits);
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
   int64_t next_wake_ms() const { return blocked_.next_ms(); }

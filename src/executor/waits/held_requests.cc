@@ -8,12 +8,19 @@ void HeldRequests::hold(Session& session, Hold reason) {
   session.hold_back();
   session.info().blocked.postpone();
   server_.clients.count_blocked(1);
-  if (held_.empty()) reasons_ = {};
+  if (empty()) reasons_ = {};
   held_.push_back(&session);
   reasons_.add(reason);
 }
 
+void HeldRequests::hold(std::function<void()> goes_on, Hold reason) {
+  if (empty()) reasons_ = {};
+  between_slices_.push_back(std::move(goes_on));
+  reasons_.add(reason);
+}
+
 void HeldRequests::resume() {
+  for (const std::function<void()>& goes_on : std::exchange(between_slices_, {})) goes_on();
   for (Session* session : std::exchange(held_, {})) {
     session->let_go();
     session->info().blocked.free();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "clients/holds.h"
@@ -16,18 +17,22 @@ class HeldRequests {
   HeldRequests(Server& server, ReadySessions& sessions) : server_(server), sessions_(sessions) {}
 
   void hold(Session& session, Hold reason);
+  // The same for a command that runs in slices, between two of them.
+  void hold(std::function<void()> goes_on, Hold reason);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
 
   // When resume() is due without a message, monotonic ms; INT64_MAX: not at all.
-  int64_t next_wake_ms() const { return held_.empty() ? INT64_MAX : first_end_ms(); }
+  int64_t next_wake_ms() const { return empty() ? INT64_MAX : first_end_ms(); }
 
  private:
+  bool empty() const { return held_.empty() && between_slices_.empty(); }
   int64_t first_end_ms() const;
 
   Server& server_;
   ReadySessions& sessions_;
   std::vector<Session*> held_;
+  std::vector<std::function<void()>> between_slices_;
   HoldSet reasons_;  // for which they wait
 };
 

@@ -1,5 +1,6 @@
 #include "executor/waits/reply_gate.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/clock.h"
@@ -17,8 +18,8 @@ struct Standing {
   Bytes error;  // kLost: what the client is told
 };
 
-Standing backups_have(const Server& server, uint64_t position) {
-  switch (server.backups.fate_of(position)) {
+Standing backups_have(const Server& server, const AwaitedPositions& awaited) {
+  switch (server.backups.fate_of(awaited.backups)) {
     case BackupState::Fate::kLeaves:
       break;
     case BackupState::Fate::kUnbacked:
@@ -31,20 +32,25 @@ Standing backups_have(const Server& server, uint64_t position) {
   return {};
 }
 
-Standing disk_has(const Server& server, uint64_t position) {
+// After a crash, a master with appendfsync always counts as a whole copy (I30). So its disk must
+// have all for which the backups were awaited.
+Standing disk_has(const Server& server, const AwaitedPositions& awaited) {
+  const uint64_t position =
+      std::max(awaited.disk, server.backups.holds.load() ? awaited.backups : 0);
   if (!server.data_log.must_wait(position)) return {};
   if (server.data_log.failed.load()) return {Standing::Is::kLost, err::kLostReply};
   return {Standing::Is::kPending};
 }
 
 // Who changes the standing of one of these calls Server::positions_moved() afterwards.
-constexpr Standing (*kPositionConditions[])(const Server&, uint64_t) = {backups_have, disk_has};
+constexpr Standing (*kPositionConditions[])(const Server&, const AwaitedPositions&) = {backups_have,
+                                                                                       disk_has};
 
-Standing standing_of(const Server& server, uint64_t position) {
+Standing standing_of(const Server& server, const AwaitedPositions& awaited) {
   Standing worst;
-  if (position == 0) return worst;
+  if (!awaited.any()) return worst;
   for (const auto condition : kPositionConditions) {
-    if (const Standing standing = condition(server, position); standing.is > worst.is)
+    if (const Standing standing = condition(server, awaited); standing.is > worst.is)
       worst = standing;
   }
   return worst;
@@ -67,10 +73,11 @@ void drop_replies(Session& session, Bytes error) {
 
 }  // namespace
 
-void need_all_changes(Session& session, const Server& server) {
+void need_all_changes(Session& session, const Server& server, Awaits which) {
   if (!server.backups.replies_wait()) return;
   const AppendOnlyLog* const log = server.data_log.log;
-  if (log != nullptr) session.reply_needs.add_position(log->appended());
+  if (log != nullptr)
+    session.reply_needs.add_positions(AwaitedPositions::both(log->appended()), which);
 }
 
 // ---- holding and releasing
@@ -102,10 +109,10 @@ bool ReplyGate::waits_for_lease(Session& session) {
 }
 
 bool ReplyGate::waits_for_position(Session& session) {
-  const uint64_t position = session.reply_needs.position;
-  if (standing_of(server_, position).is == Standing::Is::kMet) return false;
+  const AwaitedPositions& awaited = session.reply_needs.positions;
+  if (standing_of(server_, awaited).is == Standing::Is::kMet) return false;
   bell_.arm();
-  const Standing standing = standing_of(server_, position);
+  const Standing standing = standing_of(server_, awaited);
   if (standing.is == Standing::Is::kPending) {
     // A session that has more to run in this turn stops after that.
     if (session.state() == Session::State::kIdle) session.await_disk();
@@ -122,7 +129,7 @@ void ReplyGate::look() {
   bell_.arm();
   for (Session* session : std::exchange(held_, {})) {
     if (waits_for_lease(*session) ||
-        standing_of(server_, session->reply_needs.position).is == Standing::Is::kPending) {
+        standing_of(server_, session->reply_needs.positions).is == Standing::Is::kPending) {
       held_.push_back(session);
       continue;
     }

@@ -60,6 +60,6 @@ class ReplyGate {
 };
 
 // A reply or a push shows changes of any shard, so it waits for all that were made until now.
-void need_all_changes(Session& session, const Server& server);
+void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsBoth);
 
 }  // namespace cobnut

@@ -35,7 +35,8 @@ bool needs_master(const WaitRequest& w) {
 
 bool may_need_memory(const WaitRequest& w) {
   constexpr uint32_t kWritingScript = kRests | kMayReplicate;
-  return (w.flags & kDenyOom) != 0 || (w.flags & kWritingScript) == kWritingScript;
+  return (w.flags & kDenyOom) != 0 || (w.flags & kWritingScript) == kWritingScript ||
+         (w.request.spec->prefix != nullptr && (w.flags & kMayReplicate));
 }
 
 bool meets_closed_slot(const WaitRequest& w) { return uses_closed_slot(w.request, w.server); }
@@ -60,7 +61,8 @@ constexpr uint8_t wait_ways(std::initializer_list<WaitWay> some) {
 constexpr uint8_t kEveryWay = UINT8_MAX;
 // A command that has waited for a busy shard was allowed before the hold began, and may still run.
 // Each client has at most one such command.
-constexpr uint8_t kFromInput = wait_ways({WaitWay::kQueue, WaitWay::kBatch, WaitWay::kAlone});
+constexpr uint8_t kFromInput =
+    wait_ways({WaitWay::kQueue, WaitWay::kBatch, WaitWay::kAlone, WaitWay::kSlice});
 
 struct WaitRule {
   Hold hold;
@@ -76,7 +78,7 @@ constexpr WaitRule kWaitRules[] = {
     {Hold::kEvictionBehind, may_need_memory, kFromInput},
     {Hold::kClosedSlots, meets_closed_slot},
     {Hold::kLeaseLapsed, lacks_lease},
-    {Hold::kSubscribersBehind, may_publish, wait_ways({WaitWay::kAlone})},
+    {Hold::kSubscribersBehind, may_publish, wait_ways({WaitWay::kAlone, WaitWay::kSlice})},
 };
 
 constexpr bool has_row_for_each_reason() {

@@ -24,6 +24,7 @@ enum class WaitWay : uint8_t {
   kBatch = 1 << 1,    // into a batch, whose shards are held
   kAlone = 1 << 2,    // to run by itself: a script, EXEC, a command that may block, and the like
   kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
+  kSlice = 1 << 4,    // to run its next slice, whose shard is held (sliced_command.h)
 };
 
 // The first of `holds` for which the request waits. Callers use wait_reason().
@@ -35,9 +36,11 @@ std::optional<Hold> first_wait_reason(WaitWay way, HoldSet holds, const Request&
 [[gnu::always_inline]] inline std::optional<Hold> wait_reason(WaitWay way, const Request& request,
                                                               Server& server, int64_t now_ms) {
   HoldSet holds = server.holds.now();
-  if (way == WaitWay::kAlone && server.channels.is_full()) holds.add(Hold::kSubscribersBehind);
+  if ((way == WaitWay::kAlone || way == WaitWay::kSlice) && server.channels.is_full())
+    holds.add(Hold::kSubscribersBehind);
   // A loop notices a lapsed lease when its turn begins, and a grant may come much later.
-  if (way == WaitWay::kGranted && server.cluster.enabled()) holds.add(Hold::kLeaseLapsed);
+  if ((way == WaitWay::kGranted || way == WaitWay::kSlice) && server.cluster.enabled())
+    holds.add(Hold::kLeaseLapsed);
   if (holds.empty()) [[likely]]
     return std::nullopt;
   return first_wait_reason(way, holds, request, server, now_ms);

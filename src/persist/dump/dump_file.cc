@@ -7,6 +7,7 @@
 #include "executor/replay.h"
 #include "keyspace/collection.h"
 #include "keyspace/nothing_due.h"
+#include "keyspace/without_map_ttl.h"
 #include "memory/large.h"
 #include "persist/file_bytes.h"
 #include "rdb/codec.h"
@@ -71,6 +72,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   tally->keeps_all &= keeps_due;
   if (keeps_due) keyspace.hold_expiry(true);
   const NothingDue still(keyspace, keeps_due);
+  const WithoutMapTtl as_saved(keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
     if (loaded.empty) tally->empties.note(file_key.name);

@@ -6,7 +6,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "keyspace/without_map_ttl.h"
 #include "persist/log/marked_records.h"
+#include "persist/log/unlogged_maps.h"
 
 namespace cobnut::data_log {
 
@@ -196,41 +198,17 @@ void LogApplier::note_use(const Item& item) {
 Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   const Record& record = item.record;
   if (record.kind == Record::Kind::kPart) {
+    const WithoutMapTtl as_recorded(*item.home);
     Status known = check_database(record.db, item.home->databases());
     return known.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : known;
   }
-  if (record.kind == Record::Kind::kClear) clear(record);
+  if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
   if (record.kind == Record::Kind::kStore && is_first_ && !std::exchange(has_store_, true)) {
     log::warning("log",
                  "the data log has records of a store behind the server, which this version does "
                  "not know: they are passed over");
   }
   return Ok{};
-}
-
-void LogApplier::clear(const Record& record) {
-  const ClearContent content = *clear_in(record);
-  const auto goes = [&](Bytes key) {
-    return key.starts_with(content.prefix) &&
-           std::ranges::none_of(content.longer,
-                                [&](Bytes longer) { return key.starts_with(longer); });
-  };
-  const bool all = record.db == ClearContent::kAllDatabases;
-  for (Shard* shard : shards_) {
-    Keyspace& keyspace = shard->keyspace;
-    keyspace.set_time({keyspace.clock_ms(), 0});  // nothing is due
-    for (int db = all ? 0 : record.db; db < (all ? keyspace.databases() : record.db + 1); db++) {
-      if (db >= keyspace.databases()) break;
-      std::vector<std::string> keys;
-      keyspace.for_each(db, [&](Bytes key, const Entry&) {
-        if (goes(key)) keys.emplace_back(key);
-      });
-      for (const std::string& key : keys) {
-        const Key name{Bytes(key)};
-        keyspace.remove(db, name, keyspace.peek(db, name), Event::kNone);
-      }
-    }
-  }
 }
 
 // What it means that a record of this frame could not be applied.

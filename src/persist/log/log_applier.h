@@ -54,7 +54,6 @@ class LogApplier {
   static void note_use(const Item& item);
   Status take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked);
   Status apply_other(const Item& item, uint64_t hash_seed);
-  void clear(const Record& record);
   Status apply_batch(const CheckedFile& file);
   Status apply(const CheckedFile& file, const Item& item);
   Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);

@@ -103,14 +103,17 @@ void LogCollector::end() {
   if (thread_.joinable()) thread_.join();
 }
 
-void LogCollector::begin() {
+uint64_t LogCollector::begin() {
+  uint64_t request = 0;
   {
     const MutexLock lock(mutex_);
+    request = ++requests_;
     cancelled_.store(false);
     wanted_ = true;
     server_.data_log.cycle_scheduled.store(true);
   }
   changed_.notify_one();
+  return request;
 }
 
 void LogCollector::cancel() {
@@ -129,11 +132,13 @@ void LogCollector::swap_databases(int a, int b) {
 void LogCollector::run() {
   AppendOnlyLogState& data_log = server_.data_log;
   for (;;) {
+    uint64_t request = 0;
     {
       MutexLock lock(mutex_);
       while (!stops_.load() && !wanted_) changed_.wait(lock);
       if (stops_.load()) return;
       wanted_ = false;
+      request = requests_;
       data_log.cycle_runs.store(true);
       data_log.cycle_scheduled.store(false);
     }
@@ -145,6 +150,7 @@ void LogCollector::run() {
     if (!ended) begin_again();
     if (ended) {
       hurries_.store(false);
+      served_.store(request);
       data_log.cycles.fetch_add(1);
       log::info("log", "all keys are written once more bytes=%llu ms=%lld",
                 static_cast<unsigned long long>(copied_), static_cast<long long>(took_ms));
@@ -232,7 +238,9 @@ bool LogCollector::copy_slice(size_t index) {
   keyspace.set_time({.clock_ms = now.clock_ms, .unix_ms = 0});  // nothing is due: G4
   records_.clear();
   std::string value;
+  const MapTable& maps = keyspace.map_table();
   const auto copy = [&](int db, Bytes key, const Entry& entry) {
+    if (maps.sets().unlogged != 0 && !maps.policy_of(db, key).is_logged) return;
     append_record(records_, record_of_value(keyspace, now.unix_ms, db, key, entry, &value));
     if (!entry.stays()) return;
     const Bytes stick[] = {"STICK", key};

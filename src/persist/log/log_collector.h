@@ -4,8 +4,8 @@
 //
 //   G1  A key's copy is appended while its shard is held. So it stands in the right order among the
 //       changes of the key, and a start can read all of them in a row.
-//   G2  Each key is copied that is there from the beginning of a cycle to its end. SWAPDB gives the
-//       progress of one database to the other.
+//   G2  Each key is copied that is there from the beginning of a cycle to its end, unless its map
+//       has no persistence. SWAPDB gives the progress of one database to the other.
 //   G3  What a cycle copies waits for the disk as all else does, and for the thread that sends
 //       changes to replicas, which passes it over. It rests while 8 MiB are waiting, and copies six
 //       times as much as others write, but at least 16 MiB a second. If the log grows too much
@@ -43,7 +43,10 @@ class LogCollector {
   Status start();  // the thread, which then waits. REQUIRES: one caller at a time
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
-  void begin();   // a cycle soon, or another one after the one that runs
+  // A cycle soon, or another one after the one that runs. Returns the number of this request.
+  uint64_t begin();
+  // Whether a cycle has ended that began after the request.
+  bool has_served(uint64_t request) const { return served_.load() >= request; }
   void cancel();  // the log is turned off
   void end();     // for good. REQUIRES: the loops still run, unless there was no cycle
   // Somebody waits for the end of the next cycle: it does not rest as G3 says.
@@ -74,11 +77,13 @@ class LogCollector {
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> stops_{false};
   std::atomic<bool> hurries_{false};
+  std::atomic<uint64_t> served_{0};
   uint64_t copied_ = 0;  // bytes, in this cycle
   std::string records_;
   Mutex mutex_;
   std::condition_variable_any changed_;
   bool wanted_ GUARDED_BY(mutex_) = false;  // a cycle; AppendOnlyLogState::cycle_scheduled shows it
+  uint64_t requests_ GUARDED_BY(mutex_) = 0;
   Thread thread_;
 };
 

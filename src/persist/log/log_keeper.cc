@@ -17,6 +17,7 @@
 #include "persist/log/log_start.h"
 #include "persist/log/off_mark.h"
 #include "persist/log/redis_files.h"
+#include "persist/log/unlogged_maps.h"
 
 namespace cobnut::data_log {
 namespace {
@@ -84,21 +85,28 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
                     .cuts_torn_end = options.aof_load_truncated};
   const auto write_on = [&](const Begun& begun) -> Status {
     if (begun.log_id == 0) return Ok{};
-    if (begun.bookmark) {  // replicas that go on from there must hear of every removal
+    const bool lacks_keys = server_.data_log.lacks_keys.load();
+    const bool had_unlogged = lacks_keys && drop_unlogged_keys(server_);
+    if (begun.bookmark &&
+        !lacks_keys) {  // replicas that go on from there must hear of every removal
       for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
     }
     server_.data_log.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
-    return write_from({.number = begun.next_number,
-                       .from = begun.from,
-                       .marks = begun.marks,
-                       .log_id = begun.log_id},
-                      std::move(*folder), begun.has_damage);
+    const FileHeader first{.number = begun.next_number,
+                           .from = begun.from,
+                           .marks = begun.marks,
+                           .log_id = begun.log_id};
+    Status writes = write_from(first, std::move(*folder), begun.has_damage);
+    if (!writes.ok() || !(had_unlogged || (lacks_keys && begun.bookmark))) return writes;
+    feed_.write_for_log(clear_records(server_.maps.in_force()));
+    writer_.sync_soon();
+    return writes;
   };
   const std::string newer = newer_redis_file(options, **folder);
   auto begun = load_log(server_, folder_of(options), {.read = how, .then = write_on});
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
-    bookmark_ = begun->bookmark;
+    if (!server_.data_log.lacks_keys.load()) bookmark_ = begun->bookmark;
     if (begun->has_damage) write_anew();
     if (begun->marks != 0) collector_.begin();  // this version makes no marks: one stream has all
     if (!newer.empty()) warn_of(newer);
@@ -195,8 +203,9 @@ Status LogKeeper::finish_first_cycle() {
   const auto is_wanted = [this] {  // until appendonly no, or SHUTDOWN NOSAVE
     return server_.data_log.on.load() && server_.lifecycle.is_patient();
   };
-  if (is_wanted() && !is_whole()) collector_.hurry();
-  while (is_wanted() && !is_whole()) {
+  const auto has_all = [this] { return is_whole() && collector_.has_served(refill_.load()); };
+  if (is_wanted() && !has_all()) collector_.hurry();
+  while (is_wanted() && !has_all()) {
     if (!server_.data_log.write_ok.load())
       return Error{path() + ": the data log cannot be written; make room on its disk"};
     std::this_thread::sleep_for(kPoll);
@@ -264,8 +273,31 @@ bool LogKeeper::has_grown() const {
 
 void LogKeeper::tick() {
   const AppendOnlyLogState& data_log = server_.data_log;
+  end_refill();
   if (!data_log.on.load() || data_log.cycle_runs.load() || data_log.cycle_scheduled.load()) return;
   if (has_grown()) collector_.begin();
+}
+
+// ---- maps
+
+// Old values must not come back when the persistence of a map is turned on again. So the log
+// forgets them as soon as it stops following their changes.
+void LogKeeper::follow_maps(const MapTable& before, const MapTable& after) {
+  if (leaves_out_more(before, after)) {
+    feed_.write_for_log(clear_records(after));
+    writer_.sync_soon();
+  }
+  if (leaves_out_more(after, before)) refill_.store(collector_.begin());
+}
+
+// The main thread does not wait for the shards, since a slow script may hold them.
+void LogKeeper::end_refill() {
+  uint64_t request = refill_.load();
+  const bool is_over = collector_.has_served(request) || !server_.data_log.on.load();
+  if (request == 0 || !is_over || !refill_.compare_exchange_strong(request, 0)) return;
+  run_with_all_shards(server_, [this] {
+    if (refill_.load() == 0) server_.maps.end_refill();  // else another one has begun
+  });
 }
 
 // ---- CONFIG SET

@@ -51,6 +51,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
     writer_.back_up(name, std::move(done));
   }
   Status follow(const Options& before, const Options& after) override;
+  void follow_maps(const MapTable& before, const MapTable& after) override;
   Status reload() override;
   Status begin_anew() override;
 
@@ -67,6 +68,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
                            std::unique_ptr<LogFolder> folder);
   Status write_first_cycle();
   void write_anew();
+  void end_refill();
   static std::string warn_of_unread(const Options& options);  // its folder, or nothing
   void warn_of(const std::string& newer) const;
   Status turn_on(const Options& options);
@@ -93,6 +95,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   std::atomic<uint64_t> cycle_least_{0};  // auto-aof-rewrite-min-size
   std::atomic<int64_t> cycle_growth_{0};  // auto-aof-rewrite-percentage
   std::atomic<bool> always_{false};
+  std::atomic<uint64_t> refill_{0};  // the collector's request that ends it; 0: there is none
 };
 
 }  // namespace cobnut::data_log

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstring>
+#include <string>
 #include <utility>
 
 #include "base/assert.h"
+#include "command/record.h"
 #include "persist/log/log_format.h"
 
 namespace cobnut::data_log {
@@ -99,6 +101,36 @@ bool take_frame(Chunk* chunk, StreamFrame* frame) {
   chunk->size -= sizeof(LogStream::Frame) + bytes;
   frame->end = chunk->end - chunk->size;
   return true;
+}
+
+Chunk logged_part(Chunk chunk) {
+  const auto has_unlogged = [](const LogStream::Frame& frame) {
+    return (frame.note & LogStream::kHasUnlogged) != 0;
+  };
+  bool has_some = false;
+  for (size_t at = 0; at < chunk.size && !has_some;) {
+    const auto frame = load_number<LogStream::Frame>(chunk.bytes + at);
+    has_some = has_unlogged(frame);
+    at += sizeof frame + frame.bytes;
+  }
+  if (!has_some) return chunk;
+  Chunk part{.block = std::make_shared_for_overwrite<char[]>(chunk.size), .end = chunk.end};
+  part.bytes = part.block.get();
+  std::string logged;
+  for (size_t at = 0; at < chunk.size;) {
+    const auto frame = load_number<LogStream::Frame>(chunk.bytes + at);
+    Bytes records(chunk.bytes + at + sizeof frame, frame.bytes);
+    at += sizeof frame + frame.bytes;
+    if (has_unlogged(frame)) {
+      logged.clear();
+      append_logged_records(logged, records);
+      records = logged;
+    }
+    if (records.empty()) continue;
+    copy_frame(part.bytes + part.size, records, frame.now_ms, frame.flags, frame.note);
+    part.size += sizeof frame + records.size();
+  }
+  return part;
 }
 
 void LogStream::add(StreamReader& reader) {

@@ -50,6 +50,10 @@ struct StreamFrame {
 // Takes the first frame off `chunk`. False: there is none left.
 bool take_frame(Chunk* chunk, StreamFrame* frame);
 
+// The chunk without its unlogged records, in a block of its own if it has some. It may be empty.
+// REQUIRES: the caller is the log's thread, and has not yet completed the headers.
+Chunk logged_part(Chunk chunk);
+
 class StreamReader {
  public:
   // Bytes that wait for a reader, above which commands that write are to pause.
@@ -115,6 +119,7 @@ class LogStream {
     // Only keys and members have expired. A start comes to the same by the clock, so it does not
     // need the frame.
     kExpiry = 1,
+    kHasUnlogged = 2,  // some of its records are for replicas alone (Record::is_unlogged)
   };
 
   // REQUIRES: records.size() is a multiple of 8. Returns the position after the frame.

@@ -179,7 +179,7 @@ void LogWriter::begin_missing_file() {
 
 // True: something was written.
 bool LogWriter::write_waiting() {
-  for (Chunk& chunk : reader_.take()) pending_.push_back(std::move(chunk));
+  for (Chunk& chunk : reader_.take()) pending_.push_back(logged_part(std::move(chunk)));
   bool worked = false;
   while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
     written_ = pending_.front().end;

@@ -145,7 +145,7 @@ void LogWriter::drop_copies() {
 void LogWriter::forget_needs() {
   for (size_t i = 0; i < server_.shards.size(); i++) {
     const HeldShards held(server_, server_.shards.all().subspan(i, 1), nullptr);
-    if (held.entered()) server_.shards[i]->log_needs = 0;  // else the next time
+    if (held.entered()) server_.shards[i]->log_needs = {};  // else the next time
   }
 }
 

@@ -206,7 +206,8 @@ Status LogWriter::link_all(const std::string& name) {
   if (!server_.data_log.on.load()) return Error{"the data log was turned off"};
   if (Status settled = settle(); !settled.ok()) return settled;
   // A backup has the files from the cycle on, and not the older ones that marks name.
-  if ((next_.flags & FileHeader::kBesideData) != 0 || next_.marks != 0) {
+  if ((next_.flags & FileHeader::kBesideData) != 0 || next_.marks != 0 ||
+      !server_.maps.table()->refilled().empty()) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
   }

@@ -1,0 +1,78 @@
+// What maps add to the effects of a command: their TTLs, their persistence, and what replies about
+// them wait for.
+#include <algorithm>
+#include <set>
+
+#include "base/numbers.h"
+#include "command/effects.h"
+#include "keyspace/shard_maps.h"
+#include "shard/shard.h"
+
+namespace cobnut {
+
+const MapTable& Effects::maps() const { return attached_.front()->keyspace.map_table(); }
+
+// ---- TTLs
+
+// A key keeps the expiry that its command has set or removed.
+void Effects::restart_ttls(Keys& keys) {
+  const auto owes = [](const Change& change) { return change.map_ttl == Mutation::MapTtl::kOwed; };
+  if (std::ranges::none_of(changes_of_command(), owes)) return;
+  std::set<Place> settled;
+  std::vector<Change> owed;
+  for (const Change& change : changes_of_command()) {
+    if (change.kind == Mutation::Kind::kExpiry) settled.emplace(change.db, change.key.bytes);
+    if (owes(change)) owed.push_back(change);
+  }
+  for (const Change& change : owed) {
+    if (settled.emplace(change.db, change.key.bytes).second)
+      keys.at(change.key).restart_ttl(change.db, change.key);
+  }
+}
+
+// ---- records
+
+// After the other records of the key.
+void Effects::write_for_maps(Keyspace& home, const Change& change) {
+  const Found found = home.peek(change.db, change.key);
+  if (!found) return;
+  const bool is_whole = whole_ == change.key.position;
+  if (log_lacks_keys_ && log_may_lack(change.db, change.key)) {
+    if (!is_whole) write_value_of(home, change.db, change.key, found);
+    if (found->collection() != nullptr || found->block_bytes() > 0)
+      home.maps().logged_whole.emplace(change.db, change.key.position);
+    return;
+  }
+  if (!has_map_ttl_ || is_whole || !found->has_expiry()) return;
+  const std::string expiry = to_text(found->expiry_ms());
+  const Bytes words[] = {"PEXPIREAT", change.key.bytes, expiry};
+  append({.db = change.db, .words = words});
+}
+
+// A large value is written whole only once.
+bool Effects::log_may_lack(int db, const Key& key) const {
+  if (!maps().is_refilled(db, key.bytes) || !maps().policy_of(db, key.bytes).is_logged)
+    return false;
+  return std::ranges::none_of(attached_, [&](const Shard* shard) {
+    return shard->keyspace.maps().logged_whole.contains({db, key.position});
+  });
+}
+
+// ---- what replies wait for
+
+void Effects::note_touched(const Request& request, Awaits awaits) {
+  touched_ |= awaits;
+  if (transactions_ > 0) return;
+  if (touched_ != kAwaitsBoth) weaker_replies_.emplace_back(&request, touched_);
+  touched_ = kAwaitsNothing;
+}
+
+Awaits Effects::take_awaits(const Request& request) {
+  const auto noted = std::ranges::find(weaker_replies_, &request, &WeakerReply::first);
+  if (noted == weaker_replies_.end()) return kAwaitsBoth;
+  const Awaits awaits = noted->second;
+  weaker_replies_.erase(noted);
+  return awaits;
+}
+
+}  // namespace cobnut

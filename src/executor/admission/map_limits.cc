@@ -1,0 +1,168 @@
+#include "executor/admission/map_limits.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "executor/admission/eviction.h"
+#include "executor/admission/map_round.h"
+#include "executor/admission/request_keys.h"
+#include "executor/admission/request_shards.h"
+
+namespace cobnut {
+namespace {
+
+// The database that an argument names. If it names none, the command will fail by itself.
+int database_in(Bytes word, int otherwise, const Server& server) {
+  const int64_t db = parse_int(word).value_or(-1);
+  return db >= 0 && db < server.shards[0]->keyspace.databases() ? static_cast<int>(db) : otherwise;
+}
+
+// A key to which a command may add something.
+struct WrittenKey {
+  int db;
+  Key key;
+  MapNumber map;
+  size_t bytes;  // its share of the request
+};
+
+// Calls f(const WrittenKey&) for the keys of limited maps among them.
+template <typename F>
+void for_each_written_key(const AdmissionRequest& q, const MapTable& table, F f) {
+  int db = q.client.db;
+  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
+    const auto note = [&](int its_db, const Key& key, size_t bytes = 1) {
+      const MapNumber map = table.match(its_db, key.bytes);
+      if (table.sets().limited & map_bit(map)) f({its_db, key, map, bytes});
+    };
+    // A key that moves within its map adds nothing to it.
+    const auto note_move = [&](int to_db, const Key& to) {
+      if (table.match(db, args[1]) != table.match(to_db, to.bytes)) note(to_db, to);
+    };
+    if (!(spec.flags & kDenyOom)) {
+      if (spec.name == "select") db = database_in(args[1], db, q.server);
+      if (spec.name == "rename" || spec.name == "renamenx") note_move(db, Key(args[2]));
+      if (spec.name == "move") note_move(database_in(args[2], db, q.server), Key(args[1]));
+    } else if (spec.route == Route::kKeys && spec.key_uses.empty()) {
+      const size_t count = args.key_count();
+      const size_t bytes = word_bytes(args) / std::max<size_t>(count, 1) + 1;
+      for (size_t i = 0; i < count; i++) note(db, args.key(i), bytes);
+    } else if (spec.name == "copy") {
+      int to_db = db;
+      for (size_t i = 3; i + 1 < args.size(); i++) {
+        if (equal_ignore_case(args[i], "db")) to_db = database_in(args[i + 1], db, q.server);
+      }
+      note(to_db, Key(args[2]));
+    } else {
+      for (const KeyUse& use : spec.key_uses) {
+        if (use.flags.find("insert") == Bytes::npos && use.flags.find("update") == Bytes::npos)
+          continue;
+        const KeyRange range = key_range_by_rule(use.keys, args.words());
+        for (size_t i = 0; i < range.count; i++) note(db, Key(args[range.first + i * range.step]));
+      }
+    }
+  });
+}
+
+// Gives the keys that are absent, each once. It looks only at keys whose shard is held.
+class AbsentKeys {
+ public:
+  explicit AbsentKeys(Keys& keys) : keys_(keys) {}
+  bool is_another(int db, const Key& key) {
+    if (keys_.held() != nullptr && !keys_.holds(keys_.shard_index(key.position))) return false;
+    if (keys_.at(key).peek(db, key)) return false;
+    const std::pair place(db, key.position);
+    if (!first_) return first_ = place, true;
+    return place != *first_ && others_.insert(place).second;
+  }
+
+ private:
+  Keys& keys_;
+  std::optional<std::pair<int, Position>> first_;  // most requests have no second
+  std::set<std::pair<int, Position>> others_;
+};
+
+// False: no key may go.
+bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
+               const MapDemand& demand, Shard* written) {
+  const EvictionSpike spike(q.server);
+  const NamedKeys named(q.request);
+  MapRound round(q.server, table, map, demand, eviction_budget_us(q.server.options.current()),
+                 named.positions());
+  const ShardsOfRequest held(q.request, q.keys, q.server);
+  const auto evict = [&](Shard& shard) { round.evict_from(shard); };
+  if (written != nullptr && round.has_its_share(*written))
+    evict_in_shard(*written, held, q.server, evict);
+  return round.done() || round.visit_fullest_first([&](Shard& shard) {
+    return evict_in_shard(shard, held, q.server, evict);
+  });
+}
+
+// False: the map refuses the request.
+[[gnu::noinline]] bool admits(const AdmissionRequest& q, const MapTable& table, MapNumber map) {
+  const MapPolicy& policy = table[map];
+  MapDemand demand;
+  AbsentKeys absent(*q.keys);
+  Shard* written = nullptr;
+  for_each_written_key(q, table, [&](const WrittenKey& key) {
+    if (key.map != map) return;
+    demand.bytes += key.bytes;
+    demand.keys += policy.max_keys > 0 && absent.is_another(key.db, key.key);
+    written = &q.server.shards.of(key.key.position);
+  });
+  if (policy.max_bytes > 0 ? demand.bytes > policy.max_bytes : demand.keys > policy.max_keys)
+    return false;
+  if (has_room(table, map, demand)) return true;
+  if (!policy.evicts()) return false;
+  return q.script != nullptr ? has_candidates(q.server, map)
+                             : make_room(q, table, map, demand, written);
+}
+
+}  // namespace
+
+// The first look is quick: it counts every key as new, and adds up the demand of all maps.
+std::string map_refusal(const AdmissionRequest& q) {
+  if (q.server.replication.is_replica.load()) return {};
+  const MapTable& table = q.server.maps.in_force();
+  MapSet written = 0;
+  MapDemand most;
+  for_each_written_key(q, table, [&](const WrittenKey& key) {
+    written |= map_bit(key.map);
+    most = {most.keys + 1, most.bytes + key.bytes};
+  });
+  MapNumber full = kNoMap;
+  for_maps(written, [&](MapNumber map) {
+    const bool may_be_too_large = table[map].max_bytes > 0 && most.bytes > table[map].max_bytes;
+    if (full == kNoMap && (may_be_too_large || !has_room(table, map, most)) &&
+        !admits(q, table, map))
+      full = map;
+  });
+  if (full == kNoMap) return {};
+  q.server.maps.count_refusal(full);
+  return "OOM command not allowed when map '" + printable(table[full].name) +
+         "' has reached its max-size";
+}
+
+void make_room_in_maps(const Request& script, Keys& keys, Server& server) {
+  if (!server.maps.any_limit() || server.replication.is_replica.load()) return;
+  const MapTable& table = server.maps.in_force();
+  const AdmissionRequest q{script, script.session->client, server, &keys};
+  for_maps(table.sets().evicted_last, [&](MapNumber map) {
+    const uint64_t keys_most = script.args.size();
+    if (has_room(table, map, {.keys = keys_most, .bytes = 1})) return;
+    MapDemand demand;
+    AbsentKeys absent(keys);
+    Shard* written = nullptr;
+    for_each_key(*script.spec, script.args, [&](const Key& key) {
+      if (table.match(keys.db(), key.bytes) != map) return;
+      demand = {demand.keys + absent.is_another(keys.db(), key), word_bytes(script.args)};
+      written = &server.shards.of(key.position);
+    });
+    if (!has_room(table, map, demand)) make_room(q, table, map, demand, written);
+  });
+}
+
+}  // namespace cobnut

@@ -1,0 +1,24 @@
+// Keeps each map within its max-size. Before a command writes to a full map, that map evicts its
+// own keys, but none that the request names. If it may evict none, the command is refused. Other
+// maps notice nothing, and commands that only free memory always run.
+//
+// A map exceeds its limit by what admitted commands write. That may be much after the first write
+// of a transaction or script, since no key is evicted between two of its commands. A command is
+// also admitted if other threads hold the shards with the map's keys. The loops catch up.
+//
+// A replica enforces nothing, since it keeps what its master has.
+#pragma once
+
+#include <string>
+
+#include "executor/admission/admission_request.h"
+
+namespace cobnut {
+
+// The error for a write that finds a map full; empty: it may run. REQUIRES: question.keys.
+std::string map_refusal(const AdmissionRequest& question);
+
+// Before a script starts: makes room for its KEYS, and in every map that is above its limit.
+void make_room_in_maps(const Request& script, Keys& keys, Server& server);
+
+}  // namespace cobnut

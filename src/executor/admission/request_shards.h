@@ -1,0 +1,118 @@
+// What eviction needs to know of the request for which it makes room: the keys that it names, and
+// the shards that its thread holds.
+#pragma once
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+#include "clients/transaction.h"
+#include "command/effects.h"
+#include "command/introspection.h"
+#include "executor/home_loop.h"
+#include "executor/shard_entry.h"
+
+namespace cobnut {
+
+// The keys that a request names, those of EXEC being all that its queue names. They are not evicted
+// for it: it would find nothing where its client has just seen a value.
+class NamedKeys {
+ public:
+  explicit NamedKeys(const Request& request) {
+    if (request.spec->route == Route::kQueued) {
+      for (const Transaction::Queued& queued : request.session->transaction->queued())
+        add(*queued.spec, queued.args);
+    } else if (request.args.key_count() == 1) {
+      one_ = request.args.key().position;
+      has_one_ = true;  // as most requests, which so need no vector
+    } else {
+      add(*request.spec, request.args);
+    }
+    std::ranges::sort(all_);
+  }
+
+  std::span<const Position> positions() const {  // sorted
+    return has_one_ ? std::span(&one_, 1) : std::span(all_);
+  }
+
+ private:
+  void add(const CommandSpec& spec, Args args) {
+    for (size_t i = 0; i < args.key_count(); i++) all_.push_back(args.key(i).position);
+    if (args.key_count() > 0 || args.size() == 0) return;
+    for (const KeyUse& use : key_uses(spec)) {  // scripts, ZUNIONSTORE
+      const KeyRange range = key_range_by_rule(use.keys, args.words());
+      for (size_t i = 0; i < range.count; i++)
+        all_.push_back(key_position(args[range.first + i * range.step]));
+    }
+  }
+
+  Position one_ = 0;
+  bool has_one_ = false;
+  std::vector<Position> all_;
+};
+
+// The shards that this thread holds while it runs the request.
+class ShardsOfRequest {
+ public:
+  ShardsOfRequest(const Request& request, const Keys* keys, const Server& server)
+      : request_(request),
+        keys_(keys),
+        several_(keys != nullptr && request.spec->route > Route::kAll ? keys->held() : nullptr),
+        server_(server) {
+    if (request.session != nullptr && request.session->info().home != nullptr)
+      batch_ = &request.session->info().home->entered;
+  }
+
+  bool has(const Shard& shard) const {
+    const uint32_t index = shard.lock.id();
+    if (batch_ != nullptr && batch_->has(index)) return true;
+    if (several_ != nullptr && several_->has(index)) return true;
+    for (size_t i = 0; keys_ != nullptr && i < request_.args.key_count(); i++) {
+      if (shard_of(i) == &shard) return true;
+    }
+    return false;
+  }
+  template <typename F>
+  void each(F f) const {
+    for (size_t i = 0; keys_ != nullptr && i < request_.args.key_count(); i++) f(*shard_of(i));
+    for (size_t i = 0; several_ != nullptr && i < server_.shards.size(); i++) {
+      if (several_->has(i)) f(*server_.shards[i]);
+    }
+    if (batch_ == nullptr) return;
+    for (const uint32_t index : batch_->indexes()) f(*server_.shards[index]);
+  }
+
+ private:
+  Shard* shard_of(size_t i) const {
+    return keys_->shards()[keys_->shard_index(request_.args.key(i).position)];
+  }
+
+  const Request& request_;
+  const Keys* keys_;
+  const ShardSet* several_;  // of EXEC and scripts
+  const Server& server_;
+  const EnteredShards* batch_ = nullptr;  // of the request's loop
+};
+
+// Calls evict(shard), and enters the shard for that if the request does not hold it. False: the
+// shard is busy.
+template <typename F>
+bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, F evict) {
+  if (held.has(shard)) return evict(shard), true;
+  Shard* const shards[] = {&shard};
+  if (!try_enter_shards(server, shards)) return false;
+  Effects effects;
+  effects.begin(server.change_listeners, shards);
+  evict(shard);
+  effects.finish();
+  leave_shards(server, shards);
+  return true;
+}
+
+inline size_t word_bytes(const Args& args) {
+  size_t bytes = 0;
+  for (const Bytes word : args.words()) bytes += word.size();
+  return bytes;
+}
+
+}  // namespace cobnut

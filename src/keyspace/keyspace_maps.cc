@@ -1,0 +1,190 @@
+// What maps add to the changes of keys: the number in the entry, the map's TTL and its weight. The
+// rules M1 to M3 stand in shard_maps.h. Nothing here runs while there is no map.
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+namespace {
+
+// Whether some entry may need another number, or an earlier timer.
+bool needs_sorting(const MapTable& before, const MapTable& after) {
+  for (MapNumber map = 1; map < kMapNumbers; map++) {
+    if (before[map].name != after[map].name || before[map].max_idle_s != after[map].max_idle_s)
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+const MapTable& Keyspace::map_table() const { return parts_->maps.table(); }
+ShardMaps& Keyspace::maps() { return parts_->maps; }
+const ShardMaps& Keyspace::maps() const { return parts_->maps; }
+
+void Keyspace::set_maps(MapTablePointer table) {
+  if (needs_sorting(map_table(), *table)) begin_sorting();
+  parts_->maps.set_table(std::move(table));
+  follow_maps();
+}
+
+void Keyspace::follow_maps() {
+  const MapTable::Sets& sets = map_table().sets();
+  has_maps_ = sets.all != 0 || parts_->maps.is_sorting();
+  look_for_listeners();
+  Eviction& eviction = parts_->eviction;
+  eviction.pass_over(sets.own_hand);
+  none_to_evict_at_.clear();
+  const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
+  parts_->entries.count_uses(of_server | sets.by_frequency, has_maps_ || eviction.counts_hits(),
+                             eviction.settings().frequency);
+}
+
+// ---- writes
+
+Written Keyspace::put_with_maps(int db, const Key& key, Found found, const Value& value,
+                                int64_t expiry_ms, Event event) {
+  if (found && applies_map_ttl_ && (expiry_ms == kNoExpiry || expiry_ms == kKeepExpiry)) {
+    const MapPolicy& policy = map_table()[parts_->maps.of(db, *found.entry)];
+    if (policy.ttl_ms > 0 && (expiry_ms == kNoExpiry || policy.ttl_on_write)) {
+      expiry_ms = now_ms_ + policy.ttl_ms;
+      map_ttl_ = Mutation::MapTtl::kApplied;
+    }
+  }
+  const Written written = store(db, key, found, value, expiry_ms, event);
+  map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
+  return written;
+}
+
+Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryContent content) {
+  const MapNumber map = map_table().match(db, key.bytes);
+  const int64_t ttl_ms = map_table()[map].ttl_ms;
+  const bool gets_ttl = ttl_ms > 0 && applies_map_ttl_ && content.expiry_ms == kNoExpiry;
+  if (gets_ttl) content.expiry_ms = now_ms_ + ttl_ms;
+  const Written written = insert_entry(db, key, found, content, map);
+  if (written != Written::kOk || map == kNoMap) return written;
+  if (gets_ttl) map_ttl_ = Mutation::MapTtl::kApplied;
+  if (map_table().sets().own_hand & map_bit(map))
+    parts_->hands[map].note_use(Spot::of(found->slot));
+  table(db)->note_map(key.position, map);
+  add_weight(*table(db), map, weight_of(*found));
+  return written;
+}
+
+// After a change in place. The command may still use the entry, so a TTL that would move it waits.
+void Keyspace::commit_with_maps(int db, const Key& key, bool is_write) {
+  const Found found = table(db) == nullptr ? Found() : table(db)->find(key);
+  if (!found) return;
+  if (Collection* collection = found->collection();
+      collection != nullptr && found->map() != kNoMap) {
+    const uint64_t before = collection->counted_bytes();
+    collection->count_bytes();
+    add_weight(*table(db), found->map(), {.bytes = collection->counted_bytes() - before});
+  }
+  const MapSet restarting = map_table().sets().ttl_on_write;
+  if (is_write && restarting != 0 && applies_map_ttl_ && map_ttl_ == Mutation::MapTtl::kNone &&
+      (restarting & map_bit(parts_->maps.of(db, *found.entry))))
+    map_ttl_ = Mutation::MapTtl::kOwed;
+}
+
+void Keyspace::restart_ttl(int db, const Key& key) {
+  const Found found = peek(db, key);
+  if (!found) return;
+  const int64_t ttl_ms = map_table()[parts_->maps.of(db, *found.entry)].ttl_ms;
+  map_ttl_ = Mutation::MapTtl::kApplied;
+  // Without memory for the expiry, the key keeps the one that it has.
+  if (set_expiry(db, key, found, now_ms_ + ttl_ms, Event::kNone) != Written::kOk)
+    map_ttl_ = Mutation::MapTtl::kNone;
+}
+
+// ---- weights
+
+// A Collection that RENAME brings along keeps its counted size until the old entry has let go of it.
+MapWeight Keyspace::weight_of(const Found& found) const {
+  Collection* const collection = found->collection();
+  if (collection != nullptr && collection->counted_bytes() == 0) collection->count_bytes();
+  const bool is_evictable = !found->stays();
+  return {.keys = 1,
+          .bytes = kPlaceBytes + parts_->entries.own_bytes_of(*found.slot) +
+                   (collection == nullptr ? 0 : collection->counted_bytes()),
+          .evictable = is_evictable,
+          .expiring = is_evictable && found->has_expiry()};
+}
+
+void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) {
+  if (map == kNoMap || difference == MapWeight{}) return;
+  if (t.map_weights == nullptr) t.map_weights = std::make_unique<MapWeights>();
+  (*t.map_weights)[map] = (*t.map_weights)[map] + difference;
+  parts_->maps.add(map, difference);
+}
+
+void Keyspace::begin_reweighing(const Found& found) { parts_->before_change = weight_of(found); }
+
+void Keyspace::end_reweighing(Table& t, const Found& found) {
+  add_weight(t, found->map(), weight_of(found) - parts_->before_change);
+}
+
+void Keyspace::count_removal(Table& t, const Found& found, Event event) {
+  add_weight(t, found->map(), MapWeight{} - weight_of(found));
+  MapStats& stats = parts_->maps.stats(found->map());
+  if (event == Event::kExpired) stats.expired.add();
+  if (event == Event::kEvicted) stats.evicted.add();
+}
+
+void Keyspace::subtract_weights(const Table& t) {
+  if (t.map_weights == nullptr) return;
+  for (MapNumber map = 1; map < kMapNumbers; map++)
+    parts_->maps.add(map, MapWeight{} - (*t.map_weights)[map]);
+}
+
+// ---- the walk of M1
+
+void Keyspace::begin_sorting() {
+  parts_->sorting = {.db = 0, .from = Position{first_slot_} << kHashBits};
+  parts_->maps.keys_to_sort.set(stats_.keys.get());
+}
+
+// Gives the key the number and the timer that its map asks for. True: it had another number.
+bool Keyspace::sort_into_map(Table& t, const Found& found) {
+  const MapNumber before = found->map(), map = map_table().match(t.db(), found->key());
+  const bool idles = (map_table().sets().idling & map_bit(map)) != 0;
+  if (map != before) {
+    if (before != kNoMap) add_weight(t, before, MapWeight{} - weight_of(found));
+    if (Collection* collection = found->collection()) collection->count_bytes();
+    parts_->entries.set_map(found.entry, map);
+    add_weight(t, map, weight_of(found));
+    if (idles) parts_->entries.begin_use(found.entry);  // M3
+  }
+  t.note_expiry(found, found->has_expiry());
+  if (map == before && !idles) return false;
+  const Position position = parts_->entries.position_of(*found.slot);
+  t.note_map(position, map);
+  // Without memory for the timer, only a lookup or eviction removes the key.
+  if (idles) t.arm(position, parts_->maps.idle_deadline_ms(t.db(), *found.entry));
+  return map != before;
+}
+
+bool Keyspace::sort_slice(int64_t deadline_us) {
+  Counter& left = parts_->maps.keys_to_sort;
+  if (left.get() == 0) return false;
+  auto& [db, from] = parts_->sorting;
+  while (db < databases()) {
+    Table* const t = table(db);
+    uint64_t sorted = 0;
+    const auto sort = [&](Found found) {
+      sort_into_map(*t, found);
+      sorted++;
+    };
+    from = t == nullptr ? 0 : t->visit_segment(from, sort);
+    left.set(left.get() - std::min(sorted, left.get() - 1));  // 0 only at the end
+    if (from == 0) parts_->sorting = {db + 1, Position{first_slot_} << kHashBits};
+    if (sorted > 0 && monotonic_clock_us() >= deadline_us) return true;
+  }
+  left.set(0);
+  follow_maps();
+  return false;
+}
+
+}  // namespace cobnut

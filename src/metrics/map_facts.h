@@ -1,0 +1,18 @@
+// What MAP.STATS, INFO, /metrics and the console tell of one map on this node.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace cobnut {
+
+struct MapFacts {
+  std::string name;
+  uint64_t keys = 0, bytes = 0;
+  uint64_t max_keys = 0, max_bytes = 0;  // 0: no limit
+  uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
+  uint64_t refused = 0;       // writes, because the map was full
+  uint64_t keys_to_sort = 0;  // of all maps: the walk after a change has yet to look at so many
+};
+
+}  // namespace cobnut

@@ -1,0 +1,209 @@
+#include "process/maps.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "base/sha1.h"
+#include "config/map_fields.h"
+#include "keyspace/shard_maps.h"
+#include "process/server.h"
+#include "resp/request_encoder.h"
+
+namespace cobnut {
+namespace {
+
+EvictionSettings eviction_settings(const Options& options) {
+  const Bytes policy = options.maxmemory_policy;
+  const auto is = [&](Bytes order) { return policy.ends_with(order); };
+  EvictionSettings settings;
+  settings.order = is("-lru")      ? EvictionOrder::kLru
+                   : is("-lfu")    ? EvictionOrder::kLfu
+                   : is("-lrm")    ? EvictionOrder::kLrm
+                   : is("-random") ? EvictionOrder::kRandom
+                   : is("-ttl")    ? EvictionOrder::kTtl
+                                   : EvictionOrder::kNone;
+  settings.only_expiring = policy.starts_with("volatile-");
+  settings.limited = options.maxmemory > 0;
+  settings.frequency = {static_cast<uint32_t>(options.lfu_log_factor),
+                        static_cast<uint32_t>(options.lfu_decay_time)};
+  return settings;
+}
+
+MapPolicy policy_of(const MapDefinition& map, const Options& options) {
+  using enum EvictionOrder;
+  constexpr EvictionOrder kOrders[] = {kLru, kLfu, kRandom, kTtl, kNone};  // by MapEviction
+  const EvictionSettings of_server = eviction_settings(options);
+  const bool awaits_disk =
+      map.persistence && map.appendfsync.value_or(AppendFsync::kAlways) == AppendFsync::kAlways;
+  return {
+      .name = map.name,
+      .ttl_ms = map.ttl_ms,
+      .ttl_on_write = map.ttl_on == TtlOn::kWrite,
+      .max_idle_s = static_cast<uint32_t>(map.max_idle_s),
+      .max_keys = map.max_size.unit == MapSize::Unit::kKeys ? map.max_size.amount : 0,
+      .max_bytes = map_bytes_max(map, options),
+      .names_eviction = map.eviction.has_value(),
+      .order = map.eviction ? kOrders[static_cast<size_t>(*map.eviction)] : of_server.order,
+      .only_expiring = map.eviction ? map.eviction == MapEviction::kTtl : of_server.only_expiring,
+      .is_logged = map.persistence,
+      .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
+                                    (map.backup_count == 0 ? 0 : kAwaitsBackups))};
+}
+
+// The order of the definitions makes no difference.
+std::string digest_of(std::vector<MapDefinition> maps) {
+  constexpr size_t kDigestBytes = 8;
+  if (maps.empty()) return {};
+  std::ranges::sort(maps, {}, &MapDefinition::name);
+  std::string all;
+  for (const MapDefinition& map : maps) {
+    const std::vector<std::string> fields = map_words(map);
+    std::vector<Bytes> words = {map.name};
+    words.insert(words.end(), fields.begin(), fields.end());
+    all += encode_request(words);
+  }
+  const Sha1 sum = sha1(all);
+  std::string digest;
+  for (const uint8_t byte : std::span(sum).first(kDigestBytes))
+    digest += {"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]};
+  return digest;
+}
+
+// The patterns of keys that the log may lack under the table `after`, though it is to hold them.
+std::vector<std::string> refilled_after(const MapTable& before, const MapTable& after) {
+  std::vector<std::string> names = before.refilled();
+  for_maps(before.sets().unlogged, [&](MapNumber map) {
+    if (after.may_log_keys_of(before, map) && std::ranges::count(names, before[map].name) == 0)
+      names.push_back(before[map].name);
+  });
+  if (names.size() > kMapsMax) names = {"*"};
+  return names;
+}
+
+}  // namespace
+
+MapSet Maps::free_numbers() const {
+  MapSet used = table()->sets().all | map_bit(kNoMap);
+  for (const Shard* shard : server_.shards) {
+    for_maps(~used, [&](MapNumber map) {
+      if (shard->keyspace.maps().weight(map).keys > 0) used |= map_bit(map);
+    });
+  }
+  return ~used;
+}
+
+Status Maps::can_follow(const Options& options) const {
+  const MapTablePointer now = table();
+  const auto is_new = [&](const MapDefinition& map) { return now->find(map.name) == kNoMap; };
+  if (std::ranges::count_if(options.maps, is_new) <= std::popcount(free_numbers())) return Ok{};
+  return Error{"the keys of a deleted map are still being sorted: try again in a moment"};
+}
+
+void Maps::follow(const Options& options) {
+  const MapTablePointer before = table();
+  MapPolicies policies;
+  std::vector<MapNumber> order;
+  MapSet free = free_numbers();
+  for (const MapDefinition& map : options.maps) {
+    MapNumber number = before->find(map.name);
+    if (number == kNoMap) {
+      ASSERT(free != 0);
+      number = static_cast<MapNumber>(std::countr_zero(free));
+      free &= ~map_bit(number);
+      refusals_[number].store(0);
+    }
+    policies[number] = policy_of(map, options);
+    order.push_back(number);
+  }
+  const EvictionSettings eviction = eviction_settings(options);
+  for (Shard* shard : server_.shards) shard->keyspace.set_eviction(eviction);
+  order_of_server_.store(eviction.order);
+  only_expiring_.store(eviction.only_expiring);
+  const bool has_log = server_.data_log.on.load();
+  const auto after = std::make_shared<const MapTable>(
+      policies, has_log ? refilled_after(*before, MapTable(policies)) : std::vector<std::string>());
+  install(after);
+  {
+    const MutexLock lock(mutex_);
+    table_ = after;
+    order_ = std::move(order);
+    digest_ = digest_of(options.maps);
+  }
+  if (has_log) server_.data_log.log->follow_maps(*before, *after);
+}
+
+void Maps::end_refill() {
+  const auto after = std::make_shared<const MapTable>(table()->policies());
+  install(after);
+  const MutexLock lock(mutex_);
+  table_ = after;
+}
+
+void Maps::install(const MapTablePointer& after) {
+  const MapTablePointer before = std::exchange(in_force_, after);
+  const MapTable::Sets& sets = after->sets();
+  // Changes of a weaker map have raised no position, and that map may be stronger now.
+  const bool raises = before->sets().weaker != 0 && server_.backups.replies_wait();
+  for (Shard* shard : server_.shards) {
+    shard->keyspace.set_maps(after);
+    if (raises) shard->log_needs = AwaitedPositions::both(server_.data_log.log->appended());
+  }
+  any_limit_.store(sets.limited != 0);
+  any_evicts_.store((sets.evicted_first | sets.evicted_last) != 0);
+  server_.write_guards.set(WriteGuard::kMaps, sets.limited != 0);
+  server_.data_log.lacks_keys.store(sets.unlogged != 0 || !after->refilled().empty());
+  // Effects restarts these TTLs when a command ends.
+  if (sets.ttl_on_write != 0) server_.change_listeners.listen();
+  if (before->sets().ttl_on_write != 0) server_.change_listeners.stop_listening();
+}
+
+// ---- any thread
+
+MapTablePointer Maps::table() const {
+  const MutexLock lock(mutex_);
+  return table_;
+}
+
+std::vector<MapFacts> Maps::facts() const {
+  std::vector<MapFacts> all;
+  const MutexLock lock(mutex_);
+  for (const MapNumber map : order_) {
+    const MapPolicy& policy = (*table_)[map];
+    MapFacts& facts = all.emplace_back(MapFacts{.name = policy.name,
+                                                .max_keys = policy.max_keys,
+                                                .max_bytes = policy.max_bytes,
+                                                .refused = refusals_[map].load()});
+    for (const Shard* shard : server_.shards) {
+      const ShardMaps& maps = shard->keyspace.maps();
+      facts.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final
+      const MapStats& stats = maps.stats(map);
+      facts.keys += stats.keys.get();
+      facts.bytes += stats.bytes.get();
+      facts.hits += stats.hits.get();
+      facts.misses += stats.misses.get();
+      facts.evicted += stats.evicted.get();
+      facts.expired += stats.expired.get();
+    }
+  }
+  return all;
+}
+
+std::string Maps::digest() const {
+  const MutexLock lock(mutex_);
+  return digest_;
+}
+
+bool Maps::differ_from_master() const {
+  return server_.replication.is_replica.load() &&
+         digest() != server_.group_records.get(kDigestRecord);
+}
+
+void Maps::reset_stats() {
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    refusals_[map].store(0);
+    for (Shard* shard : server_.shards) shard->keyspace.maps().stats(map).reset();
+  }
+}
+
+}  // namespace cobnut

@@ -1,0 +1,34 @@
+#include "server/map_tender.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "executor/held_shards.h"
+
+namespace cobnut {
+
+void MapTender::tick() {
+  const std::string digest = server_.maps.digest();
+  const ReplicationState& replication = server_.replication;
+  if (digest == server_.group_records.get(Maps::kDigestRecord)) {
+    has_warned_ = false;
+  } else if (!replication.is_replica.load()) {
+    publish(digest);
+  } else if (!has_warned_ && replication.replication->facts().link == LinkState::kConnected) {
+    has_warned_ = true;
+    log::warning("maps",
+                 "the maps of this replica differ from those of its master, so a failover would "
+                 "change how keys behave: compare MAP.LIST and MAP.GET on both");
+  }
+}
+
+// A busy shard, or a pause of writes, puts it off until the next tick.
+void MapTender::publish(const std::string& digest) {
+  HeldShards held(server_, server_.shards.all().first(1), nullptr);  // I20
+  if (held.entered() && !server_.replication.is_replica.load() &&
+      !server_.holds_writes(monotonic_clock_ms()))
+    server_.group_records.set(held.effects(), Maps::kDigestRecord, digest);
+}
+
+}  // namespace cobnut
