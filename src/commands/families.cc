@@ -72,6 +72,8 @@ constexpr CommandFamily kFamilies[] = {
     {&kSaveCommands},
     {&kScriptCommands},
     {&kFunctionCommands},
+    {&kMapCommands},
+    {&kMapWalkCommands},
     {&kTransactionCommands},
     {&kMemoryCommands},
     {&kDebugCommands},

@@ -74,6 +74,8 @@ extern const std::span<const CommandSpec> kPubsubCommands;
 extern const std::span<const CommandSpec> kSaveCommands;
 extern const std::span<const CommandSpec> kScriptCommands;
 extern const std::span<const CommandSpec> kFunctionCommands;
+extern const std::span<const CommandSpec> kMapCommands;
+extern const std::span<const CommandSpec> kMapWalkCommands;
 extern const std::span<const CommandSpec> kTransactionCommands;
 extern const std::span<const CommandSpec> kMemoryCommands;
 extern const std::span<const CommandSpec> kDebugCommands;

@@ -1,0 +1,189 @@
+// The definitions of maps and their figures: MAP.LIST, GET, SET, DEL, STATS and ENTRY.
+#include <algorithm>
+#include <functional>
+
+#include "base/errors.h"
+#include "base/log.h"
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "config/map_fields.h"
+#include "keyspace/shard_maps.h"
+#include "process/server.h"
+
+namespace cobnut {
+namespace {
+
+void reply_figure(Reply& reply, Bytes name, uint64_t value) {
+  reply.bulk(name);
+  reply.integer(static_cast<int64_t>(value));
+}
+
+// Nothing: the error is replied.
+std::optional<MapFacts> facts_of(Context& cx, Bytes name) {
+  for (MapFacts& facts : cx.server.maps.facts()) {
+    if (facts.name == name) return std::move(facts);
+  }
+  cx.reply.error(err::kNoSuchMap);
+  return std::nullopt;
+}
+
+void cmd_map_list(Context& cx, Args) {
+  const std::vector<MapDefinition>& maps = cx.server.options.current().maps;
+  cx.reply.array(maps.size());
+  for (const MapDefinition& map : maps) cx.reply.bulk(map.name);
+}
+
+void cmd_map_get(Context& cx, Args args) {
+  const MapDefinition* const map = find_map(cx.server.options.current(), args[1]);
+  if (map == nullptr) return cx.reply.error(err::kNoSuchMap);
+  const std::optional<MapFacts> facts = facts_of(cx, args[1]);
+  if (!facts) return;
+  cx.reply.map(map_fields().size() + 1);
+  for (const MapField& field : map_fields()) {
+    cx.reply.bulk(field.name);
+    cx.reply.bulk(field.text(*map));
+  }
+  reply_figure(cx.reply, "keys-to-sort", facts->keys_to_sort);
+}
+
+void cmd_map_stats(Context& cx, Args args) {
+  const std::optional<MapFacts> facts = facts_of(cx, args[1]);
+  if (!facts) return;
+  const std::pair<Bytes, uint64_t> figures[] = {
+      {"keys", facts->keys},           {"bytes", facts->bytes},     {"max-keys", facts->max_keys},
+      {"max-bytes", facts->max_bytes}, {"hits", facts->hits},       {"misses", facts->misses},
+      {"evicted", facts->evicted},     {"expired", facts->expired}, {"refused", facts->refused}};
+  cx.reply.map(std::size(figures));
+  for (const auto& [name, value] : figures) reply_figure(cx.reply, name, value);
+}
+
+void cmd_map_entry(Context& cx, Args args) {
+  const Found found = cx.keys.peek(args.key());
+  if (!found) return cx.reply.null();
+  const Keyspace& keyspace = cx.keys.at(args.key());
+  const std::string& map = keyspace.map_table().policy_of(cx.keys.db(), args[1]).name;
+  cx.reply.map(4);
+  cx.reply.bulk("map");
+  map.empty() ? cx.reply.null() : cx.reply.bulk(map);
+  cx.reply.bulk("ttl-ms");
+  cx.reply.integer(found->has_expiry() ? found->expiry_ms() - cx.keys.now_ms() : -1);
+  reply_figure(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
+  reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
+}
+
+// Edits the definitions and puts them into force. False: nothing has changed, and the error is
+// replied.
+bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefinition>&)>& edit) {
+  Server& server = cx.server;
+  const std::vector<std::string> known_doubts = map_doubts(server.options.current());
+  const Status changed = server.options.update([&](Options& options) -> Status {
+    if (Status edited = edit(options.maps); !edited.ok()) return edited;
+    if (Status fits = check_maps(options); !fits.ok()) return fits;
+    return server.maps.can_follow(options);
+  });
+  if (!changed.ok()) return cx.reply.error("ERR " + changed.error()), false;
+  server.maps.follow(server.options.current());
+  for (const std::string& doubt : map_doubts(server.options.current())) {
+    if (std::ranges::count(known_doubts, doubt) == 0) log::warning("config", "%s", doubt.c_str());
+  }
+  return true;
+}
+
+void cmd_map_set(Context& cx, Args args) {
+  if (args.size() % 2 != 0) return cx.reply.error(err::kSyntax);
+  const auto set_fields = [&](std::vector<MapDefinition>& maps) -> Status {
+    if (Status named = check_map_name(args[1]); !named.ok()) return named;
+    auto map = std::ranges::find(maps, args[1], &MapDefinition::name);
+    if (map == maps.end()) map = maps.insert(map, {.name = std::string(args[1])});
+    for (size_t i = 2; i < args.size(); i += 2) {
+      if (Status set = set_map_field(*map, args[i], args[i + 1]); !set.ok()) return set;
+    }
+    return Ok{};
+  };
+  if (change_maps(cx, set_fields)) cx.reply.ok();
+}
+
+void cmd_map_del(Context& cx, Args args) {
+  size_t deleted = 0;
+  const auto erase = [&](std::vector<MapDefinition>& maps) -> Status {
+    deleted = std::erase_if(maps, [&](const MapDefinition& map) { return map.name == args[1]; });
+    return Ok{};
+  };
+  if (change_maps(cx, erase)) cx.reply.integer(static_cast<int64_t>(deleted));
+}
+
+constexpr uint32_t kShowsMaps = kAdmin | kNoscript | kLoading | kStale;
+constexpr uint32_t kChangesMaps = kAdmin | kNoscript | kNoMulti | kStale;
+
+constexpr CommandSpec kMapRows[] = {
+    {.name = "map.del",
+     .run = cmd_map_del,
+     .arity = 2,
+     .flags = kChangesMaps,
+     .route = Route::kAll,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1). A walk in the background then looks at every key",
+     .summary = "Deletes the definition of a map. Its keys stay.",
+     .syntax = "name",
+     .tips = "request_policy:all_nodes response_policy:agg_max"},
+    {.name = "map.entry",
+     .run = cmd_map_entry,
+     .arity = 2,
+     .flags = kReadonly | kFast,
+     .keys = {1, 1, 1},
+     .key_flags = "RO access",
+     .route = Route::kKeys,
+     .acl = "@keyspace",
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Returns the map, the TTL, the idle time and the size of a key.",
+     .syntax = "key",
+     .tips = "nondeterministic_output"},
+    {.name = "map.get",
+     .run = cmd_map_get,
+     .arity = 2,
+     .flags = kShowsMaps,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Returns the definition of a map.",
+     .syntax = "name"},
+    {.name = "map.list",
+     .run = cmd_map_list,
+     .arity = 1,
+     .flags = kShowsMaps,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Returns the names of all maps."},
+    {.name = "map.set",
+     .run = cmd_map_set,
+     .arity = -2,
+     .flags = kChangesMaps,
+     .route = Route::kAll,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1). For a new map, a walk in the background then looks at every key",
+     .summary = "Defines a map, or changes fields of its definition.",
+     .syntax = "name [data{field value}...]",
+     .tips = "request_policy:all_nodes response_policy:all_succeeded"},
+    {.name = "map.stats",
+     .run = cmd_map_stats,
+     .arity = 2,
+     .flags = kShowsMaps,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Returns the size of a map and its hits, misses and evictions.",
+     .syntax = "name",
+     .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
+};
+static_assert(well_formed(kMapRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kMapCommands{kMapRows};
+
+}  // namespace cobnut

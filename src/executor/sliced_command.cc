@@ -1,0 +1,191 @@
+#include "executor/sliced_command.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "base/text.h"
+#include "command/effects.h"
+#include "executor/admission/client_memory.h"
+#include "executor/key_serving.h"
+#include "executor/shard_entry.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/wait_reason.h"
+
+namespace cobnut {
+
+SlicedCommand::SlicedCommand(Context& cx, Args args, int first_db, int end_db)
+    : home_(*cx.session->info().home),
+      session_(*cx.session),
+      spec_(cx.spec),
+      words_(args),
+      first_db_(first_db),
+      end_db_(end_db),
+      role_(cx.server.replication.epoch.load()),
+      lease_losses_(cx.server.cluster.lease_losses.load()),
+      db_(first_db) {
+  runs_on = &home_.port;
+  for (uint32_t slot = 0; slot < kSlots; slot++) slots_[slot] = serves(slot);
+}
+
+bool SlicedCommand::serves(uint32_t slot) const {
+  if (!server().cluster.enabled()) return true;
+  const SlotState state = server().cluster.slots.state(slot);
+  return is_owned(state) || state == SlotState::kOfMaster;
+}
+
+void SlicedCommand::begin() {
+  session_.await_letter();
+  session_.keep_pushes();
+  next_slice();
+}
+
+// By a message, so that the loop looks at its sockets first.
+void SlicedCommand::next_slice() {
+  shards_ = {server().shards[shard_]};
+  for (const uint32_t index : missing_) shards_.push_back(server().shards[index]);
+  std::ranges::sort(shards_, {}, [](const Shard* shard) { return shard->lock.id(); });
+  locks.clear();
+  for (Shard* shard : shards_) locks.push_back(&shard->lock);
+  home_.port.post_call([this] { submit(this, home_.port); });
+}
+
+void SlicedCommand::execute(LoopPort&) {
+  if (!fiber_) fiber_.emplace([this] { run_slice(); });
+  rests = !fiber_->resume();
+}
+
+void SlicedCommand::finished(LoopPort&) {
+  fiber_.reset();
+  if (is_over_) return end();
+  if (!waits_for_) return next_slice();
+  home_.held.hold([this] { next_slice(); }, *waits_for_);
+}
+
+// ---- one slice
+
+// False: the command has ended, or has to wait.
+bool SlicedCommand::may_go_on() {
+  if (session_.info().has_new_rights()) server().users.review(session_);
+  if (session_.closing || session_.has_peer_left() || session_.info().is_killed()) {
+    fail("ERR the client has disconnected");
+  } else if (server().replication.epoch.load() != role_ || !server().lifecycle.has_data()) {
+    fail("ERR the role of this server has changed, or its keys are being replaced");
+  }
+  if (is_over_) return false;
+  const int64_t now_ms = shards_.front()->keyspace.clock_ms();
+  waits_for_ = wait_reason(WaitWay::kSlice, request(), server(), now_ms);
+  if (waits_for_) return false;
+  const Bytes error = refusal(Way::kRun, {request(), session_.client, server()});
+  if (!error.empty()) fail(error);
+  return !is_over_;
+}
+
+void SlicedCommand::run_slice() {
+  constexpr int64_t kSliceUs = 250;
+  const int64_t now_ms = advance_clocks(shards_);
+  if (!may_go_on()) return;
+  const ShardSet held(server().shards, shards_);
+  if (const auto more = missing_shards(server(), request(), held); !more.empty()) {
+    missing_.insert(missing_.end(), more.begin(), more.end());
+    return;
+  }
+  missing_.clear();
+  Effects effects;
+  effects.begin(server().change_listeners, shards_);
+  held_ = {now_ms, &held, effects.if_begun()};
+  home_.clock.begin_batch();
+  const size_t shard = shard_;
+  const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
+  do {
+    step(server().shards[shard]->keyspace);
+  } while (!is_over_ && shard_ == shard && monotonic_clock_us() < deadline_us);
+  serve_waiting(server(), shards_, effects.if_begun());
+  log_needs_.raise(effects.finish());
+  for (Shard* each : shards_) each->publish_memory();
+}
+
+// Visits one key, or chooses those of one segment.
+void SlicedCommand::step(Keyspace& keyspace) {
+  if (const Bytes reason = reason_to_end(); !reason.empty()) return fail(reason);
+  const Position first = Position{keyspace.first_slot()} << kHashBits;
+  // SWAPDB may have brought keys to a database that is done.
+  if (!swaps_ || (end_db_ - first_db_ > 1 && swaps_ != keyspace.swaps())) {
+    swaps_ = keyspace.swaps();
+    db_ = first_db_;
+    from_ = first;
+    names_.clear();
+  }
+  if (!names_.empty()) {
+    const Key key(names_.back());
+    const Found found = slots_[slot_of(key.position)] ? keyspace.peek(db_, key) : Found();
+    if (found) visit(db_, key, *found.entry);
+    names_.pop_back();
+  } else if (from_) {
+    const Position next = keyspace.visit_segment(db_, *from_, [&](Bytes key, const Entry& entry) {
+      if (chooses(db_, key, entry)) names_.emplace_back(key);
+    });
+    from_ = next == 0 ? std::nullopt : std::optional(next);
+  } else if (++db_ < end_db_) {
+    from_ = first;
+  } else {
+    leave_shard(keyspace);
+  }
+}
+
+// The keys of a slot that has left may have been dropped before the walk came to them.
+void SlicedCommand::leave_shard(const Keyspace& keyspace) {
+  for (uint32_t i = 0, slot = keyspace.first_slot(); i < keyspace.slot_count(); i++, slot++) {
+    if (slots_[slot] && !serves(slot))
+      return fail("ERR this node has lost slot " + std::to_string(slot));
+  }
+  swaps_.reset();
+  is_over_ = ++shard_ == server().shards.size();
+}
+
+std::optional<Bytes> SlicedCommand::run(const CommandSpec& spec, std::span<const Bytes> words,
+                                        const Key& key, const Client& client) {
+  Request one{&session_, &spec, Args(words)};
+  if (spec.route == Route::kKeys) one.args.set_keys(&key.position, 1, 1, 1);
+  scratch_.clear();
+  scratch_.set_limit(reply_bytes_max(session_, server().options.current()));
+  scratch_.open(nullptr);
+  Call(server(), one, client, held_, scratch_).run(Way::kRun);
+  scratch_.close();
+  if (held_.effects != nullptr) awaits_ |= held_.effects->take_awaits(one);
+  const Bytes reply = scratch_.joined();
+  if (scratch_.is_cut()) {
+    fail("ERR the result is too large for a reply");
+  } else if (reply.starts_with('-')) {
+    fail(reply.substr(1, reply.find('\r') - 1));
+  }
+  if (is_over_) return std::nullopt;
+  keys_done_++;
+  return reply;
+}
+
+// ---- the end
+
+// The code is always ERR: a client must not follow a redirect, and repeat what was done.
+void SlicedCommand::fail(Bytes error) {
+  error_ = "ERR " + to_upper(spec_.name) + " stopped after " + std::to_string(keys_done_) +
+           " keys: " + std::string(error.starts_with("ERR ") ? error.substr(4) : error);
+  is_over_ = true;
+}
+
+void SlicedCommand::end() {
+  Output output;
+  output.set_limit(reply_bytes_max(session_, server().options.current()));
+  output.open(nullptr);
+  Reply reply(output, session_.client.resp);
+  error_.empty() ? write_reply(reply) : reply.error(error_);
+  output.close();
+  if (!error_.empty()) home_.counters.errors.add();
+  session_.reply_needs.add_positions(log_needs_, keys_done_ == 0 ? kAwaitsBoth : awaits_);
+  if (server().cluster.enabled()) home_.gate.check(session_, lease_losses_);
+  home_.complete(session_, output);
+  delete this;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,101 @@
+// A command that works through many keys, one after the other: MAP.CLEAR and MAP.FCALL. It runs on
+// the loop of its client and holds one shard at a time, for about 250 us. Others run in between.
+//
+//   - It visits a key that exists from its start to its end exactly once, however the tables grow
+//     or shrink (Keyspace::visit_segment()). In a cluster it keeps to the slots that the node
+//     served at its start.
+//   - Each slice waits and is admitted as the command itself was. Each key gets a request of its
+//     own, so records, WATCH, blocked clients and BGSAVE see nothing new.
+//   - The first error ends it between two keys. So do a lost role or slot, and a client that
+//     disconnects. Its reply then says how many keys were done.
+//
+// Owner: the loop of the client. The object deletes itself when it has replied.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/fiber.h"
+#include "clients/owned_words.h"
+#include "executor/call.h"
+#include "executor/home_loop.h"
+
+namespace cobnut {
+
+class SlicedCommand : private MultiShardJob {
+ public:
+  // REQUIRES: the command has Route::kLoop and kSolo, and the client has a home.
+  void begin();
+
+ protected:
+  // It works in the databases from `first_db` to before `end_db`.
+  SlicedCommand(Context& cx, Args args, int first_db, int end_db);
+  ~SlicedCommand() override = default;
+
+  Args args() const { return words_.args(); }
+  Server& server() const { return home_.server; }
+  uint64_t keys_done() const { return keys_done_; }
+
+  // Whether to visit a key. It must not change the keyspace.
+  virtual bool chooses(int db, Bytes key, const Entry& entry) const = 0;
+  // Deals with a key that was chosen, perhaps some slices ago, and that exists.
+  virtual void visit(int db, const Key& key, const Entry& entry) = 0;
+  virtual Bytes reason_to_end() const { return {}; }  // an error; it is asked before each step
+  virtual void write_reply(Reply& reply) = 0;         // unless it has failed
+
+  // -- for visit()
+  int64_t now_ms() const { return held_.now_ms; }
+  // Runs a request that names this key, and returns its reply. Nothing: the reply was an error,
+  // which ends the command.
+  std::optional<Bytes> run(const CommandSpec& spec, std::span<const Bytes> words, const Key& key,
+                           const Client& client);
+  void fail(Bytes error);
+  void end_early() { is_over_ = true; }
+
+ private:
+  void next_slice();
+  void execute(LoopPort& me) override;
+  void finished(LoopPort& me) override;
+  void run_slice();
+  bool may_go_on();
+  void step(Keyspace& keyspace);
+  void leave_shard(const Keyspace& keyspace);
+  bool serves(uint32_t slot) const;
+  void end();
+  Request request() const { return {&session_, &spec_, words_.args()}; }
+
+  HomeLoop& home_;
+  Session& session_;
+  const CommandSpec& spec_;
+  const OwnedWords words_;
+  const int first_db_, end_db_;
+  const uint64_t role_;          // ReplicationState::epoch
+  const uint32_t lease_losses_;  // reply_gate.h
+  std::bitset<kSlots> slots_;    // that the node served at the start
+
+  // where the walk stands
+  size_t shard_ = 0;
+  int db_;
+  std::optional<Position> from_;    // nothing: the table of db_ is done, except for names_
+  std::optional<uint64_t> swaps_;   // of the shard, when the walk came to it
+  std::vector<std::string> names_;  // chosen in one segment, and not yet visited
+
+  // the current slice
+  std::vector<Shard*> shards_;     // shard_, and those to which blocked clients move elements
+  std::vector<uint32_t> missing_;  // more of the latter
+  std::optional<Hold> waits_for_;
+  std::optional<Fiber> fiber_;  // a function may be slow, and rest
+  Call::Held held_{};
+  Output scratch_;
+
+  uint64_t keys_done_ = 0;
+  AwaitedPositions log_needs_;
+  Awaits awaits_ = kAwaitsNothing;
+  std::string error_;
+  bool is_over_ = false;
+};
+
+}  // namespace cobnut
