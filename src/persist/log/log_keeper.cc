@@ -98,8 +98,7 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
                            .log_id = begun.log_id};
     Status writes = write_from(first, std::move(*folder), begun.has_damage);
     if (!writes.ok() || !(had_unlogged || (lacks_keys && begun.bookmark))) return writes;
-    feed_.write_for_log(clear_records(server_.maps.in_force()));
-    writer_.sync_soon();
+    forget_unlogged_keys(server_.maps.in_force());
     return writes;
   };
   const std::string newer = newer_redis_file(options, **folder);
@@ -280,13 +279,18 @@ void LogKeeper::tick() {
 
 // ---- maps
 
-// Old values must not come back when the persistence of a map is turned on again. So the log
-// forgets them as soon as it stops following their changes.
-void LogKeeper::follow_maps(const MapTable& before, const MapTable& after) {
-  if (leaves_out_more(before, after)) {
-    feed_.write_for_log(clear_records(after));
-    writer_.sync_soon();
+// Old values must not come back when the persistence of a map is turned on again. No reply about
+// such a map waits for the disk, so this waits instead. REQUIRES: all shards are held.
+void LogKeeper::forget_unlogged_keys(const MapTable& maps) {
+  feed_.write_for_log(clear_records(maps));
+  if (const Status settled = settle(); !settled.ok()) {
+    log::warning("log", "the log may still hold keys of a map without persistence: %s",
+                 settled.error().c_str());
   }
+}
+
+void LogKeeper::follow_maps(const MapTable& before, const MapTable& after) {
+  if (leaves_out_more(before, after)) forget_unlogged_keys(after);
   if (leaves_out_more(after, before)) refill_.store(collector_.begin());
 }
 
