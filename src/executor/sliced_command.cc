@@ -134,11 +134,12 @@ void SlicedCommand::step(Keyspace& keyspace) {
   }
 }
 
-// The keys of a slot that has left may have been dropped before the walk came to them.
+// The keys of such a slot may have gone before the walk came to them.
 void SlicedCommand::leave_shard(const Keyspace& keyspace) {
   for (uint32_t i = 0, slot = keyspace.first_slot(); i < keyspace.slot_count(); i++, slot++) {
-    if (slots_[slot] && !serves(slot))
-      return fail("ERR this node has lost slot " + std::to_string(slot));
+    if (slots_[slot] &&
+        (!serves(slot) || server().cluster.slots.state(slot) == SlotState::kMigrating))
+      return fail("ERR slot " + std::to_string(slot) + " has left this node, or is migrating");
   }
   swaps_.reset();
   is_over_ = ++shard_ == server().shards.size();
