@@ -56,6 +56,7 @@ bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us) {
   const MapTablePointer table = server.maps.table();
   bool more = false;
   for_maps(table->sets().evicted_last, [&](MapNumber map) {
+    if (server.loops[map % server.loops.size()] != &me) return;  // two loops would evict too much
     MapRound round(server, *table, map, {}, budget_us);
     const bool may_free_more = round.visit_fullest_first([&](Shard& shard) {
       Shard* const shards[] = {&shard};

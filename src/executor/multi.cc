@@ -4,6 +4,7 @@
 
 #include "base/errors.h"
 #include "command/effects.h"
+#include "executor/admission/map_limits.h"
 #include "executor/call.h"
 #include "executor/home_loop.h"
 
@@ -120,6 +121,7 @@ namespace {
 Bytes refusal_of_queue(Context& cx, const Transaction& transaction, Admission& admission) {
   const Request request{cx.session, &cx.spec, {}};
   const AdmissionRequest question{request, cx.client, cx.server, &cx.keys, transaction.flags()};
+  make_room_for_scripts(request, cx.keys, cx.server);
   return refusal(Way::kTransaction, question, &admission);
 }
 

@@ -239,8 +239,7 @@ std::optional<ScriptWords> script_words(Context& cx, Args args, Bytes not_intege
 // Makes room before the script runs: no key is evicted between two of its commands.
 bool has_room(Context& cx, Args args, const ScriptFlags& flags) {
   if (flags.no_writes || cx.client.over_limit) return true;
-  if (!(cx.spec.flags & kReadonly))
-    make_room_in_maps({cx.session, &cx.spec, args}, cx.keys, cx.server);
+  make_room_for_scripts({cx.session, &cx.spec, args}, cx.keys, cx.server);
   if (cx.server.options.current().maxmemory == 0) return true;
   return memory_admits({cx.session, &cx.spec, args}, &cx.keys, cx.server);
 }

@@ -44,7 +44,8 @@ void for_each_written_key(const AdmissionRequest& q, const MapTable& table, F f)
     };
     if (!(spec.flags & kDenyOom)) {
       if (spec.name == "select") db = database_in(args[1], db, q.server);
-      if (spec.name == "rename" || spec.name == "renamenx") note_move(db, Key(args[2]));
+      if (spec.name == "rename" || spec.name == "renamenx" || spec.name == "smove")
+        note_move(db, Key(args[2]));
       if (spec.name == "move") note_move(database_in(args[2], db, q.server), Key(args[1]));
     } else if (spec.route == Route::kKeys && spec.key_uses.empty()) {
       const size_t count = args.key_count();
@@ -146,20 +147,28 @@ std::string map_refusal(const AdmissionRequest& q) {
          "' has reached its max-size";
 }
 
-void make_room_in_maps(const Request& script, Keys& keys, Server& server) {
+void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
   if (!server.maps.any_limit() || server.replication.is_replica.load()) return;
   const MapTable& table = server.maps.in_force();
-  const AdmissionRequest q{script, script.session->client, server, &keys};
-  for_maps(table.sets().evicted_last, [&](MapNumber map) {
-    const uint64_t keys_most = script.args.size();
+  const AdmissionRequest q{request, request.session->client, server, &keys};
+  const auto for_each_script = [&](const auto& f) {
+    for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+      if ((spec.flags & kRests) && !(spec.flags & kReadonly)) f(spec, args);
+    });
+  };
+  uint64_t keys_most = 0;
+  for_each_script([&](const CommandSpec&, const Args& args) { keys_most += args.size(); });
+  for_maps(keys_most == 0 ? 0 : table.sets().evicted_last, [&](MapNumber map) {
     if (has_room(table, map, {.keys = keys_most, .bytes = 1})) return;
     MapDemand demand;
     AbsentKeys absent(keys);
     Shard* written = nullptr;
-    for_each_key(*script.spec, script.args, [&](const Key& key) {
-      if (table.match(keys.db(), key.bytes) != map) return;
-      demand = {demand.keys + absent.is_another(keys.db(), key), word_bytes(script.args)};
-      written = &server.shards.of(key.position);
+    for_each_script([&](const CommandSpec& spec, const Args& args) {
+      for_each_key(spec, args, [&](const Key& key) {
+        if (table.match(keys.db(), key.bytes) != map) return;
+        demand = {demand.keys + absent.is_another(keys.db(), key), word_bytes(args)};
+        written = &server.shards.of(key.position);
+      });
     });
     if (!has_room(table, map, demand)) make_room(q, table, map, demand, written);
   });

@@ -18,7 +18,8 @@ namespace cobnut {
 // The error for a write that finds a map full; empty: it may run. REQUIRES: question.keys.
 std::string map_refusal(const AdmissionRequest& question);
 
-// Before a script starts: makes room for its KEYS, and in every map that is above its limit.
-void make_room_in_maps(const Request& script, Keys& keys, Server& server);
+// Before a script starts, or an EXEC with scripts: makes room for their KEYS, and in every map that
+// is above its limit.
+void make_room_for_scripts(const Request& request, Keys& keys, Server& server);
 
 }  // namespace cobnut
