@@ -5,6 +5,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "metrics/map_figures.h"
 #include "metrics/metric_table.h"
 
 namespace cobnut {
@@ -14,7 +15,7 @@ using Facts = MetricFacts;
 using Value = MetricValue;
 
 // INFO's headings in order. Modules has no rows; those with a function have a line for each
-// command, error or database.
+// command, error, map or database.
 struct Section {
   std::string_view name;
   std::string (*lines)(const Facts&) = nullptr;
@@ -23,6 +24,7 @@ struct Section {
 std::string command_lines(const Facts& facts);
 std::string error_lines(const Facts& facts);
 std::string latency_lines(const Facts& facts);
+std::string map_lines(const Facts& facts);
 std::string keyspace_lines(const Facts& facts);
 std::string replica_lines(const Facts& facts);
 constexpr Section kSections[] = {
@@ -38,6 +40,7 @@ constexpr Section kSections[] = {
     {"Errorstats", error_lines},
     {"Latencystats", latency_lines, false},
     {"Cluster"},
+    {"Maps", map_lines},
     {"Keyspace", keyspace_lines},
 };
 
@@ -103,6 +106,33 @@ std::string replica_lines(const MetricFacts& facts) {
              ",port=" + std::to_string(replica.port) + ",state=" + replica.state +
              ",offset=" + std::to_string(replica.offset) + ",lag=" + std::to_string(replica.lag_s) +
              ",type=replica\r\n";
+  }
+  return lines;
+}
+
+// Clients split at commas and equals signs, and Python also ends a line at U+0085 and U+2028.
+std::string percent_encoded(Bytes text) {
+  std::string encoded;
+  for (const char c : text) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte > ' ' && byte <= '~' && Bytes(",=%\"'\\").find(c) == Bytes::npos) {
+      encoded += c;
+    } else {
+      encoded += {'%', "0123456789ABCDEF"[byte >> 4], "0123456789ABCDEF"[byte & 15]};
+    }
+  }
+  return encoded;
+}
+
+std::string map_lines(const MetricFacts& facts) {
+  std::string lines;
+  for (size_t i = 0; i < facts.maps.size(); i++) {
+    lines += "map" + std::to_string(i) + ":name=" + percent_encoded(facts.maps[i].name);
+    for (const MapFigure& figure : map_figures()) {
+      if (const std::optional<uint64_t> value = figure.get(facts.maps[i]))
+        lines.append(",").append(figure.name).append("=").append(std::to_string(*value));
+    }
+    lines += "\r\n";
   }
   return lines;
 }

@@ -360,7 +360,7 @@ const Metric kTable[] = {
     {"Stats", "expired_keys", kCounter, field<&Facts::expired_keys>,
      "keys removed because their time was over"},
     {"Stats", "evicted_keys", kCounter, field<&Facts::evicted_keys>,
-     "keys removed because maxmemory was reached"},
+     "keys removed because maxmemory or a map's max-size was reached"},
     {"Stats", "evicted_clients", kCounter, field<&Facts::clients_evicted>,
      "clients closed for maxmemory-clients"},
     {"Stats", "total_eviction_exceeded_time", kCounter, field<&Facts::exceeded_total_ms>,
@@ -471,6 +471,13 @@ const Metric kTable[] = {
      "the nodes without which this node cannot become a master"},
     {"Cluster", "cluster_moves_active", kGauge, of_node<&Node::moves>,
      "moves of whole slots from and to this node"},
+    // -- Maps
+    {"Maps", "maps", kGauge, [](const Facts& f) -> Value { return uint64_t{f.maps.size()}; },
+     "maps that are defined on this node"},
+    {"Maps", "maps_digest", kInfo, field<&Facts::maps_digest>,
+     "the same on nodes with the same definitions; empty: there is no map"},
+    {"Maps", "maps_differ_from_master", kGauge, flag<&Facts::maps_differ_from_master>,
+     "1: this replica has other maps than its master, so a failover changes how keys behave"},
 };
 
 }  // namespace

@@ -15,6 +15,8 @@
 #include <variant>
 #include <vector>
 
+#include "metrics/map_facts.h"
+
 namespace cobnut {
 
 // Bytes unless the name says otherwise.
@@ -133,6 +135,11 @@ struct MetricFacts {
   uint64_t replication_input_bytes = 0, replication_output_bytes = 0;
   uint64_t replicas_memory = 0;  // the part of backlog_memory that only slow replicas need
   int64_t stop_left_ms = -1;
+
+  // maps, in the order of their definitions
+  std::vector<MapFacts> maps;
+  std::string maps_digest;
+  bool maps_differ_from_master = false;
 
   // databases, by number
   struct Database {

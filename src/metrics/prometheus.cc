@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "metrics/map_figures.h"
 #include "metrics/prometheus_names.h"
 
 namespace cobnut {
@@ -172,6 +173,25 @@ void add_databases(Exposition& out, const MetricFacts& facts) {
   add("redis_db_avg_ttl_seconds", "0: not known", 0, [](const auto&) { return 0; });
 }
 
+// printable() spells a line break as \n. The name's own backslashes are doubled, so that two maps
+// never share a series.
+std::string map_label(const MapFacts& map) {
+  std::string name;
+  for (const char c : map.name) name.append(c == '\\' ? 2 : 1, c);
+  return labels_of({{"map", name}});
+}
+
+void add_maps(Exposition& out, const MetricFacts& facts) {
+  for (const MapFigure& figure : map_figures()) {
+    const bool is_counter = figure.kind == MetricKind::kCounter;
+    out.begin(std::string("cobnut_map_") + figure.name + (is_counter ? "_total" : ""),
+              is_counter ? "counter" : "gauge", figure.doc);
+    for (const MapFacts& map : facts.maps) {
+      if (const std::optional<uint64_t> value = figure.get(map)) out.sample(*value, map_label(map));
+    }
+  }
+}
+
 // Scripts choose their own codes, so a code may be any bytes.
 void add_errors(Exposition& out, const MetricFacts& facts) {
   std::map<std::string, uint64_t> counts;
@@ -272,6 +292,7 @@ std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
   add_replicas(out, facts);
   add_copies(out, more);
   add_databases(out, facts);
+  add_maps(out, facts);
   add_errors(out, facts);
   add_slow_events(out, more);
   add_commands(out, facts);

@@ -2,7 +2,8 @@
 // metrics, so a new row needs nothing here. Names and labels are those of redis_exporter 1.45,
 // because dashboards ask for these.
 //
-// No label holds a key, a channel or the name of a client. Any thread, no state.
+// No label holds a key, a channel or the name of a client. The name of a map is configuration, as
+// the address of a master is. Any thread, no state.
 #pragma once
 
 #include <array>

@@ -327,6 +327,12 @@ void gather_shards(const Server& server, MetricFacts& facts) {
   }
 }
 
+void gather_maps(const Maps& maps, MetricFacts& facts) {
+  facts.maps = maps.facts();
+  facts.maps_digest = maps.digest();
+  facts.maps_differ_from_master = maps.differ_from_master();
+}
+
 void gather_clients(Server& server, MetricFacts& facts) {
   facts.clients = server.clients.count();
   for (const auto& client : server.clients.all()) {
@@ -373,6 +379,7 @@ MetricFacts gather_metric_facts(Server& server) {
   MetricFacts facts;
   gather_process(server, facts);
   gather_shards(server, facts);
+  gather_maps(server.maps, facts);
   gather_memory(server, facts);
   gather_compaction(server, facts);
   gather_options(server, facts);
@@ -396,6 +403,7 @@ void reset_metrics(Server& server) {
   server.replication.counts.clear();
   server.backups.replies_without_backup.store(0);
   server.users.denials.reset_counts();
+  server.maps.reset_stats();
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,
