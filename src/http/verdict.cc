@@ -82,8 +82,10 @@ Finding check_replication(const Symptoms& now) {
 Finding check_limits(const Symptoms& now) {
   const MetricFacts& facts = now.facts;
   const uint64_t nearly_full = facts.maxmemory - facts.maxmemory / 50;
+  // A map with an eviction of its own makes room under any policy.
+  const auto makes_room = [](const MapFacts& map) { return map.evicted > 0 && map.keys > 0; };
   if (facts.maxmemory > 0 && facts.maxmemory_policy == "noeviction" &&
-      facts.keyspace_bytes >= nearly_full) {
+      std::ranges::none_of(facts.maps, makes_room) && facts.keyspace_bytes >= nearly_full) {
     return bad("The memory is full.",
                "Writes are refused at the limit. Raise maxmemory, or choose a maxmemory-policy.");
   }

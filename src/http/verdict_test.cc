@@ -37,6 +37,16 @@ TEST_CASE("verdict: the worst problem is named") {
   CHECK(verdict_of({facts, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
+TEST_CASE("verdict: the memory is not full while a map makes room") {
+  MetricFacts facts;
+  facts.maxmemory = facts.keyspace_bytes = 1000;
+  facts.maxmemory_policy = "noeviction";
+  facts.maps = {{.name = "page:*", .keys = 5, .evicted = 1}};
+  CHECK(verdict_of({facts, History()}).finding == "Healthy.");
+  facts.maps[0].keys = 0;
+  CHECK(verdict_of({facts, History()}).finding == "The memory is full.");
+}
+
 TEST_CASE("verdict: a node tells of its backups") {
   MetricFacts facts;
   ClusterView cluster;
