@@ -10,6 +10,7 @@
 #include "command/table.h"
 #include "http/nodes_data.h"
 #include "http/verdict.h"
+#include "metrics/map_figures.h"
 #include "process/cluster.h"
 
 namespace cobnut::http {
@@ -79,6 +80,15 @@ Json server_json(const MetricFacts& facts, const Options& options) {
                        {"tracksLatency", options.latency_tracking}});
 }
 
+Json map_json(const MapFacts& map) {
+  Json::Members members = {{"name", map.name}};
+  for (const MapFigure& figure : map_figures()) {
+    if (const std::optional<uint64_t> value = figure.get(map))
+      members.emplace_back(figure.name, *value);
+  }
+  return Json::object(members);
+}
+
 Json verdict_json(const Verdict& verdict) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
   return Json::object({{"level", kLevels[static_cast<size_t>(verdict.level)]},
@@ -138,6 +148,8 @@ Json now_json(Server& server, const MetricFacts& facts, const History& history,
        {"marks", Json::array(history.marks(), mark)},
        {"slow", slow_commands_json(server)},
        {"clients", clients_json(server)},
+       {"maps", Json::array(facts.maps, map_json)},
+       {"mapsDiffer", facts.maps_differ_from_master},
        {"disk", Json::object({{"hasLog", facts.log_on},
                               {"free", free_disk ? Json(*free_disk) : Json()},
                               {"saved", facts.saves > 0 ? Json(facts.last_save_s * 1000) : Json()},

@@ -27,8 +27,7 @@ uint64_t percent_loaded(const Saving& saving) {
   return all == 0 ? 0 : std::min(saving.loaded_bytes.load(), all) * 100 / all;
 }
 
-HttpAnswer probe_answer(HttpStatus status,
-                        std::initializer_list<std::pair<const char*, Json>> members) {
+HttpAnswer probe_answer(HttpStatus status, const Json::Members& members) {
   return {status, Json::object(members).text() + "\n", kJson};
 }
 

@@ -25,7 +25,7 @@ Json::Json(Bytes text) : text_("\"") {
   text_ += '"';
 }
 
-Json Json::object(std::initializer_list<std::pair<const char*, Json>> members) {
+Json Json::object(const Members& members) {
   Json json;
   json.text_ = "{";
   for (const auto& [name, value] : members)

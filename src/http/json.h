@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <initializer_list>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -27,7 +26,8 @@ class Json {
   Json(const char* text) : Json(Bytes(text)) {}
   Json(const std::string& text) : Json(Bytes(text)) {}
 
-  static Json object(std::initializer_list<std::pair<const char*, Json>> members);
+  using Members = std::vector<std::pair<const char*, Json>>;
+  static Json object(const Members& members);
   static Json array(const std::vector<Json>& items);
   // An array of what `convert` makes of each item.
   template <typename Items, typename Convert>

@@ -15,6 +15,7 @@ from .port import HTML_KEY, ODD_KEYS
 
 PASSWORD = "a long random text"
 HTML_NAME = "<i>shop</i>"
+HTML_MAP = HTML_KEY.decode() + "*"
 PLOTS = ["operations", "latency", "memory", "hits", "removals", "log", "clients"]
 WIDTHS = {"phone": 390, "desk": 1360}
 SECONDS_SHOWN = 12  # at least
@@ -58,6 +59,16 @@ def under_load(server: Observed) -> Iterator[None]:
 
 def text_of(tab: Chromium, selector: str) -> str:
     return str(tab.evaluate(f"document.querySelector('{selector}')?.textContent ?? ''"))
+
+
+def shows_maps(tab: Chromium) -> bool:
+    return bool(tab.evaluate("document.querySelector('#maps').offsetHeight > 0"))
+
+
+def visit(tab: Chromium, url: str) -> None:
+    tab.call("Page.navigate", url="about:blank")
+    tab.events.clear()
+    tab.call("Page.navigate", url=url)
 
 
 def look_at(stage: Stage, tab: Chromium, name: str, canvases: list[str]) -> None:
@@ -106,6 +117,7 @@ def one_server(stage: Stage, tab: Chromium) -> None:
         assert HTML_KEY.decode() in text_of(tab, "#slow") and HTML_NAME in text_of(tab, "#clients")
         assert tab.evaluate("document.querySelectorAll('main img, main i, main script').length") == 0
         assert replica.address in text_of(tab, "#nodes")
+        assert not shows_maps(tab)
 
         x, y = tab.evaluate("(({right, top}) => [right - 20, top + 40])"
                             "(document.querySelector('#hits canvas').getBoundingClientRect())")
@@ -127,9 +139,7 @@ def cluster_node(stage: Stage, tab: Chromium) -> None:
     first.order("SET", tag_of(100), "x")
     first.order("CLUSTER", "SETSLOT", 2000, "MIGRATING", second.id)
     first.order("CONFIG", "SET", "backup-count", 1, "async-backup-count", 1, "requirepass", PASSWORD)
-    tab.call("Page.navigate", url="about:blank")
-    tab.events.clear()
-    tab.call("Page.navigate", url=f"http://default:{PASSWORD.replace(' ', '%20')}@127.0.0.1:{first.http_port}/")
+    visit(tab, f"http://default:{PASSWORD.replace(' ', '%20')}@127.0.0.1:{first.http_port}/")
     until("the page has the nodes", lambda: "4 nodes, 1 slot on the move" in text_of(tab, "#nodes"))
     assert second.address in text_of(tab, "#nodes") and replica.address in text_of(tab, "#nodes")
     assert "backups that a write waits for1" in text_of(tab, "#nodes")
@@ -137,8 +147,41 @@ def cluster_node(stage: Stage, tab: Chromium) -> None:
     check_events(tab, first)
 
 
+def maps_panel(stage: Stage, tab: Chromium) -> None:
+    maps = [("product:*", "max-size", "2mb", "eviction", "lru"), ("session:*", "max-idle", "10m"),
+            ("user:*", "max-size", 100, "eviction", "none"), (HTML_MAP, "max-size", 4)]
+    server = stage.server()
+    for words in maps:
+        server.order("MAP.SET", *words)
+    server.order("SET", HTML_KEY, "x")
+    server.ask("MGET", HTML_KEY, HTML_KEY + b"missing")
+
+    def rows() -> list[list[str]]:
+        return list(tab.evaluate("""[...document.querySelectorAll("#maps tbody tr")]
+            .map((row) => [...row.cells].map((cell) => cell.textContent.replaceAll("\\xa0", " ")))"""))
+
+    with under_load(server):
+        visit(tab, f"http://127.0.0.1:{server.http_port}/")
+        until("products are evicted", lambda: rows() and rows()[0][5] != "0")
+        look_at(stage, tab, "maps", [])
+    assert [row[0] for row in rows()] == [words[0] for words in maps] and rows()[0][1].endswith(" of 2 MB"), rows()
+    assert rows()[3] == [HTML_MAP, "1 of 4 keys", "", "1", "50 %", "0", "0", "0"], rows()
+    assert tab.evaluate("document.querySelectorAll('main img, #maps .notice').length") == 0
+    check_events(tab, server)
+
+    replica = stage.server("--replicaof", f"127.0.0.1 {server.port}")
+    visit(tab, f"http://127.0.0.1:{replica.http_port}/")
+    until("a replica without maps warns", lambda: "differ" in text_of(tab, "#maps .notice") and shows_maps(tab))
+    look_at(stage, tab, "maps-differ", [])
+    for words in maps:
+        replica.order("MAP.SET", *words)
+    until("the notice is gone", lambda: len(rows()) == len(maps) and not text_of(tab, "#maps .notice"))
+    check_events(tab, replica)
+
+
 def browser(stage: Stage) -> None:
     """the console in Chromium, light and dark, for a phone and a desk"""
     with contextlib.closing(Chromium(stage.folder)) as tab:
         one_server(stage, tab)
         cluster_node(stage, tab)
+        maps_panel(stage, tab)

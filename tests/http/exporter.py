@@ -91,6 +91,7 @@ def exporter(stage: Stage) -> str:
     flags = ["--enable-debug-command", "yes", "--latency-monitor-threshold", "20"]
     master = stage.server(*flags, "--appendonly", "yes", "--maxmemory", "100mb")
     replica = stage.server("--replicaof", f"127.0.0.1 {master.port}")
+    master.order("MAP.SET", 'a,b="c"\r\nused_memory:1*', "max-size", "1mb")
     use(master)
     node, its_replica = stage.cluster(1, *flags)
     use(node, tag_of(1))

@@ -2,6 +2,7 @@
 
 import * as format from "./format.js";
 import {KeysPanel} from "./keys.js";
+import {showMaps} from "./maps.js";
 import {showNodes} from "./nodes.js";
 import {Plot} from "./plot.js";
 import * as painters from "./plots.js";
@@ -78,6 +79,7 @@ function showAll() {
     format.amount(server.threads, "thread"), `up ${format.span(server.uptime)}`, `version ${server.version}`,
   ].join(" · ");
   showVerdict(now.verdict, figuresOf(server, seconds.all.slice(-SENTENCE_SAMPLES)));
+  showMaps(byId("maps"), now);
   showSlowCommands(byId("slow"), now);
   showClients(byId("clients"), now);
   showNodes(byId("nodes"), now);
