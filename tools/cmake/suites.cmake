@@ -36,6 +36,15 @@ add_test(NAME backups COMMAND ${suite} backups crash replica_dies forced no_witn
          --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Maps beside the other features, and Django and RQ during a flood; all scenarios, and more rounds: `make maps`.
+add_test(NAME maps COMMAND ${suite} maps ttl_in_every_way refusal_in_every_way eviction_in_every_way
+         whole_transactions blocked_clients busy_shard wait_for_disk wait_for_backup permissions clock_step moving_keys
+         replay not_in_the_log full_disk switch_by_configuration switch_by_command random_switches equal_replicas
+         promotion digest replica_restarts failover during_migration migration_by_keys rewrite config_set monitoring
+         exactly_once clear_promise client_leaves shop shop_without_maps
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults> --rounds 2)
+set_tests_properties(maps PROPERTIES TIMEOUT 600 LABELS integration)
+
 # Users and their rights: in files, between servers, and taken away under load.
 add_test(NAME users COMMAND ${suite} users --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)

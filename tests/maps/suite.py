@@ -1,0 +1,33 @@
+"""Maps where they meet the other features; entry processors; Django and RQ beside a flood.
+
+tests/maps/README.md says which scenarios cover what.
+"""
+import functools
+import os
+
+from tests.harness import Play, Runner
+from tests.harness.runner import named, positive, tests_in
+
+from . import application, clusters, lifetimes, options, replicas, restarts, rights, switches, waiting, walks, ways
+from .stage import Stage
+
+SCENARIOS = tests_in(ways, waiting, rights, lifetimes, restarts, switches, replicas, clusters, options, walks,
+                     application) | named([switches.random_switches])
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS, jobs=3)
+    runner.add_argument("--rounds", type=positive, default=20, help="of random_switches; default: %(default)s")
+    runner.add_argument("--seed", type=int, default=1, help="of its first round; default: %(default)s")
+    runner.add_argument("--libraries", metavar="FOLDER",
+                        help="has libdisk_faults.so and libclock_shift.so; default: that of the binary")
+    given = runner.parse()
+    libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
+    plays: list[Play] = []
+    for play in runner.plays(functools.partial(Stage, libraries=libraries)):
+        if play.scenario is switches.random_switches:
+            plays += [play._replace(title=f"{play.title} --seed {seed}", arguments=[seed])
+                      for seed in range(given.seed, given.seed + given.rounds)]
+        else:
+            plays.append(play)
+    return runner.run(plays)
