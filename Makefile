@@ -22,6 +22,7 @@ CLUSTER ?=
 TLS ?=
 COMPAT ?=
 CRASH ?=
+MAPS ?=
 MIXED ?=
 REPLICAS ?=
 SOAK ?=
@@ -48,7 +49,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  asan-build ubsan-build tsan-build backups chart cluster maps tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -161,6 +162,12 @@ backups:        ## backups under kills, pauses and cut links: no acknowledged wr
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/run backups $(BACKUPS)
+
+maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut clock_shift disk_faults)
+	@tests/run maps $(MAPS)
 
 chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 	@tools/setup run test npm
