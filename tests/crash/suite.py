@@ -12,6 +12,10 @@ With appendfsync always every step that was answered is there; with everysec tho
 After a stop every step that was answered is there, by the log or by the last save. A start that is refused leaves all
 files as they were, byte for byte, whatever clients ask for meanwhile.
 Clients also move amounts between accounts that all of them share.
+
+Half of the rounds have maps, and the steps mix keys of several maps and of none. A key must come back with the same
+absolute TTL. A key of a map with a limit is absent or right. A map without persistence is empty after a start from the
+log, and its old values do not return in a later round without maps.
 """
 import argparse
 import functools
@@ -23,14 +27,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, resp
+from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, maps, resp
 
 Words = list[str]
 REPLY_SECONDS = 30.0
 PIPELINE_MAX = 500  # requests
 DEBUG = ["--enable-debug-command", "yes"]
 CLIENTS = 4
-ACCOUNTS = [f"account:{i}" for i in range(8)]
+ACCOUNTS = [f"{prefix}account:{i}" for prefix in ("", maps.LEASE, maps.SESSION, maps.LAZY) for i in range(2)]
+PREFIXES = ["", "", "", maps.LEASE, maps.SESSION, maps.LAZY, maps.SCRATCH]  # of a client's keys of one kind
 FORMS = {"kill": 1, "stop": 2, "refuse": 4}  # and how many of the rounds are one of it
 KINDS = ["string", "number", "bits", "list", "hash", "set", "zset", "stream", "hll"]
 # Notes the step, and changes a list and two accounts.
@@ -54,35 +59,40 @@ class Step:
     number: int
     requests: list[Words]
     is_whole: bool  # a transaction or a script
+    deadlines: dict[str, int | None] = field(default_factory=dict)  # of its keys afterwards; None: not answered
 
 
 class Steps:
     """The random steps of one client, which alone writes its keys."""
 
-    def __init__(self, name: str, chance: random.Random) -> None:
+    def __init__(self, name: str, chance: random.Random, has_maps: bool) -> None:
         self.name = name
+        self.has_maps = has_maps
         self.library = name.replace(":", "_")  # of functions; it has one, of the same name
         self.chance = chance
-
-    def keys(self) -> list[str]:
-        return [self.key(kind, i) for kind in KINDS for i in range(3)]
+        self.keys_of = {kind: [f"{prefix}{name}:{kind}:{i}" for i, prefix in enumerate(PREFIXES)] for kind in KINDS}
+        self.keys = [key for keys in self.keys_of.values() for key in keys]
+        # They may be evicted, so no step reads them.
+        self.cached = [f"{maps.CACHE}{name}:{i}" for i in range(maps.CACHE_KEYS)]
 
     def short(self) -> str:
         """A key that only lives for a millisecond."""
         return f"{self.name}:short"
 
-    def key(self, kind: str, number: int) -> str:
-        return f"{self.name}:{kind}:{number}"
+    def key(self, kind: str) -> str:
+        return self.chance.choice(self.keys_of[kind])
 
     def step(self, number: int) -> Step:
         noted = ["SET", self.name, str(number)]
         if self.chance.random() < 0.1:
-            keys = [self.name, self.key("list", self.chance.randrange(3)), *self.chance.choices(ACCOUNTS, k=2)]
+            keys = [self.name, self.key("list"), *self.chance.choices(ACCOUNTS, k=2)]
             amount = str(self.chance.randint(1, 1000))
             return Step(number, [["EVAL", SCRIPT, str(len(keys)), *keys, str(number), amount]], True)
         if self.chance.random() < 0.5:
             return Step(number, [self.request(number), noted], False)
         requests = [self.request(number) for _ in range(self.chance.randint(1, 4))] + [noted]
+        if self.has_maps:
+            requests.insert(self.chance.randrange(len(requests)), ["SET", self.chance.choice(self.cached), str(number)])
         if self.chance.random() < 0.5:
             amount = str(self.chance.randint(1, 1000))
             requests += [["DECRBY", self.chance.choice(ACCOUNTS), amount],
@@ -92,7 +102,7 @@ class Steps:
     def request(self, number: int) -> Words:
         chance = self.chance
         kind = chance.choice(KINDS)
-        key, other = self.key(kind, chance.randrange(3)), self.key(kind, chance.randrange(3))
+        key, other = self.key(kind), self.key(kind)
         text, member, few = f"{number}", f"m{chance.randrange(50)}", str(chance.randint(0, 5))
         if chance.random() < 0.03:
             return ["FUNCTION", "LOAD", "REPLACE", f"#!lua name={self.library}\n"
@@ -147,13 +157,22 @@ class Writer(threading.Thread):
         next_number = self.base + len(self.done) + 1
         batch = [self.steps.step(next_number + i) for i in range(self.steps.chance.choice([1, 1, 4, 16]))]
         self.done += batch
-        connection.send_requests([words for step in batch for words in step.requests])
+        own = set(self.steps.keys)
+        for step in batch:
+            step.deadlines = {word: None for words in step.requests for word in words if word in own}
+        connection.send_requests([words for step in batch for words in step.requests + self.questions(step)])
         for step in batch:
             replies = [connection.read() for _ in step.requests]
             self.answered.append(time.monotonic())
             for reply in flat(replies):
                 if resp.is_error(reply, *REFUSALS):
                     self.problem = str(reply)
+            for _, key in self.questions(step):
+                step.deadlines[key] = connection.read()
+
+    def questions(self, step: Step) -> list[Words]:
+        """Only the server knows which deadline a map has given to a key."""
+        return [["PEXPIRETIME", key] for key in step.deadlines] if self.steps.has_maps else []
 
 
 def flat(replies: object) -> Iterator[object]:
@@ -201,13 +220,13 @@ class Intruder(threading.Thread):
                 end = min(end, time.monotonic() + 5)
 
 
-def values(server: Client, keys: list[str], library: str) -> list[object]:
+def values(server: Client, keys: list[str], library: str) -> dict[str, object]:
     """What there is of each key, its digest and whether it expires, and what the function returns."""
     times = call_in_parts(server, [["EXPIRETIME", key] for key in keys])
     digests = server.call("DEBUG", "DIGEST-VALUE", *keys)
     assert isinstance(digests, list), digests
-    found: list[object] = [(digest, expires > 0) for digest, expires in zip(digests, times, strict=True)]
-    return [*found, server.call("FCALL", library, "0")]
+    found = {key: (digest, expires > 0) for key, digest, expires in zip(keys, digests, times, strict=True)}
+    return {**found, f"function {library}": server.call("FCALL", library, "0")}
 
 
 class Test:
@@ -227,9 +246,30 @@ class Test:
         self.rounds = 0
         self.answered = 0
         self.lost = 0
+        self.has_maps = False
+        self.rounds_with_maps = 0
+        self.deadlines: dict[str, int | None] = {}  # as the last check has found them
+        self.ended_ms = 0.0  # Unix time by which the server of the last load was gone
+
+    def use_maps(self, has_maps: bool) -> None:
+        """The reference gets only the maps with a TTL. It evicts nothing."""
+        for prefix in (maps.LEASE, maps.SESSION) if has_maps != self.has_maps else ():
+            self.reference.expect(*((f"MAP.SET {prefix}* {maps.FIELDS[prefix]}", "OK") if has_maps else
+                                    (f"MAP.DEL {prefix}*", "1")))
+        self.has_maps = has_maps
+        self.rounds_with_maps += has_maps
+        self.forget_scratch()
+
+    def is_forgotten(self, key: str) -> bool:
+        """Whether a start loses the key. A save has all keys."""
+        return self.has_maps and self.has_log and key.startswith(maps.SCRATCH)
+
+    def forget_scratch(self) -> None:
+        if self.is_forgotten(maps.SCRATCH):
+            self.reference.call_all([["DEL", key] for key in self.reference.call("KEYS", f"{maps.SCRATCH}*")])
 
     def options(self, policy: str) -> list[str]:
-        common = [*DEBUG, "--threads", str(self.chance.randint(1, 3))]
+        common = [*DEBUG, "--threads", str(self.chance.randint(1, 3)), *(maps.flags() if self.has_maps else [])]
         if not self.has_log:
             return [*common, "--save", self.chance.choice(["1 1", "1000 1"])]
         return [*common, "--appendonly", "yes", "--appendfsync", policy, "--save", "",
@@ -240,8 +280,9 @@ class Test:
         self.server.start()
         return self.server
 
-    def round(self, stops: bool) -> None:
+    def round(self, stops: bool, has_maps: bool) -> None:
         self.rounds += 1
+        self.use_maps(has_maps)
         policy = self.chance.choice(["always", "everysec"])
         server = self.start(self.options(policy))
         if self.chance.random() < 0.2:  # a start is killed, too
@@ -249,8 +290,8 @@ class Test:
             server.kill()
             server.start()
         control = server.connect(REPLY_SECONDS)
-        clients = [Writer(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}")), server.port,
-                          self.base[i]) for i in range(CLIENTS)]
+        clients = [Writer(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}"), has_maps),
+                          server.port, self.base[i]) for i in range(CLIENTS)]
         for client in clients:
             client.start()
         lasts = self.chance.choice([0.05, 0.3, 1.5]) * self.chance.random()
@@ -266,6 +307,7 @@ class Test:
         else:
             control.send_requests([["SHUTDOWN"]])
             server.await_clean_exit()
+        self.ended_ms = time.time() * 1000
         for client in clients:
             client.join()
             assert not client.problem, f"a command was refused: {client.problem}"
@@ -276,6 +318,8 @@ class Test:
             self.check_client(i, client, found,
                               len(client.answered) if stops else sum(at < promised for at in client.answered))
         self.check_accounts(found)
+        if has_maps:
+            self.check_maps()
         if self.chance.random() < 0.3:
             server.terminate()
         else:
@@ -320,7 +364,7 @@ class Test:
         self.answered += len(client.answered)
         self.lost += max(0, len(client.answered) - there)
         self.base[index] = client.base + there
-        keys, library = client.steps.keys(), client.steps.library
+        keys, library = [key for key in client.steps.keys if not self.is_forgotten(key)], client.steps.library
         time.sleep(0.002)  # what lives for a millisecond is gone
         assert found.call("GET", client.steps.short()) is None, f"{client.steps.short()} had expired, and is back"
         wanted, got = values(self.reference, keys, library), values(found, keys, library)
@@ -329,9 +373,30 @@ class Test:
             self.reference.call(*following[0].requests[0])
             time.sleep(0.002)
             wanted = values(self.reference, keys, library)
-        names = [*keys, f"function {library}"]
-        differ = [name for name, one, other in zip(names, wanted, got, strict=True) if one != other]
+        cached = zip(client.steps.cached, *(one.call("MGET", *client.steps.cached) for one in (self.reference, found)))
+        differ = [key for key in wanted if wanted[key] != got[key]]
+        differ += [key for key, right, value in cached if value not in (None, right)]
         assert not differ, f"after step {self.base[index]} of {name} these keys are not as they were: {differ}"
+        self.check_deadlines(keys, client.done[:there], following, found)
+
+    def check_deadlines(self, keys: list[str], done: list[Step], following: list[Step], found: Client) -> None:
+        """Each is the one that the server has told. If it has told none, the TTL began before the restart."""
+        for step in done:
+            self.deadlines.update(step.deadlines)
+        self.deadlines.update((key, None) for step in following if not step.is_whole for key in step.deadlines)
+        for key, deadline in zip(keys, found.call_all([["PEXPIRETIME", key] for key in keys]), strict=True):
+            told, self.deadlines[key] = self.deadlines.get(key), deadline
+            assert deadline < 0 or told in (None, deadline), f"{key} expires at {deadline} instead of {told}"
+            assert deadline <= self.ended_ms + 1000 * maps.TTL_SECONDS, f"the restart has renewed the TTL of {key}"
+
+    def check_maps(self) -> None:
+        maps.await_limits(self.server)
+        written, kept = len(self.reference.call("KEYS", f"{maps.CACHE}*")), maps.count_keys(self.server, maps.CACHE)
+        assert kept >= min(written, maps.CACHE_KEYS) // 2, f"{maps.CACHE}* has kept only {kept} of {written} keys"
+        if self.is_forgotten(maps.SCRATCH):
+            back = self.server.ask("KEYS", f"{maps.SCRATCH}*")
+            assert not back, f"these keys have no persistence, and are back: {back}"
+        self.forget_scratch()
 
     def check_accounts(self, found: Client) -> None:
         wanted, got = self.reference.call("MGET", *ACCOUNTS), found.call("MGET", *ACCOUNTS)
@@ -343,18 +408,18 @@ def rounds(scene: Scene, options: argparse.Namespace) -> str:
     tests = [Test(scene, options.seed, has_log) for has_log in (True, False)]
     for form in options.forms:
         for done in range(-(-options.rounds // FORMS[form])):
+            test = tests[0 if form == "kill" else done % 2]
             try:
-                if form == "kill":
-                    tests[0].round(stops=False)
-                elif form == "stop":
-                    tests[done % 2].round(stops=True)
-                else:
-                    tests[done % 2].refuse()
+                if form == "refuse":
+                    test.refuse()
+                else:  # two rounds with maps follow two without
+                    test.round(form == "stop", maps.are_in_turn(options, (options.seed + test.rounds) // 2))
             except Exception as error:
                 error.add_note(f"in round {done} of form {form}")
                 raise
     return (f"{sum(test.answered for test in tests)} steps were answered, "
-            f"{sum(test.lost for test in tests)} of the last second before a kill are lost")
+            f"{sum(test.lost for test in tests)} of the last second before a kill are lost; "
+            f"{sum(test.rounds_with_maps for test in tests)} rounds had maps")
 
 
 def main() -> int:
@@ -362,6 +427,7 @@ def main() -> int:
     runner.add_argument("--rounds", type=int, default=200)
     runner.add_argument("--forms", nargs="+", choices=FORMS, default=FORMS)
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    maps.add_option(runner)
     options = runner.parse()
     title = f"crash with {options.rounds} rounds of seed {options.seed}"
     return runner.run([Play(title, rounds, functools.partial(Scene, options.binary), [options])])

@@ -4,6 +4,7 @@ In each round a server gets random options. Some clients send the random request
 transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what
 operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
+In half of the rounds most keys are in maps, and the operator changes, clears and walks those.
 """
 import functools
 import random
@@ -11,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client, Play, Runner, Scene, Server, until
+from tests.harness import Client, Play, Runner, Scene, Server, maps, until
 from tools.differ import generators
 
 Words = list[bytes]
@@ -87,14 +88,16 @@ class Player:
 
 
 class Round:
-    def __init__(self, port: int, seed: str, requests: int) -> None:
+    def __init__(self, port: int, seed: str, requests: int, has_maps: bool) -> None:
         self.port = port
         self.seed = seed
         self.requests = requests
         client = Client(port)
         self.documents = generators.grammar.documents(client)
         client.close()
-        self.keys = self.generator(random.Random(0)).arguments.all_keys
+        keys = self.generator(random.Random(0)).arguments.all_keys
+        self.renamed = maps.spread(keys, random.Random(seed)) if has_maps else {}
+        self.keys = [self.renamed.get(key, key) for key in keys]
         self.working = WORKERS
         self.problems: list[str] = []
 
@@ -103,6 +106,7 @@ class Round:
 
     def run(self) -> None:
         parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate]
+        parts += [self.operate_maps] if self.renamed else []
         threads = [threading.Thread(target=self.play, args=(i, part), daemon=True) for i, part in enumerate(parts)]
         for thread in threads:
             thread.start()
@@ -126,7 +130,8 @@ class Round:
         while left > 0 and not self.problems:
             batch = [generator.next() for _ in range(chance.choice([1, 1, 5, 30]))]
             left -= len(batch)
-            batch = [words for words in batch if words[0].upper() not in LEFT_OUT]
+            batch = [type(words)(self.renamed.get(word, word) for word in words)
+                     for words in batch if words[0].upper() not in LEFT_OUT]
             arrays = [words for words in batch if type(words) is list]
             if arrays and chance.random() < 0.2:
                 batch = [[b"MULTI"], *arrays, [b"EXEC"]]
@@ -154,6 +159,11 @@ class Round:
 
     def operate(self, client: Player) -> None:
         self.others(client, OPERATES, 2)
+
+    def operate_maps(self, client: Player) -> None:
+        while self.working > 0 and not self.problems:
+            requests = [*(maps.fill(client.chance) for _ in range(50)), *client.chance.choice(maps.OPERATIONS)]
+            client.ask([[word.encode() for word in words] for words in requests])
 
 
 Contents = dict[tuple[int, bytes], tuple[object, int]]
@@ -183,10 +193,17 @@ def member_deadlines(client: Client, key: bytes) -> list[int]:
     return client.call(kind[:1] + b"PEXPIRETIME", key, what, b"%d" % len(members), *members)
 
 
-def settle(client: Client) -> Contents:
-    """Waits until all keys are in the data log, and deletes what expires soon, wholly or in part."""
+def settle(server: Server, has_maps: bool) -> Contents:
+    """Waits until all keys are in the data log, and deletes what expires soon, wholly or in part.
+
+    Returns what a restart must bring back.
+    """
+    client = server.client()
     for line in ["CLIENT UNPAUSE", "CONFIG SET maxmemory 0", "CONFIG SET appendonly yes", "DEBUG SET-ACTIVE-EXPIRE 1"]:
         assert client.call(*words_of(line)) == b"OK", line
+    if has_maps:
+        assert isinstance(client.call("MAP.CLEAR", f"{maps.IDLE}*"), int)
+        maps.await_limits(server)
     until("the log is rewritten", lambda: b"aof_rewrite_in_progress:1" not in client.call(b"INFO", b"persistence"))
     soon = (time.time() + 60) * 1000
     for (database, key), (_, deadline) in contents(client).items():
@@ -195,18 +212,20 @@ def settle(client: Client) -> Contents:
         client.call(b"SELECT", b"%d" % database)
         if any(0 <= due < soon for due in [deadline, *member_deadlines(client, key)]):
             client.call(b"DEL", key)
-    return contents(client)
+    return {place: value for place, value in contents(client).items()
+            if not (has_maps and place[1].startswith(maps.SCRATCH.encode()))}
 
 
-def play_round(scene: Scene, seed: str, requests: int) -> None:
+def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> None:
     chance = random.Random(seed)
     server = scene.add(Server(scene.binary, [
         "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb", "--threads", chance.randint(1, 3),
         "--appendonly", chance.choice(["yes", "no"]), "--auto-aof-rewrite-min-size", chance.choice(["64mb", "100kb"]),
+        *(maps.flags() if has_maps else []),
     ], parent=scene.folder))
     server.connect().close()
-    Round(server.port, seed, requests).run()
-    before = settle(server.client())
+    Round(server.port, seed, requests, has_maps).run()
+    before = settle(server, has_maps)
     server.terminate()
     server.flags += ["--appendonly", "yes"]
     server.start()
@@ -222,7 +241,12 @@ def main() -> int:
     runner.add_argument("--rounds", type=int, default=50)
     runner.add_argument("--requests", type=int, default=4000, help=f"of each of {WORKERS} clients in a round")
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    maps.add_option(runner)
     options = runner.parse()
-    plays = [Play(f"round {number} of seed {options.seed}", play_round, functools.partial(Scene, options.binary),
-                  [f"{options.seed}/{number}", options.requests]) for number in range(options.rounds)]
+    plays = []
+    for number in range(options.rounds):
+        has_maps = maps.are_in_turn(options, options.seed + number)
+        plays.append(Play(f"round {number} of seed {options.seed}{', with maps' * has_maps}", play_round,
+                          functools.partial(Scene, options.binary),
+                          [f"{options.seed}/{number}", options.requests, has_maps]))
     return runner.run(plays, stops_at_failure=True)
