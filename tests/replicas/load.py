@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client
+from tests.harness import Client, maps
 from tools.differ import generators
 
 from .peers import Peer
@@ -77,6 +77,7 @@ class Requests:
         self.changes = [words for words in rows(CHANGES) if words[0] in commands]
         self.waits = rows(WAITS)
         self.not_taken: set[bytes] = set()  # names of commands that a replica does not take as they are
+        self.renamed: dict[bytes, bytes] = {}  # keys that are in maps
 
     def filled(self, words: Words) -> Words:
         chance, types = self.chance, generators.TYPES
@@ -95,7 +96,10 @@ class Requests:
             own = self.chance.random() < 0.4
             words = self.filled(self.chance.choice(self.changes)) if own else self.generator.next()
             if type(words) is list and not self.left_out(words):
-                return words
+                return self.in_maps(words)
+
+    def in_maps(self, words: Words) -> Words:
+        return [self.renamed.get(word, word) for word in words]
 
     def left_out(self, words: Words) -> bool:
         name = words[0].upper()
@@ -127,12 +131,20 @@ class Requests:
         return [[b"SELECT", b"%d" % chance.choice(DATABASES)], *requests]
 
     def waiting(self) -> list[Words]:
-        return [[b"SELECT", b"%d" % self.chance.choice(DATABASES)], self.filled(self.chance.choice(self.waits))]
+        return [[b"SELECT", b"%d" % self.chance.choice(DATABASES)],
+                self.in_maps(self.filled(self.chance.choice(self.waits)))]
 
 
-ACCOUNTS = [b"account:%d" % i for i in range(5)]
-TRANSFER = b"redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1])"
-AUDIT = [[b"SELECT", b"5"], [b"MGET", *ACCOUNTS]]
+def fill(chance: random.Random) -> list[Words]:
+    """Keeps the maps with a limit full."""
+    return [[word.encode() for word in maps.fill(chance)] for _ in range(chance.choice([1, 10]))]
+
+
+ACCOUNTS = [f"{prefix}account:{i}".encode() for i, prefix in enumerate(["", "", maps.LEASE, maps.SESSION, maps.LAZY])]
+RECEIPTS = [b"receipt", maps.SCRATCH.encode() + b"receipt"]  # both have the last amount, but a restart loses the second
+TRANSFER = b"""redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('MSET', KEYS[3], ARGV[1], KEYS[4], ARGV[1])
+redis.call('INCRBY', KEYS[2], ARGV[1])"""
+AUDIT = [[b"SELECT", b"5"], [b"MGET", *ACCOUNTS], [b"MGET", *RECEIPTS]]
 
 
 def transfer(chance: random.Random) -> list[Words]:
@@ -140,8 +152,9 @@ def transfer(chance: random.Random) -> list[Words]:
     one, other = chance.choices(ACCOUNTS, k=2)
     amount = b"%d" % chance.randrange(1000)
     if chance.random() < 0.5:
-        return [[b"SELECT", b"5"], [b"EVAL", TRANSFER, b"2", one, other, amount]]
-    return [[b"SELECT", b"5"], [b"MULTI"], [b"DECRBY", one, amount], [b"INCRBY", other, amount], [b"EXEC"]]
+        return [[b"SELECT", b"5"], [b"EVAL", TRANSFER, b"4", one, other, *RECEIPTS, amount]]
+    return [[b"SELECT", b"5"], [b"MULTI"], [b"DECRBY", one, amount], *([b"SET", key, amount] for key in RECEIPTS),
+            [b"INCRBY", other, amount], [b"EXEC"]]
 
 
 class Sender(threading.Thread):
@@ -193,6 +206,8 @@ class Auditor(Sender):
     """Reads the accounts between which transfers() move amounts. Together they hold nothing, or one moment is torn."""
 
     def check(self, replies: list[object]) -> None:
-        amounts = replies[1]
+        amounts, receipts = replies[1:3]
         if isinstance(amounts, list) and sum(int(amount or 0) for amount in amounts) != 0:
             self.problem = f"half of a transaction: {amounts}"
+        if isinstance(receipts, list) and receipts[1] not in (None, receipts[0]):
+            self.problem = f"the receipts of one transaction differ: {receipts}"

@@ -5,13 +5,16 @@ links are cut and held up, and servers are killed, stopped and frozen; they save
 Then the load ends, and both must hold the same: every value, deadline and function. What the master has sent is kept,
 and the last commands about a key that differs are shown. The first round of each pair also changes keys at the replica
 on purpose, to see that this is found.
+
+In a round with maps, each Cobnut has them, and most keys of the load are in one. So the comparison also covers the
+deadlines that maps give, and their evictions.
 """
 import os
 import random
 import time
 from collections.abc import Callable
 
-from tests.harness import Scene, programs, resp, until
+from tests.harness import Scene, maps, programs, resp, until
 from tools.differ import generators
 
 from . import contents, load, stream
@@ -42,9 +45,10 @@ PROBES = [("SET @ value PXAT 33000000000000", "PEXPIREAT @ 33000000000001"), ("R
 class Round(Scene):
     """A master with a replica, which may have one of its own, and what happens to them."""
 
-    def __init__(self, pair: tuple[str, str], seed: str, folder: str) -> None:
+    def __init__(self, pair: tuple[str, str], seed: str, has_maps: bool, folder: str) -> None:
         super().__init__(pair[0], folder)
         self.pair = pair
+        self.has_maps = has_maps
         self.chance = random.Random(seed)
         self.peers: list[Peer] = []
 
@@ -57,7 +61,11 @@ class Round(Scene):
         flags = ["--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1",
                  "--proto-max-bulk-len", "1mb", "--save", chance.choice(["", "1 1"]),
                  "--appendonly", chance.choice(["yes", "no"]), "--repl-backlog-size", chance.choice(BACKLOGS)]
+        flags += maps.flags() if self.has_maps and maps.are_known_to(program) else []
         return flags + (["--threads", str(chance.randint(1, 3))] if programs.is_cobnut(program) else [])
+
+    def peers_with_maps(self) -> list[Peer]:
+        return [peer for peer in self.peers if "--map" in peer.flags]
 
     def start(self) -> None:
         self.master, self.replica = map(self.start_peer, self.pair)
@@ -79,6 +87,10 @@ class Round(Scene):
         if any(programs.version(peer.program).startswith("Redis 8") for peer in self.peers[1:]):
             for requests in self.requests:
                 requests.not_taken = {b"HPERSIST", b"HGETEX"}  # it drops a field whose deadline is taken back late
+        if self.has_maps:
+            renamed = maps.spread(self.requests[0].generator.arguments.all_keys, self.chance)
+            for requests in self.requests:
+                requests.renamed = renamed
 
     def play(self, seconds: float) -> None:
         """Load, and a random event from time to time."""
@@ -95,6 +107,8 @@ class Round(Scene):
         if not self.evicts:
             clients += [load.Sender(lead, lambda: load.transfer(self.chance)),
                         load.Auditor(follow, lambda: load.AUDIT)]
+        if self.has_maps:
+            clients.append(load.Sender(lead, lambda: load.fill(self.chance)))
         self.wait(0.3)
         self.replica.follow(self.master)
         if self.chance.random() < CHAINS:
@@ -102,7 +116,7 @@ class Round(Scene):
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.wait(0.4)
-            event = self.chance.choice(EVENTS)
+            event = self.chance.choice(EVENTS + [Round.operate_maps] * (3 if self.has_maps else 0))
             self.note(event.__name__)
             event(self)
         for client in clients:
@@ -161,6 +175,12 @@ class Round(Scene):
             return
         self.chance.choice(self.peers).ask("CONFIG", "SET", name, self.chance.choice(values))
 
+    def operate_maps(self) -> None:
+        peer, requests = self.chance.choice(self.peers_with_maps()), self.chance.choice(maps.OPERATIONS)
+        self.note(f"{peer.name}: {requests[-1]}")
+        with peer.connect() as client:
+            client.call_all(requests)
+
     def leave_and_return(self) -> None:
         """The replica gets a history of its own for a while."""
         self.replica.follow(None)
@@ -195,6 +215,9 @@ class Round(Scene):
             for name, value in (("maxmemory", "0"), ("repl-timeout", "60"), ("replica-serve-stale-data", "yes")):
                 peer.ask("CONFIG", "SET", name, value)
             peer.ask("CLIENT", "UNPAUSE")
+        if self.master in self.peers_with_maps():
+            self.master.order("MAP.SET", f"{maps.IDLE}*", "max-idle", "none")
+            maps.await_limits(self.master)
         end = time.monotonic() + SETTLE_SECONDS
         sizes: list[dict[str, str]] = []
         while time.monotonic() < end:
@@ -237,6 +260,8 @@ class Round(Scene):
                 text += [f"    {line}" for line in stream.about(self.folder, sent, database, key)]
             raise AssertionError("\n".join(text))
         assert not problem, problem
+        for peer in self.peers_with_maps() if self.master in self.peers_with_maps() else ():
+            maps.await_limits(peer)
 
     def compare_probes(self) -> None:
         """Changes keys at the replica, each a little, and checks that just these are found."""
@@ -245,6 +270,8 @@ class Round(Scene):
             reply = self.master.ask(*make.replace("@", f"probe:{at}").split())
             assert not isinstance(reply, resp.Error), f"{make}: {reply}"
         self.compare()
+        for prefix in maps.FIELDS if self.replica in self.peers_with_maps() else ():
+            self.replica.ask("MAP.DEL", f"{prefix}*")  # as a master it would evict
         self.replica.follow(None)
         for at, (_, change) in enumerate(probes):
             reply = self.replica.ask(*change.replace("@", f"probe:{at}").split())

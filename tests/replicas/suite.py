@@ -11,7 +11,7 @@ import functools
 import random
 from collections.abc import Iterator
 
-from tests.harness import Play, Runner, Scene, programs
+from tests.harness import Play, Runner, Scene, maps, programs
 from tests.harness.runner import named
 
 from .rounds import Round, rounds
@@ -32,8 +32,9 @@ def plays_of_rounds(options: argparse.Namespace) -> Iterator[Play]:
     pairs = pairs_of(options)
     for number in range(options.first, options.rounds):
         pair, seed = pairs[number % len(pairs)], f"{options.seed}/{number}"
-        yield Play(f"round {number} of seed {options.seed}, {' to '.join(map(programs.version, pair))}", rounds,
-                   functools.partial(Round, pair, seed),
+        has_maps = options.binary in pair and maps.are_in_turn(options, options.seed + number // len(pairs))
+        title = f"round {number} of seed {options.seed}, {' to '.join(map(programs.version, pair))}"
+        yield Play(title + ", with maps" * has_maps, rounds, functools.partial(Round, pair, seed, has_maps),
                    [options.seconds * random.Random(seed).random(), number < len(pairs)])
 
 
@@ -46,6 +47,7 @@ def main() -> int:
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     runner.add_argument("--first", type=int, default=0, help="the round to begin with")
     runner.add_argument("--sentinel", default="redis", metavar="PROGRAM", help="runs the Sentinels; default: redis")
+    maps.add_option(runner)
     options = runner.parse()
     plays = []
     if "sentinel" in runner.chosen():
