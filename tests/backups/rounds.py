@@ -13,12 +13,13 @@ import random
 import time
 from typing import NamedTuple
 
-from tests.harness import until
+from tests.harness import maps, until
 from tests.harness.cluster import Node
 
 from .faults import Faults
 from .grid import DISKS, Grid, Shape
 from .history import now
+from .map_writers import MapWriters
 from .operations import Join, Leave, Migrations
 from .resharding import finish_open_slots
 from .writers import Writers
@@ -41,6 +42,7 @@ class Plan(NamedTuple):
     backups: int | None  # in place of the shape's
     moves: bool  # MIGRATESLOTS in every round
     without: frozenset[str]  # of EVENTS
+    has_maps: bool
 
     @property
     def shape(self) -> Shape:
@@ -60,7 +62,7 @@ class Plan(NamedTuple):
         return events if self.shape.masters > 1 else events - {ATOMIC, KEY_BY_KEY}
 
     def __str__(self) -> str:
-        return f"seed {self.seed} ({self.shape}, disk {self.disk})"
+        return f"seed {self.seed} ({self.shape}, disk {self.disk}{', with maps' * self.has_maps})"
 
 
 class Round(NamedTuple):
@@ -82,12 +84,14 @@ class Rounds:
         self.counts: collections.Counter[str] = collections.Counter()
         self.faults = Faults(grid, self.chance, self.counts)
         grid.flags += ["--cluster-manual-failover-timeout", str(int(2000 * grid.timeout))]
+        grid.own_flags += maps.flags(maps.FIELDS_WITH_BACKUPS) if plan.has_maps else []
         self.least_nodes = len(grid.build(plan.shape, plan.disk))
         self.least_copies = len(grid.groups[0])
         # The first slot of a group migrates. The last one stays, so that the group keeps some load.
         ranges = [slots for slots, group in zip(plan.shape.ranges(), grid.groups) if len(group) > 1]
         self.migrations = Migrations(grid, [slots[0] for slots in ranges], self.chance)
-        self.writers = Writers(grid, [slot for slots in ranges for slot in (slots[0], slots[-1])])
+        writers = MapWriters if plan.has_maps else Writers
+        self.writers = writers(grid, [slot for slots in ranges for slot in (slots[0], slots[-1])])
 
     def play(self) -> collections.Counter[str]:
         grid = self.grid
@@ -101,6 +105,8 @@ class Rounds:
             grid.note("the faults are over")
             self.finish(chosen)
             self.writers.await_writes()
+            if chosen.migration == KEY_BY_KEY and isinstance(self.writers, MapWriters):
+                self.writers.forget_deadlines(self.migrations.slots)
             self.writers.check()
             grid.await_rest(allows_spares=True)  # a busy machine may have made a node look dead meanwhile
             self.counts["rounds"] += 1

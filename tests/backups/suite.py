@@ -4,7 +4,7 @@
 graceful restarts, an empty node at a dead one's address, SIGSTOP, cut links, partitions, CLUSTER FAILOVER. Meanwhile
 slots migrate, atomically or key by key, and nodes join and leave. No acknowledged write may be missing, and the
 histories of single keys must be linearizable. Each cluster has a seed of its own, which chooses its shape and its
-faults, but cannot repeat their timing. The other scenarios show one promise each.
+faults, but cannot repeat their timing. Clusters with an odd seed have maps. The other scenarios show one promise each.
 
     tests/run backups crash --rounds 500 --seed 7
     tests/run backups crash --backup-count 0 --expect-losses        # shows that the test can fail
@@ -17,7 +17,7 @@ import os
 import random
 from collections.abc import Callable
 
-from tests.harness import Play, Runner
+from tests.harness import Play, Runner, maps
 from tests.harness.runner import Scenario, named, positive
 
 from . import history, history_test, membership, restarts, scenarios, slot_migrations, upgrades
@@ -75,6 +75,7 @@ def parse(runner: Runner) -> argparse.Namespace:
     add("--expect-losses", action="store_true", help="passes only if acknowledged writes are lost")
     add("--moves", action="store_true", help="CLUSTER MIGRATESLOTS in every round; by default only crash runs")
     add("--without", action="append", default=[], choices=EVENTS, help="leaves this out of the rounds; may be repeated")
+    maps.add_option(runner)
     options = runner.parse()
     if options.moves and "migrateslots" in options.without:
         runner.error("--moves contradicts --without migrateslots")
@@ -94,7 +95,7 @@ def plays_of(name: str, scenario: Scenario, options: argparse.Namespace) -> list
     if scenario is not crash:
         return [Play(name, played, grid(BRISK_TIMEOUT_MS if scenario in BRISK else CALM_TIMEOUT_MS))]
     plans = [Plan(seed, min(ROUNDS_OF_CLUSTER, options.rounds - first), options.backup_count, options.moves,
-                  frozenset(options.without))
+                  frozenset(options.without), maps.are_in_turn(options, seed))
              for seed, first in enumerate(range(0, options.rounds, ROUNDS_OF_CLUSTER), options.seed)]
     return [Play(f"{name} with {plan}", played, grid(options.timeout), [plan]) for plan in plans]
 

@@ -44,6 +44,8 @@ class Caller(Router):
 class Writers:
     """Each slot has a ledger, and a register that each check replaces. The load runs until the grid ends."""
 
+    clients = CLIENTS
+
     def __init__(self, grid: Grid, slots: Sequence[int]) -> None:
         self.grid = grid
         self.slots = slots
@@ -55,7 +57,7 @@ class Writers:
         self.written = dict.fromkeys(slots, 0.0)  # when the newest acknowledged RPUSH was sent
         self.counts: collections.Counter[str] = collections.Counter()
         self.surprises: list[str] = []
-        self.threads = [threading.Thread(target=self.work, args=client, daemon=True) for client in CLIENTS]
+        self.threads = [threading.Thread(target=self.work, args=client, daemon=True) for client in self.clients]
         grid.endings.callback(self.stopped.set)
         for thread in self.threads:
             thread.start()
@@ -64,8 +66,13 @@ class Writers:
     def work(self, commands: Sequence[str], patience: float) -> None:
         with contextlib.closing(Caller(self.grid, patience)) as caller:
             while not self.stopped.wait(random.uniform(0, 2 * PAUSE_SECONDS)):
-                slot, command = random.choice(self.slots), random.choice(commands)
-                self.request(caller, slot, command, ledger(slot) if command == "RPUSH" else self.register(slot))
+                self.step(caller, random.choice(self.slots), random.choice(commands))
+
+    def step(self, caller: Caller, slot: int, command: str) -> None:
+        self.request(caller, slot, command, ledger(slot) if command == "RPUSH" else self.register(slot))
+
+    def send(self, caller: Caller, command: str, key: str, argument: int) -> object:
+        return caller.call_once(command, key, *([argument] if argument else []))
 
     def register(self, slot: int) -> str:
         with self.lock:
@@ -78,7 +85,7 @@ class Writers:
             argument = {"RPUSH": number, "SET": number * history.STRIDE}.get(command, 0)
             requests = self.histories[key]
             requests[number] = request = Request(command, argument, now(), node=caller.owner(slot).name)
-        reply = caller.call_once(command, key, *([argument] if argument else []))
+        reply = self.send(caller, command, key, argument)
         with self.lock:
             if not isinstance(reply, resp.Error):
                 result = int(reply) if isinstance(reply, (int, bytes)) and command != "SET" else 0
@@ -111,22 +118,25 @@ class Writers:
         with contextlib.closing(Caller(self.grid, WAIT_SECONDS)) as caller:
             caller.owners = {slot: self.grid.owner_of(slot) for slot in self.slots}
             for slot in self.slots:
-                self.check_ledger(caller, slot)
+                self.check_slot(caller, slot)
             for slot, key in registers.items():
                 until(f"{key} can be read", lambda: self.request(caller, slot, "GET", key))
                 history.check_register(key, self.history_of(key))
         assert not self.surprises, self.surprises[0]
         assert all(thread.is_alive() for thread in self.threads), "a client has ended"
 
-    def check_ledger(self, caller: Caller, slot: int) -> None:
+    def check_slot(self, caller: Caller, slot: int) -> None:
+        self.check_ledger(caller, ledger(slot))
+
+    def check_ledger(self, caller: Caller, key: str) -> None:
         def was_checked() -> bool:
             sent = now()
-            items = caller.call_once("LRANGE", ledger(slot), 0, -1)
+            items = caller.call_once("LRANGE", key, 0, -1)
             if isinstance(items, list):
-                history.check_ledger(ledger(slot), self.history_of(ledger(slot)), list(map(int, items)), sent)
+                history.check_ledger(key, self.history_of(key), list(map(int, items)), sent)
             return isinstance(items, list)
 
-        until(f"{ledger(slot)} can be read", was_checked)
+        until(f"{key} can be read", was_checked)
 
     def history_of(self, key: str) -> list[Request]:
         with self.lock:

@@ -47,8 +47,10 @@ class Router:
         return reply
 
     def call_once(self, command: str, key: str, *rest: object) -> Any:
-        """Asks the owner of the key's slot, and follows one ASK. A MOVED is noted for the next call, and returned."""
-        slot, words = slot_of(key), (command, key, *rest)
+        return self.call_at(slot_of(key), command, key, *rest)
+
+    def call_at(self, slot: int, *words: object) -> Any:
+        """Asks the owner of the slot, and follows one ASK. A MOVED is noted for the next call, and returned."""
         reply = self.exchange(self.owner(slot), [words])
         if resp.is_error(reply, "ASK"):
             reply = self.exchange(self.named_in(reply), [("ASKING",), words])
