@@ -14,6 +14,11 @@ add_test(NAME replicas COMMAND ${suite} replicas rounds --binary $<TARGET_FILE:c
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
+# A master with maps, first with Cobnut and then with redis-server as its replica.
+add_test(NAME replicas_with_maps COMMAND ${suite} replicas rounds --binary $<TARGET_FILE:cobnut> --replica cobnut redis
+         --maps all --rounds 2 --seconds 2 --seed 1)
+set_tests_properties(replicas_with_maps PROPERTIES TIMEOUT 600 LABELS integration)
+
 # What real servers send to a replica, and expect from a master; with newer ones: `make replicas`.
 add_test(NAME dialects COMMAND ${suite} dialects --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(dialects PROPERTIES TIMEOUT 300 LABELS integration)
@@ -44,6 +49,11 @@ add_test(NAME maps COMMAND ${suite} maps ttl_in_every_way refusal_in_every_way e
          exactly_once clear_promise client_leaves shop shop_without_maps
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults> --rounds 2)
 set_tests_properties(maps PROPERTIES TIMEOUT 600 LABELS integration)
+
+# The same rounds of faults in a cluster with maps.
+add_test(NAME backups_with_maps COMMAND ${suite} backups crash --binary $<TARGET_FILE:cobnut> --maps all
+         --rounds 2 --seed 0 --timeout 1000)
+set_tests_properties(backups_with_maps PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Users and their rights: in files, between servers, and taken away under load.
 add_test(NAME users COMMAND ${suite} users --binary $<TARGET_FILE:cobnut>)
