@@ -3,7 +3,8 @@
 The server runs under valgrind's callgrind once with N operations and once with 2N; the
 difference over N is what one operation costs, without start, load and end. Repeatable to about 2
 %, whatever else the machine does: use it to judge a change to the hot path. `--profile get`
-keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind.
+keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind. `--maps` puts the keys of
+the rows get and set into the 31 maps of the row maps_cpu.
 """
 import argparse
 import contextlib
@@ -16,7 +17,7 @@ from collections.abc import Iterator, Sequence
 
 from tests.harness import ROOT
 
-from . import cluster
+from . import cluster, maps
 from .exchanges import LIMITER
 from .kinds import Kind, Metered, cobnut
 
@@ -91,10 +92,13 @@ def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool) -> Iterator[Me
             yield server
 
 
-def instructions(kind: Kind, in_cluster: bool, row: str, operations: int, most: int, profile: str | None = None) -> int:
+def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: int, most: int,
+                 profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with started(kind, wrapper, in_cluster) as server:
+    with started(kind, wrapper, options.cluster) as server:
+        if options.maps and kind.is_cobnut:
+            maps.define_31(server, KEYS)
         if not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":
@@ -119,6 +123,7 @@ def main() -> int:
     parser.add_argument("--ours-only", action="store_true", help="leave the peer out")
     parser.add_argument("--peer", default="redis", help="the other server (default: Debian's redis-server)")
     parser.add_argument("--cluster", action="store_true", help="each server is a cluster of one node with all slots")
+    parser.add_argument("--maps", action="store_true", help="our server has 31 maps below their limits")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
@@ -130,8 +135,8 @@ def main() -> int:
         for kind in kinds:
             keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
             most = 2 * options.operations
-            once = instructions(kind, options.cluster, row, options.operations, most)
-            twice = instructions(kind, options.cluster, row, most, most, keep if kind is kinds[0] else None)
+            once = instructions(kind, options, row, options.operations, most)
+            twice = instructions(kind, options, row, most, most, keep if kind is kinds[0] else None)
             figures.append((twice - once) / options.operations)
         print(f"| {row} | {' | '.join(f'{figure:.0f}' for figure in figures)} |", flush=True)
     return 0

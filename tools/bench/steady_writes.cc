@@ -1,10 +1,11 @@
 // Writes at a steady rate, and how long the replies took.
 //
-//   steady_writes PORT WRITES_A_SECOND KEYS    to a server on 127.0.0.1
+//   steady_writes PORT WRITES_A_SECOND KEYS [get]    to a server on 127.0.0.1
 //
 // Sets random keys of KEYS until its standard input ends. Then it prints how many writes there
 // were, and the median, the 99.9th percentile and the longest time to a reply in µs. A time begins
 // when the write was due, so that a server that stands still pays for all that it keeps waiting.
+// With `get` it reads the keys instead. Each must have a value of 64 bytes then.
 #include <poll.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -23,7 +24,8 @@
 
 namespace {
 
-constexpr size_t kReplyBytes = sizeof("+OK\r\n") - 1;
+constexpr size_t kSetReplyBytes = sizeof("+OK\r\n") - 1;
+constexpr size_t kGetReplyBytes = sizeof("$64\r\n\r\n") - 1 + 64;
 
 [[noreturn]] void fail(const char* what) {
   fprintf(stderr, "steady_writes: %s\n", what);
@@ -38,15 +40,21 @@ int64_t now_ns() {
 
 class Writes {
  public:
-  Writes(int client, uint64_t rate, uint64_t keys)
-      : client_(client), every_ns_(1'000'000'000 / static_cast<int64_t>(rate)), keys_(keys) {}
+  Writes(int client, uint64_t rate, uint64_t keys, bool reads)
+      : client_(client),
+        every_ns_(1'000'000'000 / static_cast<int64_t>(rate)),
+        keys_(keys),
+        reads_(reads) {}
 
   void send_due() {
     for (const int64_t now = now_ns(); due_ns_ <= now; due_ns_ += every_ns_) {
       char request[160];
-      const int size = snprintf(request, sizeof request,
-                                "*3\r\n$3\r\nSET\r\n$16\r\nkey:%012llu\r\n$64\r\n%064d\r\n",
-                                static_cast<unsigned long long>(random_() % keys_), 7);
+      const unsigned long long key = random_() % keys_;
+      const int size =
+          reads_
+              ? snprintf(request, sizeof request, "*2\r\n$3\r\nGET\r\n$16\r\nkey:%012llu\r\n", key)
+              : snprintf(request, sizeof request,
+                         "*3\r\n$3\r\nSET\r\n$16\r\nkey:%012llu\r\n$64\r\n%064d\r\n", key, 7);
       unsent_.append(request, static_cast<size_t>(size));
       due_.push_back(due_ns_);
     }
@@ -60,10 +68,10 @@ class Writes {
     const ssize_t got = recv(client_, replies, sizeof replies, 0);
     if (got <= 0) fail("the server closed the connection");
     const std::string_view bytes(replies, static_cast<size_t>(got));
-    if (bytes.find('-') != std::string_view::npos) fail("the server replied an error");
+    if (bytes.find('-') != std::string_view::npos) fail("the server replied an error or nil");
     received_ += bytes.size();
     const int64_t now = now_ns();
-    while (took_ns_.size() < received_ / kReplyBytes)
+    while (took_ns_.size() < received_ / (reads_ ? kGetReplyBytes : kSetReplyBytes))
       took_ns_.push_back(now - due_[took_ns_.size()]);
   }
 
@@ -93,6 +101,7 @@ class Writes {
   const int client_;
   const int64_t every_ns_;
   const uint64_t keys_;
+  const bool reads_;
   std::mt19937_64 random_;
   int64_t due_ns_ = now_ns();
   std::string unsent_;
@@ -108,10 +117,11 @@ bool input_ended() {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 4) fail("usage: steady_writes PORT WRITES_A_SECOND KEYS");
+  const bool reads = argc == 5 && std::string_view(argv[4]) == "get";
+  if (argc != 4 && !reads) fail("usage: steady_writes PORT WRITES_A_SECOND KEYS [get]");
   const uint64_t rate = strtoull(argv[2], nullptr, 10), keys = strtoull(argv[3], nullptr, 10);
   if (rate == 0 || rate > 1'000'000 || keys == 0) fail("rate and keys are out of range");
-  Writes writes(connect_to(atoi(argv[1])), rate, keys);
+  Writes writes(connect_to(atoi(argv[1])), rate, keys, reads);
   while (!input_ended()) {
     writes.send_due();
     writes.wait_until_due();
