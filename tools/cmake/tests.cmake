@@ -3,8 +3,9 @@
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 find_library(LUA_CJSON liblua5.1-cjson.a REQUIRED)
 
-# Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas and backups.
-foreach(client read_through exchanges steady_writes replica_lag backed_writes)
+# Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas, backups
+# and maps.
+foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls)
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 
