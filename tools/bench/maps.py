@@ -92,16 +92,16 @@ def flooded(server: Metered) -> Iterator[None]:
             flood.kill()
 
 
-def hit_ratio(ours: Kind, client: str, has_flood: bool) -> float:
+def hit_ratio(ours: Kind, client: str, reads: int, has_flood: bool) -> float:
     with ours.server(core=load.SERVER_CORE, options=["--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru",
                                                      "--map", "key:* max-size 20mb eviction lfu",
                                                      "--map", "flood:* eviction lru"]) as server:
         with flooded(server) if has_flood else contextlib.nullcontext():
-            return float(load.run(server, [client, str(server.port), "zipf"]))
+            return float(load.run(server, [client, str(server.port), "zipf", "1", str(reads)]))
 
 
-def hits_row(ours: Kind, client: str) -> None:
-    beside, alone = hit_ratio(ours, client, True), hit_ratio(ours, client, False)
+def hits_row(ours: Kind, client: str, reads: int) -> None:
+    beside, alone = hit_ratio(ours, client, reads, True), hit_ratio(ours, client, reads, False)
     report.row(f"{HITS}, beside a flood; alone: hits of all reads", f"{beside:.3f}", f"{alone:.3f}",
                f"alone - {HITS_MUST}", "", report.verdict(alone - beside, HITS_MUST, None))
 
@@ -166,7 +166,7 @@ def run(wanted: Callable[[str], bool], read_through: str, steady_writes: str, ou
     if wanted(EVICT):
         evict_row(ours, turns, keys, operations)
     if wanted(HITS):
-        hits_row(ours, read_through)
+        hits_row(ours, read_through, amount(6_000_000))
     if wanted(LATENCY):
         latency_rows(ours, steady_writes, rounds, keys)
     if wanted(FCALL):

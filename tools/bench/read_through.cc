@@ -4,7 +4,8 @@
 //   read_through lru:KEYS LOAD [SEED] with an exact LRU list of so many keys, to compare
 //
 // 1M keys of 16 bytes with values of 100, in batches of 32 GETs. The hit ratio is that of the last
-// half of the requests. The loads:
+// half of the requests. A number after SEED replaces the 6M requests of all loads except `once`.
+// The loads:
 //
 //   zipf    popularity by Zipf's law, exponent 0.99
 //   scan    the same, and after each 200,000 requests 50,000 keys that were never seen and never
@@ -156,12 +157,12 @@ class Client {
  public:
   Client(Cache& cache, uint64_t seed) : cache_(cache), random_(seed) {}
 
-  double run_zipf(bool scans, bool drifts) {
-    constexpr uint32_t kRequests = 6'000'000, kPerScan = 200'000, kScan = 50'000;
+  double run_zipf(bool scans, bool drifts, uint64_t requests) {
+    constexpr uint32_t kPerScan = 200'000, kScan = 50'000;
     make_popularity();
     uint64_t unseen = kKeys;
-    for (uint32_t i = 0; i < kRequests; i += kBatch) {
-      counts_ = i >= kRequests / 2;
+    for (uint64_t i = 0; i < requests; i += kBatch) {
+      counts_ = i >= requests / 2;
       for (uint32_t k = 0; k < kBatch; k++) {
         keys_.push_back(popular());
         if (drifts && (i + k) % 10 == 0)
@@ -236,7 +237,9 @@ class Client {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc < 3) fail("usage: read_through PORT|lru:KEYS zipf|scan|drift|once [SEED]");
+  if (argc < 3) fail("usage: read_through PORT|lru:KEYS zipf|scan|drift|once [SEED [REQUESTS]]");
+  const uint64_t requests = argc > 4 ? strtoull(argv[4], nullptr, 10) : 6'000'000;
+  if (requests < 2 * uint64_t{kBatch}) fail("there must be requests for two batches at least");
   const std::string_view where = argv[1], load = argv[2];
   std::unique_ptr<Cache> cache;
   if (where.starts_with("lru:"))
@@ -248,7 +251,7 @@ int main(int argc, char** argv) {
   if (load == "once")
     ratio = client.run_once();
   else if (load == "zipf" || load == "scan" || load == "drift")
-    ratio = client.run_zipf(load == "scan", load == "drift");
+    ratio = client.run_zipf(load == "scan", load == "drift", requests);
   else
     fail("the loads are zipf, scan, drift and once");
   printf("%.4f\n", ratio);
