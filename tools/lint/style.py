@@ -21,8 +21,8 @@ BANNED_CODE = [
     (r"src/.*", r"\busing\s+namespace\s+std\s*;", "no `using namespace std`"),
     (r"src/.*", r"\b(strcpy|strcat|sprintf|gets|strtok|alloca)\s*\(", "unbounded or stateful C function"),
     (r"src/(?!base/).*", r"\brand\s*\(|\bsrand\s*\(|std::random_device", "randomness comes from base/"),
-    (r"src/(?!base/).*(?<!_test\.cc)(?<!_fuzz\.cc)", r"\b(system_clock|steady_clock|clock_gettime|gettimeofday)\b",
-     "time comes from base/clock.h"),
+    (r"src/(?!base/|store_program/store\.h).*(?<!_test\.cc)(?<!_fuzz\.cc)",  # users compile store.h without base/
+     r"\b(system_clock|steady_clock|clock_gettime|gettimeofday)\b", "time comes from base/clock.h"),
     (r"src/.*", r"std::source_location|std::views::|std::format\b", "clang 14 (make fuzz) or g++ 12 cannot do it"),
     (r".*(?<!bench)_test\.cc", r"\b(sleep_for|sleep_until|usleep|nanosleep)\s*\(|\bsleep\s*\(\d",
      "tests do not sleep: poll with a deadline or advance the fake clock"),
