@@ -1,4 +1,4 @@
-# Cobnut: one static library per folder of src/, in the order of the layers (src/LAYERS.md), and the program.
+# Cobnut: one static library per folder of src/, in the order of the layers (src/LAYERS.md), and the programs.
 # A folder is compiled from whatever .cc files it holds: X_test.cc goes to the folder's test program,
 # X_fuzz.cc is a fuzz target of its own, all else to the library. tools/README.md describes the builds.
 cmake_minimum_required(VERSION 3.25)
@@ -21,6 +21,7 @@ pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+pkg_check_modules(STORE_DRIVERS REQUIRED IMPORTED_TARGET libpq>=14 sqlite3 libcurl>=7.84)
 find_library(BOOST_CONTEXT libboost_context.a REQUIRED)
 find_library(LUA liblua5.1.a REQUIRED)
 find_library(LZF lzf REQUIRED)
@@ -59,6 +60,7 @@ cobnut_folder(commands HEADERS server DEPS cluster script types_bitmap types_geo
 cobnut_folder(net HEADERS server DEPS loop cluster)
 cobnut_folder(http HEADERS server DEPS commands PkgConfig::MICROHTTPD)
 cobnut_folder(server HEADERS server DEPS net http commands persist replication)
+cobnut_folder(store_program DEPS resp PkgConfig::STORE_DRIVERS)
 cobnut_unity(36 ${FOLDERS})
 
 if(SANITIZE)  # a sanitizer brings its own malloc: jemalloc's calls fall back to it (memory/large.cc)
@@ -82,6 +84,12 @@ add_executable(cobnut src/server/main.cc)
 target_link_libraries(cobnut PRIVATE server)
 target_precompile_headers(cobnut REUSE_FROM _server_headers)
 cobnut_link_with_lto(cobnut)
+
+add_executable(cobnut-store src/store_program/main.cc)
+target_link_libraries(cobnut-store PRIVATE store_program)
+target_precompile_headers(cobnut-store REUSE_FROM _standard_headers)
+cobnut_link_with_lto(cobnut-store)
+add_dependencies(cobnut cobnut-store)  # the server starts the one in its own directory
 
 if(BUILD_TESTING)
   enable_testing()

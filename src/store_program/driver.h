@@ -1,0 +1,86 @@
+// What a session needs from a database or a service. Each client has a driver of its own, which
+// only that client's thread uses. A driver connects when it is needed, and again after a failure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/text.h"
+#include "store_program/settings.h"
+
+namespace cobnut::store_program {
+
+constexpr size_t kValueBytesMax = 512 << 20;  // as the server's proto-max-bulk-len
+
+struct Failure {
+  enum Cause : uint8_t {
+    kAway,           // may pass by itself
+    kMisconfigured,  // needs the operator; only --check tells it from kAway
+    kRefused,        // lies in a key or a value
+    kFenced,
+  };
+  Cause cause;
+  std::string text;
+};
+using MaybeFailure = std::optional<Failure>;
+
+inline Failure away(std::string text) { return {Failure::kAway, std::move(text)}; }
+inline Failure misconfigured(std::string text) {
+  return {Failure::kMisconfigured, std::move(text)};
+}
+inline Failure refused(std::string text) { return {Failure::kRefused, std::move(text)}; }
+inline std::string in_quotes(Bytes name) { return "'" + printable(name, 100) + "'"; }
+inline Failure unknown_command(Bytes name) { return refused("unknown command " + in_quotes(name)); }
+
+struct Row {
+  std::string value;                          // of a string
+  std::map<std::string, std::string> fields;  // of a hash
+  std::optional<int64_t> expires_ms;          // Unix time
+};
+
+using Rows = std::map<std::string, std::optional<Row>>;  // by key
+
+struct Write {
+  enum Action : uint8_t { kSave, kDelete, kExpire };
+  Action action;
+  std::string key;
+  Row row;
+  bool found = false;  // the driver sets it if the write has changed a row
+};
+
+struct Page {
+  std::vector<std::string> keys;
+  std::optional<std::string> last;  // the next page begins after this key; nullopt: there is none
+};
+
+class Driver {
+ public:
+  virtual ~Driver() = default;
+
+  virtual MaybeFailure ping() = 0;
+  // Fills in the rows that exist and have not expired.
+  virtual MaybeFailure load(Rows& rows) = 0;
+  virtual MaybeFailure write(std::span<Write> writes) = 0;
+
+  // REQUIRES: rows are hashes.
+  virtual MaybeFailure fields(std::vector<std::string>& /*names*/) {
+    return unknown_command("COLUMNS");
+  }
+  virtual MaybeFailure fence(Bytes /*name*/) { return unknown_command("FENCE"); }
+  virtual MaybeFailure scan(const std::optional<std::string>& /*after*/, size_t /*count*/, Page&) {
+    return unknown_command("SCAN");
+  }
+};
+
+// The settings outlive the driver.
+std::unique_ptr<Driver> make_postgres_driver(const Settings& settings);
+std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings);
+std::unique_ptr<Driver> make_http_driver(const Settings& settings);
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,133 @@
+#include "store_program/serving.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "base/numbers.h"
+#include "base/thread.h"
+#include "store_program/session.h"
+
+namespace cobnut::store_program {
+namespace {
+
+constexpr int kClientsMax = 64;
+constexpr size_t kReceiveBytes = 64 * 1024;
+constexpr int kAcceptPauseMs = 100;  // while there are no descriptors
+
+void send_all(int socket, Bytes bytes) {
+  while (!bytes.empty()) {
+    const ssize_t sent = send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno != EINTR) return;  // the next recv() ends the conversation
+    if (sent > 0) bytes.remove_prefix(sent);
+  }
+}
+
+bool has_input(int socket) {
+  pollfd watched{socket, POLLIN, 0};
+  return poll(&watched, 1, 0) > 0;
+}
+
+void converse(const Settings& settings, int socket) {
+  const std::unique_ptr<Driver> driver = make_driver(settings);
+  Session session(
+      settings, *driver, [socket](Bytes bytes) { send_all(socket, bytes); }, tell_operator);
+  std::string buffer(kReceiveBytes, '\0');
+  for (bool goes_on = true; goes_on;) {
+    const ssize_t size = recv(socket, buffer.data(), buffer.size(), 0);
+    goes_on = size > 0 ? session.receive(Bytes(buffer.data(), size)) : size < 0 && errno == EINTR;
+    if (!goes_on || !has_input(socket)) {
+      session.load();
+      if (!has_input(socket)) session.end_question();
+    }
+    session.flush();
+  }
+}
+
+void admit(const Settings& settings, int socket) {
+  static std::atomic<int> clients = 0;
+  const auto leave = [socket] {
+    clients--;
+    close(socket);
+  };
+  if (++clients <= kClientsMax) {
+    Result<Thread> thread = start_thread("client", [&settings, socket, leave] {
+      converse(settings, socket);
+      leave();
+    });
+    if (thread) return thread->detach();
+  }
+  send_all(socket, "-TRYAGAIN the store has too many clients\r\n");
+  leave();
+}
+
+bool is_abandoned(const sockaddr_un& address) {
+  struct stat status {};
+  if (lstat(address.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) return false;
+  const int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+  const bool is_refused =
+      connect(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 &&
+      errno == ECONNREFUSED;
+  close(probe);
+  return is_refused;
+}
+
+}  // namespace
+
+Result<int> listen_at(const std::string& path) {
+  sockaddr_un address{.sun_family = AF_UNIX};
+  if (path.size() >= sizeof(address.sun_path)) return Error{"the socket's path exceeds 107 bytes"};
+  path.copy(address.sun_path, path.size());
+  if (is_abandoned(address)) unlink(address.sun_path);
+  const int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const mode_t mask = umask(0177);
+  const int bound = bind(listener, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
+  umask(mask);
+  if (bound != 0 || listen(listener, SOMAXCONN) != 0) {
+    return Error{"cannot listen on " + path + ": " + strerror(errno)};
+  }
+  return listener;
+}
+
+Result<int> inherited_listener(Bytes number) {
+  const int64_t listener = parse_int(number).value_or(-1);
+  int listens = 0;
+  socklen_t size = sizeof(listens);
+  if (listener < 0 || listener > INT32_MAX ||
+      getsockopt(listener, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) != 0 || listens == 0) {
+    return Error{"--listen-fd must be the descriptor of a listening socket"};
+  }
+  return static_cast<int>(listener);
+}
+
+void serve(const Settings& settings, int listener, bool ends_with_stdin) {
+  for (;;) {
+    pollfd watched[] = {{listener, POLLIN, 0}, {ends_with_stdin ? STDIN_FILENO : -1, POLLIN, 0}};
+    if (poll(watched, 2, -1) < 0) continue;
+    char unused[256];
+    if (watched[1].revents != 0 && read(STDIN_FILENO, unused, sizeof(unused)) <= 0) return;
+    if (watched[0].revents == 0) continue;
+    if (const int client = accept4(listener, nullptr, nullptr, SOCK_CLOEXEC); client >= 0) {
+      admit(settings, client);
+    } else {
+      poll(nullptr, 0, kAcceptPauseMs);
+    }
+  }
+}
+
+std::unique_ptr<Driver> make_driver(const Settings& settings) {
+  if (settings.kind == Kind::kPostgres) return make_postgres_driver(settings);
+  if (settings.kind == Kind::kSqlite) return make_sqlite_driver(settings);
+  return make_http_driver(settings);
+}
+
+void tell_operator(Bytes text) { fputs((one_line(text) + "\n").c_str(), stderr); }
+
+}  // namespace cobnut::store_program

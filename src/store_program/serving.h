@@ -1,0 +1,24 @@
+// The socket of cobnut-store, and a thread for each of its clients.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "store_program/driver.h"
+
+namespace cobnut::store_program {
+
+// A unix socket that only this user may use. It replaces one on which nobody listens.
+Result<int> listen_at(const std::string& path);
+// The number of a listening socket that the parent has passed on.
+Result<int> inherited_listener(Bytes number);
+
+// Returns only if `ends_with_stdin`, when stdin has ended. Clients may still be served then.
+void serve(const Settings& settings, int listener, bool ends_with_stdin);
+
+std::unique_ptr<Driver> make_driver(const Settings& settings);
+void tell_operator(Bytes text);  // as one line on stderr; any thread
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,327 @@
+#include "store_program/session.h"
+
+#include <algorithm>
+
+#include "base/numbers.h"
+#include "base/quoting.h"
+#include "base/text.h"
+#include "store_program/hex.h"
+
+namespace cobnut::store_program {
+namespace {
+
+constexpr size_t kQueryKeysMax = 1'000;  // also of a page of SCAN
+constexpr size_t kGatheredBytesMax = 16 << 20;
+constexpr size_t kTransactionCommandsMax = 30'000;  // 10,000 hashes with their expiries
+constexpr size_t kRequestBytesMax = 1 << 30;        // also of a transaction
+constexpr size_t kWordOverheadBytes = 64;           // counts against these limits
+constexpr size_t kOutputBytesMax = 64 * 1024;
+constexpr size_t kErrorBytesMax = 1'000;
+constexpr int64_t kScanCountDefault = 100;
+constexpr ParserLimits kRequestLimits{.bulk_bytes_max = kValueBytesMax, .args_max = 10'000};
+
+std::string numbered(char type, int64_t number) { return type + to_text(number) + "\r\n"; }
+
+std::string error_reply(const Failure& failure) {
+  const char* code = failure.cause == Failure::kRefused  ? "-ERR "
+                     : failure.cause == Failure::kFenced ? "-FENCED "
+                                                         : "-TRYAGAIN ";
+  return code + one_line(failure.text) + "\r\n";
+}
+
+std::string expiry_reply(const std::optional<Row>& row) {
+  return numbered(':', row ? row->expires_ms.value_or(-1) : -2);
+}
+
+size_t bytes_of(std::span<const Bytes> words) {
+  size_t bytes = 0;
+  for (const Bytes word : words) bytes += word.size() + kWordOverheadBytes;
+  return bytes;
+}
+
+Failure wrong_arguments(Bytes name) { return refused("wrong arguments for " + in_quotes(name)); }
+
+Failure wrong_type(const Settings& settings) {
+  return refused(settings.has_hashes() ? "this store holds hashes" : "this store holds strings");
+}
+
+}  // namespace
+
+std::string one_line(Bytes text) {
+  std::string line;
+  for (const char c : text) {
+    if (!is_space(c)) {
+      line += c;
+    } else if (!line.empty() && line.back() != ' ') {
+      line += ' ';
+    }
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return printable(line, kErrorBytesMax);
+}
+
+bool Session::receive(Bytes bytes) {
+  input_ += bytes;
+  for (Bytes rest = input_;; rest.remove_prefix(parser_.consumed())) {
+    arena_.reset();
+    const auto outcome = parser_.next(rest, kRequestLimits, arena_);
+    if (outcome == RequestParser::Outcome::kRequest) {
+      if (!parser_.words().empty()) run(parser_.words());
+      continue;
+    }
+    const bool is_error = outcome == RequestParser::Outcome::kError;
+    if (is_error || rest.size() > kRequestBytesMax) {
+      load();
+      reply("-" + one_line(is_error ? parser_.error() : "ERR the request exceeds 1 GiB") + "\r\n");
+      return false;
+    }
+    input_.erase(0, input_.size() - rest.size());
+    if (input_.empty()) input_.shrink_to_fit();
+    return true;
+  }
+}
+
+void Session::run(Words words) {
+  static const std::map<Bytes, Read::Command> reads = {{"GET", Read::kGet},
+                                                       {"MGET", Read::kMget},
+                                                       {"HGETALL", Read::kHgetall},
+                                                       {"PEXPIRETIME", Read::kPexpiretime}};
+  const std::string name = to_upper(words[0]);
+  const Words arguments = words.subspan(1);
+  if (transaction_ && name != "EXEC" && name != "DISCARD") {
+    if (!transaction_->failure) transaction_->failure = add_write(*transaction_, name, arguments);
+    return reply("+QUEUED\r\n");
+  }
+  MaybeFailure failure;
+  if (const auto read = reads.find(name); read == reads.end()) {
+    load();
+    owed_expiries_.clear();
+    failure = run_other(name, arguments);
+  } else if (arguments.empty() || (arguments.size() > 1 && read->second != Read::kMget)) {
+    failure = wrong_arguments(name);
+  } else {
+    failure = gather(read->second, arguments);
+  }
+  if (!failure) return;
+  load();  // keeps the replies in order
+  reply(error_reply(*failure));
+}
+
+// ---- Reads
+
+MaybeFailure Session::gather(Read::Command command, Words keys) {
+  const bool is_expiry = command == Read::kPexpiretime;
+  if (!is_expiry && (command == Read::kHgetall) != settings_.has_hashes()) {
+    return wrong_type(settings_);
+  }
+  if (keys.size() > kQueryKeysMax) return refused("MGET takes at most 1000 keys");
+  const auto is_new = [&](Bytes key) { return !rows_.contains(std::string(key)); };
+  if (rows_.size() + std::ranges::count_if(keys, is_new) > kQueryKeysMax ||
+      read_bytes_ > kGatheredBytesMax) {
+    load();
+  }
+  if (is_expiry && reads_.empty()) {
+    if (const auto owed = owed_expiries_.extract(std::string(keys[0]))) {
+      reply(owed.mapped());
+      return {};
+    }
+  }
+  reads_.push_back({command, {}});
+  for (const Bytes key : keys)
+    reads_.back().rows.emplace_back(rows_.emplace(key, std::nullopt).first);
+  read_bytes_ += bytes_of(keys);
+  return {};
+}
+
+void Session::load() {
+  if (reads_.empty()) return;
+  owed_expiries_.clear();
+  const MaybeFailure failure = noted(driver_.load(rows_));
+  const std::string error = failure ? error_reply(*failure) : "";
+  for (const Read& read : reads_) {
+    failure ? reply(error) : answer(read);
+    for (const auto& row : read.rows) {
+      if (read.command == Read::kPexpiretime) {
+        owed_expiries_.erase(row->first);
+      } else {
+        owed_expiries_[row->first] = failure ? error : expiry_reply(row->second);
+      }
+    }
+  }
+  reads_.clear();
+  rows_.clear();
+  read_bytes_ = 0;
+}
+
+void Session::answer(const Read& read) {
+  if (read.command == Read::kMget) reply(numbered('*', read.rows.size()));
+  for (const auto& entry : read.rows) {
+    const std::optional<Row>& row = entry->second;
+    if (read.command == Read::kPexpiretime) {
+      reply(expiry_reply(row));
+    } else if (!row) {
+      reply(read.command == Read::kHgetall ? "*0\r\n" : "$-1\r\n");
+    } else if (read.command != Read::kHgetall) {
+      reply_bulk(row->value);
+    } else {
+      reply(numbered('*', 2 * row->fields.size()));
+      for (const auto& [field, value] : row->fields) {
+        reply_bulk(field);
+        reply_bulk(value);
+      }
+    }
+  }
+}
+
+void Session::end_question() {
+  if (input_.empty()) owed_expiries_.clear();
+}
+
+// ---- Writes
+
+MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words arguments) const {
+  if (name != "SET" && name != "DEL" && name != "HSET" && name != "PEXPIREAT") {
+    return transaction_ ? refused(in_quotes(name) + " cannot be part of a transaction")
+                        : unknown_command(name);
+  }
+  if (settings_.is_read_only) return refused("this store is read-only");
+  if (name == (settings_.has_hashes() ? "SET" : "HSET")) return wrong_type(settings_);
+  transaction.bytes += bytes_of(arguments);
+  if (transaction.bytes > kRequestBytesMax ||
+      transaction.replies.size() == kTransactionCommandsMax) {
+    return refused("a transaction has at most 30000 commands and 1 GiB");
+  }
+  const size_t count = arguments.size();
+  if (count == 0) return wrong_arguments(name);
+  std::vector<Write>& writes = transaction.writes;
+  const std::string key(arguments[0]);
+  const auto follows = [&](Write::Action action) {
+    return !writes.empty() && writes.back().action == action && writes.back().key == key;
+  };
+  const std::optional<int64_t> time = count > 1 ? parse_int(arguments.back()) : std::nullopt;
+  std::string fixed_reply;
+  if (name == "DEL" && count == 1) {
+    writes.push_back({Write::kDelete, key});
+  } else if (name == "SET" &&
+             (count == 2 || (count == 4 && equal_ignore_case(arguments[2], "PXAT") && time))) {
+    writes.push_back({Write::kSave, key, {.value = std::string(arguments[1])}});
+    if (count == 4) writes.back().row.expires_ms = time;
+    fixed_reply = "+OK\r\n";
+  } else if (name == "HSET" && count % 2 == 1) {
+    if (!follows(Write::kDelete)) return refused("HSET must follow DEL of its key, inside MULTI");
+    writes.back().action = Write::kSave;
+    auto& fields = writes.back().row.fields;
+    for (size_t i = 1; i < count; i += 2) fields[std::string(arguments[i])] = arguments[i + 1];
+    fixed_reply = numbered(':', fields.size());
+  } else if (name == "PEXPIREAT" && count == 2 && time) {
+    if (follows(Write::kSave)) {
+      fixed_reply = numbered(':', 1);
+    } else {
+      writes.push_back({Write::kExpire, key});
+    }
+    writes.back().row.expires_ms = time;
+  } else {
+    return wrong_arguments(name);
+  }
+  transaction.replies.emplace_back(fixed_reply, writes.size() - 1);
+  return {};
+}
+
+MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
+  if (transaction.failure) return transaction.failure;
+  if (auto failure = noted(driver_.write(transaction.writes))) return failure;
+  if (as_array) reply(numbered('*', transaction.replies.size()));
+  for (const auto& [fixed_reply, write] : transaction.replies) {
+    reply(fixed_reply.empty() ? numbered(':', transaction.writes[write].found) : fixed_reply);
+  }
+  return {};
+}
+
+// ---- The other commands
+
+MaybeFailure Session::run_other(Bytes name, Words arguments) {
+  if (name == "SCAN") return scan(arguments);
+  if (name == "EXEC" || name == "DISCARD") {
+    std::optional<Transaction> ended = std::exchange(transaction_, std::nullopt);
+    if (!ended) return refused(std::string(name) + " without MULTI");
+    if (!arguments.empty()) return wrong_arguments(name);
+    if (name == "EXEC") return commit(*ended, true);
+    reply("+OK\r\n");
+    return {};
+  }
+  if (name != "MULTI" && name != "PING" && name != "FENCE" && name != "COLUMNS") {
+    Transaction alone;
+    alone.failure = add_write(alone, name, arguments);
+    return commit(alone, false);
+  }
+  if (arguments.size() != (name == "FENCE" ? 1 : 0)) return wrong_arguments(name);
+  if (name == "MULTI") {
+    transaction_ = Transaction{};
+    reply("+OK\r\n");
+  } else if (name == "PING") {
+    if (auto failure = noted(driver_.ping())) return failure;
+    reply("+PONG\r\n");
+  } else if (name == "FENCE") {
+    if (auto failure = noted(driver_.fence(arguments[0]))) return failure;
+    reply("+OK\r\n");
+  } else {
+    if (!settings_.has_hashes()) return wrong_type(settings_);
+    std::vector<std::string> names;
+    if (auto failure = noted(driver_.fields(names))) return failure;
+    reply_array(names);
+  }
+  return {};
+}
+
+// A cursor is "k" and the last key of the previous page, in hex.
+MaybeFailure Session::scan(Words arguments) {
+  const bool has_count = arguments.size() == 3 && equal_ignore_case(arguments[1], "COUNT");
+  const int64_t count = has_count ? parse_int(arguments[2]).value_or(0) : kScanCountDefault;
+  if ((arguments.size() != 1 && !has_count) || count < 1) return wrong_arguments("SCAN");
+  const Bytes cursor = arguments[0];
+  const auto after = cursor.starts_with('k') ? from_hex(cursor.substr(1)) : std::nullopt;
+  if (!after && cursor != "0") return refused("invalid cursor");
+  Page page;
+  if (auto failure = noted(driver_.scan(after, std::min<size_t>(count, kQueryKeysMax), page))) {
+    return failure;
+  }
+  reply("*2\r\n");
+  reply_bulk(page.last ? "k" + to_hex(*page.last) : "0");
+  reply_array(page.keys);
+  return {};
+}
+
+// Tells the operator when the store fails in a new way, and when it works again.
+MaybeFailure Session::noted(MaybeFailure failure) {
+  if (failure && failure->cause == Failure::kRefused) return failure;
+  const std::string text = failure ? one_line(failure->text) : "";
+  if (text != told_failure_) tell_(failure ? text : "the store works again");
+  told_failure_ = text;
+  return failure;
+}
+
+// ---- Replies
+
+void Session::reply(Bytes bytes) {
+  if (output_.size() + bytes.size() > kOutputBytesMax) flush();
+  if (bytes.size() > kOutputBytesMax) return send_(bytes);
+  output_ += bytes;
+}
+
+void Session::reply_bulk(Bytes bytes) {
+  reply(numbered('$', bytes.size()));
+  reply(bytes);
+  reply("\r\n");
+}
+
+void Session::reply_array(std::span<const std::string> elements) {
+  reply(numbered('*', elements.size()));
+  for (const std::string& element : elements) reply_bulk(element);
+}
+
+void Session::flush() {
+  if (!output_.empty()) send_(output_);
+  output_.clear();
+}
+
+}  // namespace cobnut::store_program

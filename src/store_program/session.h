@@ -1,0 +1,86 @@
+// One client's conversation: it turns requests into calls of a driver, and their results into
+// replies. README.md describes the protocol. A session knows no socket, and belongs to one thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+#include "resp/parser.h"
+#include "store_program/driver.h"
+
+namespace cobnut::store_program {
+
+class Session {
+ public:
+  using Sink = std::function<void(Bytes)>;
+
+  // `send` gets the replies, and `tell` single lines for the operator.
+  Session(const Settings& settings, Driver& driver, Sink send, Sink tell)
+      : settings_(settings), driver_(driver), send_(std::move(send)), tell_(std::move(tell)) {}
+
+  // Runs the requests that these bytes complete, except that reads are only gathered.
+  // Returns false after a protocol error, which ends the conversation.
+  bool receive(Bytes bytes);
+  // Answers the gathered reads from one query.
+  void load();
+  // The client has sent nothing more so far, so its next PEXPIRETIME is a new question.
+  void end_question();
+  void flush();
+
+ private:
+  using Words = std::span<const Bytes>;
+  struct Read {
+    enum Command : uint8_t { kGet, kMget, kHgetall, kPexpiretime };
+    Command command;
+    std::vector<Rows::const_iterator> rows;
+  };
+  struct Transaction {
+    std::vector<Write> writes;
+    // One for each command: its reply, or else the write whose `found` is the reply.
+    std::vector<std::pair<std::string, size_t>> replies;
+    size_t bytes = 0;
+    MaybeFailure failure;
+  };
+
+  void run(Words words);
+  MaybeFailure gather(Read::Command command, Words keys);
+  void answer(const Read& read);
+  MaybeFailure run_other(Bytes name, Words arguments);
+  MaybeFailure scan(Words arguments);
+  MaybeFailure add_write(Transaction& transaction, Bytes name, Words arguments) const;
+  MaybeFailure commit(Transaction& transaction, bool as_array);
+  MaybeFailure noted(MaybeFailure failure);
+  void reply(Bytes bytes);
+  void reply_bulk(Bytes bytes);
+  void reply_array(std::span<const std::string> elements);
+
+  const Settings& settings_;
+  Driver& driver_;
+  Sink send_;
+  Sink tell_;
+
+  RequestParser parser_;
+  Arena arena_;
+  std::string input_;  // an incomplete request
+  std::string output_;
+
+  std::vector<Read> reads_;
+  Rows rows_;  // has the keys of `reads_`
+  size_t read_bytes_ = 0;
+  // The replies to those PEXPIRETIME of the last question that have not arrived yet, by key.
+  std::map<std::string, std::string> owed_expiries_;
+
+  std::optional<Transaction> transaction_;  // between MULTI and EXEC
+  std::string told_failure_;                // empty while the store works
+};
+
+// The text with single spaces in place of line ends and tabs, and without control characters.
+std::string one_line(Bytes text);
+
+}  // namespace cobnut::store_program

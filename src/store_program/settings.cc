@@ -1,0 +1,166 @@
+#include "store_program/settings.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "base/numbers.h"
+#include "base/quoting.h"
+#include "base/text.h"
+
+namespace cobnut::store_program {
+namespace {
+
+constexpr size_t kPasswordBytesMax = 16 * 1024;  // leaves room for a long token
+constexpr int kTimeoutMsMax = 3'600'000;
+
+// Splits `a, "b,c"` into its names. In double quotes, two of them stand for one. A star without
+// quotes becomes an empty name. nullopt: the text is malformed.
+std::optional<std::vector<std::string>> split_names(Bytes text, char separator) {
+  std::vector<std::string> names;
+  for (size_t at = 0; at <= text.size(); at++) {
+    std::string name;
+    while (at < text.size() && is_space(text[at])) at++;
+    const bool is_quoted = text.substr(at).starts_with('"');
+    while (text.substr(at).starts_with('"')) {
+      const size_t end = text.find('"', at + 1);
+      if (end == Bytes::npos) return std::nullopt;
+      name += text.substr(at + 1, end - at - 1);
+      at = end + 1;
+      if (text.substr(at).starts_with('"')) name += '"';
+    }
+    Bytes rest = text.substr(at, text.find(separator, at) - at);
+    at += rest.size();
+    while (!rest.empty() && is_space(rest.back())) rest.remove_suffix(1);
+    name += rest;
+    if (name.empty() || (is_quoted && !rest.empty())) return std::nullopt;
+    names.push_back(!is_quoted && name == "*" ? "" : name);
+  }
+  return names;
+}
+
+Status set_table(Settings& settings, Bytes text) {
+  const auto names = split_names(text, '.');
+  if (!names || names->size() > 2 || std::ranges::count(*names, "") > 0) {
+    return Error{"table must be NAME or SCHEMA.NAME; a name with a dot needs double quotes"};
+  }
+  settings.table = *names;
+  return Ok{};
+}
+
+Status set_columns(Settings& settings, Bytes text) {
+  auto names = split_names(text, ',').value_or(std::vector<std::string>{});
+  if (names.size() < 2 || names.size() > 3 || names[0].empty() ||
+      (names.size() == 3 && names[2].empty())) {
+    return Error{"columns must be 'KEY, VALUE' or 'KEY, *', and may end with ', EXPIRY'"};
+  }
+  names.resize(3);
+  if (names[0] == names[1] || names[0] == names[2] || (names[1] == names[2] && !names[1].empty())) {
+    return Error{"columns names one column twice"};
+  }
+  settings.key_column = names[0];
+  settings.value_column = names[1];
+  settings.expiry_column = names[2];
+  return Ok{};
+}
+
+Status set_timeout(Settings& settings, Bytes text) {
+  const int64_t ms = parse_int(text).value_or(0);
+  if (ms < 1 || ms > kTimeoutMsMax) return Error{"timeout-ms must be between 1 and 3600000"};
+  settings.timeout_ms = static_cast<int>(ms);
+  return Ok{};
+}
+
+Status set_read_only(Settings& settings, Bytes text) {
+  if (text != "yes" && text != "no") return Error{"read-only must be yes or no"};
+  settings.is_read_only = text == "yes";
+  return Ok{};
+}
+
+template <std::string Settings::*kField>
+Status set_text(Settings& settings, Bytes text) {
+  settings.*kField = text;
+  return Ok{};
+}
+
+struct Setting {
+  Bytes name;
+  Bytes kinds;  // that have it
+  Status (*set)(Settings&, Bytes);
+};
+
+constexpr Setting kSettings[] = {
+    {"address", "postgres sqlite http", set_text<&Settings::address>},
+    {"password-file", "postgres http", set_text<&Settings::password_file>},
+    {"ca-file", "http", set_text<&Settings::ca_file>},
+    {"table", "postgres sqlite", set_table},
+    {"columns", "postgres sqlite", set_columns},
+    {"load", "postgres sqlite", set_text<&Settings::load_sql>},
+    {"save", "postgres sqlite", set_text<&Settings::save_sql>},
+    {"delete", "postgres sqlite", set_text<&Settings::delete_sql>},
+    {"timeout-ms", "postgres sqlite http", set_timeout},
+    {"read-only", "postgres sqlite http", set_read_only},
+};
+
+Result<Settings> if_complete(const Settings& settings) {
+  if (settings.address.empty()) return Error{"the setting address is missing"};
+  if (!settings.ca_file.empty() && !settings.address.starts_with("https://")) {
+    return Error{"ca-file needs an address that begins with https://"};
+  }
+  if (settings.kind == Kind::kHttp) return settings;
+  if (settings.key_column.empty()) return Error{"the setting columns is missing"};
+  const int own_writes = !settings.save_sql.empty() + !settings.delete_sql.empty();
+  if (settings.is_read_only && own_writes > 0) {
+    return Error{"a read-only store has no use for save and delete"};
+  }
+  if (settings.table.empty() &&
+      (settings.load_sql.empty() || (!settings.is_read_only && own_writes < 2))) {
+    return Error{"the setting table is missing; without it, load, save and delete are needed"};
+  }
+  return settings;
+}
+
+}  // namespace
+
+Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words) {
+  Settings settings;
+  if (kind == "sqlite") {
+    settings.kind = Kind::kSqlite;
+  } else if (kind == "http") {
+    settings.kind = Kind::kHttp;
+  } else if (kind != "postgres") {
+    return Error{"the first argument must be postgres, sqlite or http"};
+  }
+  if (words.size() % 2 != 0) return Error{"the last setting has no value"};
+  for (size_t i = 0; i < words.size(); i += 2) {
+    const std::string &name = words[i], &value = words[i + 1];
+    const Setting* setting = std::ranges::find(kSettings, name, &Setting::name);
+    if (setting == std::end(kSettings)) return Error{"there is no setting " + printable(name, 40)};
+    if (value.empty()) continue;
+    if (setting->kinds.find(kind) == Bytes::npos) {
+      return Error{std::string(kind) + " has no setting " + name};
+    }
+    if (value.find('\0') != Bytes::npos) return Error{name + " contains a zero byte"};
+    if (const Status set = setting->set(settings, value); !set) return Error{set.error()};
+  }
+  return if_complete(settings);
+}
+
+Result<std::string> read_password(const Settings& settings) {
+  if (settings.password_file.empty()) return std::string();
+  const std::string what = "the password file " + settings.password_file;
+  FILE* file = fopen(settings.password_file.c_str(), "re");
+  if (file == nullptr) return Error{"cannot open " + what + ": " + strerror(errno)};
+  std::string text(kPasswordBytesMax + 1, '\0');
+  text.resize(fread(text.data(), 1, text.size(), file));
+  fclose(file);
+  const bool is_too_long = text.size() > kPasswordBytesMax;
+  while (text.ends_with('\n') || text.ends_with('\r')) text.pop_back();
+  if (is_too_long || text.empty() || text.find_first_of(Bytes("\r\n\0", 3)) != Bytes::npos) {
+    return Error{what + " must have one line of at most 16 KiB"};
+  }
+  return text;
+}
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,42 @@
+// What the operator says about a store: the flags of cobnut-store, or the array on its stdin.
+// No error of this file repeats a value, because the address may contain a password.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut::store_program {
+
+enum class Kind : uint8_t { kPostgres, kSqlite, kHttp };
+
+struct Settings {
+  Kind kind = Kind::kPostgres;
+  std::string address;
+  std::string password_file;
+  std::string ca_file;
+  std::vector<std::string> table;  // its name, perhaps after that of its schema; or nothing
+  std::string key_column;
+  std::string value_column;   // empty if rows are hashes
+  std::string expiry_column;  // may be empty
+  std::string load_sql;
+  std::string save_sql;
+  std::string delete_sql;
+  int timeout_ms = 10'000;
+  bool is_read_only = false;
+  bool is_check = false;  // the program runs with --check
+
+  bool has_hashes() const { return kind != Kind::kHttp && value_column.empty(); }
+};
+
+// `words` are names and values in turn. An empty value counts as not given.
+Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words);
+
+// The file's text without the line end. It is empty if the settings name no file.
+Result<std::string> read_password(const Settings& settings);
+
+}  // namespace cobnut::store_program
