@@ -40,7 +40,7 @@ PREFIX ?= /usr/local
 override PREFIX := $(patsubst %/,%,$(PREFIX))
 SYSCONFDIR ?= $(if $(filter /usr,$(PREFIX)),/etc,$(PREFIX)/etc)
 DESTDIR ?=
-# Which program is installed and packaged, and the folder that gets the package.
+# Which program is installed and packaged, with the cobnut-store beside it, and the folder that gets the package.
 PROGRAM ?= build/cobnut
 PACKAGE_DIR ?= build
 
@@ -197,7 +197,7 @@ docs: build     ## write the generated text again: conf/, the table of docs/COMM
 
 # Once build/ has compiled the libraries for the tests, it links build/cobnut too, so nothing is compiled twice.
 # Until then build/cobnut is a copy. The ninja of build/ has no record of that file, so its first build replaces it.
-program:        ## only the server, as build/cobnut
+program:        ## only the server, as build/cobnut, and build/cobnut-store
 	@tools/setup run
 ifneq ($(wildcard build/libserver.a),)
 	@$(call CONFIGURE,build)
@@ -205,7 +205,7 @@ ifneq ($(wildcard build/libserver.a),)
 else
 	@$(call CONFIGURE,build-program,-DBUILD_TESTING=OFF)
 	@$(call BUILD,build-program,cobnut)
-	@install -C -D build-program/cobnut build/cobnut
+	@install -C -D -t build build-program/cobnut build-program/cobnut-store
 endif
 
 install: check-paths ## build, then install below PREFIX (/usr/local); PREFIX=~/.local needs no root
@@ -228,6 +228,9 @@ check-paths:
 
 install-files: check-paths
 	@install -D -m 755 "$(PROGRAM)" "$$ROOT/bin/cobnut"
+	@install -D -m 755 "$$(dirname "$(PROGRAM)")/cobnut-store" "$$ROOT/bin/cobnut-store"
+	@install -D -m 644 src/store_program/store.h "$$ROOT/include/cobnut/store.h"
+	@install -D -m 644 src/store_program/file_store.c "$$ROOT/share/doc/cobnut/file_store.c"
 	@install -D -m 644 conf/cobnut.1 "$$ROOT/share/man/man1/cobnut.1"
 	@install -D -m 644 conf/cobnut.bash "$$ROOT/share/bash-completion/completions/cobnut"
 	@install -D -m 644 conf/reference.toml "$$ROOT/share/doc/cobnut/reference.toml"
@@ -238,9 +241,10 @@ install-files: check-paths
 
 uninstall: check-paths ## remove what `make install` with the same PREFIX installed; a changed configuration stays
 	@rm -f "$$ROOT/bin/cobnut" "$$ROOT/share/man/man1/cobnut.1" "$$ROOT/share/bash-completion/completions/cobnut" \
-	  "$$ROOT/share/doc/cobnut/reference.toml" "$$ROOT/lib/sysusers.d/cobnut.conf" "$$ROOT/$(SERVICE)"
+	  "$$ROOT/share/doc/cobnut/reference.toml" "$$ROOT/lib/sysusers.d/cobnut.conf" "$$ROOT/$(SERVICE)" \
+	  "$$ROOT/bin/cobnut-store" "$$ROOT/include/cobnut/store.h" "$$ROOT/share/doc/cobnut/file_store.c"
 	@if cmp -s conf/cobnut.toml "$$CONFIG/cobnut.toml"; then rm "$$CONFIG/cobnut.toml"; fi
-	@rmdir --ignore-fail-on-non-empty "$$ROOT/share/doc/cobnut" "$$CONFIG" 2>/dev/null || true
+	@rmdir --ignore-fail-on-non-empty "$$ROOT/share/doc/cobnut" "$$ROOT/include/cobnut" "$$CONFIG" 2>/dev/null || true
 
 package: program ## a Debian package in build/, for `apt install ./build/cobnut_*.deb`
 	@tools/setup package

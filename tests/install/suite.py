@@ -75,6 +75,9 @@ class InstallTest(Scene, unittest.TestCase):
         Scene.__init__(self, binary, folder)
         unittest.TestCase.__init__(self)
 
+    def programs(self) -> list[str]:
+        return [self.binary, os.path.join(os.path.dirname(self.binary), "cobnut-store")]
+
     def path(self, *names: str) -> str:
         return os.path.join(self.folder, *names)
 
@@ -88,6 +91,11 @@ class InstallTest(Scene, unittest.TestCase):
             cli = ["redis-cli", "-p", str(server.port)]
             self.assertEqual(output(*cli, "SET", "greeting", "hello").strip(), "OK")
             self.assertEqual(output(*cli, "GET", "greeting").strip(), "hello")
+
+    def check_stores(self, prefix: str) -> None:
+        """cobnut-store runs, and the installed example compiles with the installed header."""
+        self.assertRegex(output(f"{prefix}/bin/cobnut-store", "--version"), r"^cobnut-store \d")
+        output("gcc", "-fsyntax-only", f"-I{prefix}/include", f"{prefix}/share/doc/cobnut/file_store.c")
 
     def check_service(self, service: str, *options: str) -> None:
         """Starts the server as the service does; systemd, where it is installed, finds nothing wrong."""
@@ -105,12 +113,14 @@ class InstallTest(Scene, unittest.TestCase):
         package = self.path(packages[0])
         output("dpkg-deb", "-x", package, self.path("root"))
         self.check_server([self.path("root/usr/bin/cobnut"), self.path("root/etc/cobnut/cobnut.toml")])
+        self.check_stores(self.path("root/usr"))
 
         version = output("dpkg-deb", "-f", package, "Version").strip()
         self.assertRegex(version, r"\+\d{8}\.\d{6}$")
         self.assertEqual(output(self.binary, "--version").split()[1], version.split("+")[0],
                          "conf/debian/changelog begins with another version than src/base/version.h has")
-        self.assertIn("libuv1", output("dpkg-deb", "-f", package, "Depends"))
+        for library in ("libuv1", "libpq5", "libsqlite3-0", "libcurl"):
+            self.assertIn(library, output("dpkg-deb", "-f", package, "Depends"))
         self.assertEqual(output("dpkg-deb", "-I", package, "conffiles"), "/etc/cobnut/cobnut.toml\n")
         self.assertIn("ExecStart=/usr/bin/cobnut /etc/cobnut/cobnut.toml ",
                       read(self.path("root/lib/systemd/system/cobnut.service")))
@@ -192,14 +202,18 @@ class InstallTest(Scene, unittest.TestCase):
         allowed: set[str] = set()
         for value in filters:
             allowed = allowed - calls_of(value[1:]) if value.startswith("~") else allowed | calls_of(value)
-        functions = set(re.findall(r" U (\w+)", output("nm", "-D", self.binary)))
+        functions = set(re.findall(r" U (\w+)", output("nm", "-D", *self.programs())))
         functions -= {"syscall", "syslog"}  # these are no system calls, but have names of such
         self.assertIn("chown", functions)
         self.assertEqual(functions & calls_of("@known") - allowed, set())
 
+    def test_server_links_no_driver(self) -> None:
+        self.assertNotRegex(output("ldd", self.binary), r"lib(pq|sqlite|curl)")
+
     def test_service_of_the_system(self) -> None:
         self.make("install-files", PREFIX=self.path("local"))
         self.check_service(self.path("local/lib/systemd/system/cobnut.service"))
+        self.check_stores(self.path("local"))
 
     def test_service_of_one_user(self) -> None:
         self.make("install-files", PREFIX=self.path(".local"))
@@ -230,19 +244,21 @@ class InstallTest(Scene, unittest.TestCase):
         text = read(ROOT, "conf/Containerfile")
         build, image = text.split("\nFROM ")[1:]
         self.assertIn("RUN tools/setup run\n", build)  # the one list of what a build needs
-        installed = re.search(r"--no-install-recommends ([^\\]*)", image)
+        installed = re.search(r"--no-install-recommends ([^&]*)", image.replace("\\\n", ""))
         entry = re.search(r"^ENTRYPOINT (.*)$", image, re.MULTILINE)
         assert installed is not None and entry is not None
         # Debian's /lib is /usr/lib: a package may name either.
-        paths = dict(re.findall(r"(\S+) => (?:/usr)?(/\S+)", output("ldd", self.binary)))
-        needed = re.findall(r"NEEDED +(\S+)", output("objdump", "-p", self.binary))  # apt brings what these need
+        paths = dict(re.findall(r"(\S+) => (?:/usr)?(/\S+)", output("ldd", *self.programs())))
+        needed = re.findall(r"NEEDED +(\S+)", output("objdump", "-p", *self.programs()))  # apt brings the rest
         libraries = [paths[name] for name in needed if name in paths]
         owners = {output("dpkg", "-S", "*" + library).split(":")[0] for library in libraries}
+        owners = {"libcurl4" if owner.startswith("libcurl") else owner for owner in owners}  # see tools/setup
         self.assertEqual(set(installed.group(1).split()), owners - PACKAGES_OF_APT)
 
         self.make("install-files", PREFIX="/usr", DESTDIR=self.folder)
         program, *flags = json.loads(entry.group(1))
         self.check_server([self.folder + program, *flags, self.path("etc/cobnut/cobnut.toml"), "--maxmemory", "1gb"])
+        self.check_stores(self.path("usr"))
 
 
 def main() -> int:
