@@ -1,0 +1,143 @@
+"""Debian's PostgreSQL on a free loopback port, which a test can kill and start again.
+
+    with Postgres() as database:
+        database.sql("CREATE TABLE users (id int PRIMARY KEY, body text)")
+        ... database.address() ...
+        database.kill()
+        database.start()
+
+It dies with the thread that started it. PostgreSQL refuses to run as root, so then it runs as the user nobody.
+"""
+import contextlib
+import glob
+import os
+import pathlib
+import pwd
+import secrets
+import shutil
+import signal
+import subprocess
+import tempfile
+from typing import Any, Self
+
+from .ports import HOST, reserved_ports
+from .programs import belong_to_parent_only
+from .waiting import until
+
+SUPERUSER = "postgres"
+
+
+def program(name: str) -> str:
+    found = sorted(glob.glob(f"/usr/lib/postgresql/*/bin/{name}"))
+    assert found, f"PostgreSQL's {name} is missing: run tools/setup test"
+    return found[-1]
+
+
+def has_ended(pid: int) -> bool:
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(") ")[2].startswith("Z")
+    except OSError:
+        return True
+
+
+class Postgres:
+    """`settings` are like "fsync=on", which is off otherwise. Every login needs a password."""
+
+    def __init__(self, *settings: str) -> None:
+        self.endings = contextlib.ExitStack()
+        self.port = self.endings.enter_context(reserved_ports(1))
+        self.settings = [f"port={self.port}", f"listen_addresses={HOST}", "unix_socket_directories=", "fsync=off",
+                         "shared_buffers=16MB", "dynamic_shared_memory_type=mmap", *settings]
+        # The user nobody could not enter the directory of a scene.
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="cobnut-postgres-"))
+        self.endings.callback(shutil.rmtree, self.folder, ignore_errors=True)
+        self.password = secrets.token_hex(12)
+        self.password_file = self.folder / "password"
+        self.password_file.write_text(self.password + "\n", encoding="utf-8")
+        self.log_file = self.folder / "log"
+        self.process: subprocess.Popen[bytes] | None = None
+        self.as_owner: dict[str, Any] = {"cwd": self.folder, "stdin": subprocess.DEVNULL}
+        if os.geteuid() == 0:
+            nobody = pwd.getpwnam("nobody")
+            self.as_owner |= {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+            for path in (self.folder, self.password_file):
+                os.chown(path, nobody.pw_uid, nobody.pw_gid)
+
+    def __enter__(self) -> Self:
+        try:
+            self.start()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def start(self) -> None:
+        """Returns when it accepts logins. After `kill()` it has the same data and the same port."""
+        if not (self.folder / "data").exists():
+            run = subprocess.run([program("initdb"), "--pgdata=data", "--no-sync", "--locale=C", "--encoding=UTF8",
+                                  f"--username={SUPERUSER}", "--auth=scram-sha-256", "--pwfile=password"],
+                                 capture_output=True, text=True, check=False, **self.as_owner)
+            assert run.returncode == 0, run.stderr
+        with open(self.log_file, "ab") as log:
+            self.process = subprocess.Popen([program("postgres"), "-D", "data", *(f"--{s}" for s in self.settings)],
+                                            stdout=log, stderr=log, preexec_fn=belong_to_parent_only, **self.as_owner)
+        until("PostgreSQL is ready", self.is_ready)
+
+    def is_ready(self) -> bool:
+        assert self.process and self.process.poll() is None, self.log_file.read_text(encoding="utf-8")
+        with contextlib.suppress(FileNotFoundError):
+            words = (self.folder / "data/postmaster.pid").read_text(encoding="utf-8").split()
+            return words[:1] == [str(self.process.pid)] and words[-1] == "ready"
+        return False
+
+    def signal_all(self, number: int) -> list[int]:
+        """Sends the signal to the server and all of its sessions, and returns their pids."""
+        assert self.process
+        pid = self.process.pid
+        os.kill(pid, signal.SIGSTOP)  # so that it starts no more of them
+        os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOWAIT)
+        children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="utf-8")
+        pids = [*map(int, children.split()), pid]
+        for each in pids:
+            os.kill(each, number)
+        return pids
+
+    def pause(self) -> None:
+        """Connections stay open and get no answer, until `resume()`."""
+        self.signal_all(signal.SIGSTOP)
+
+    def resume(self) -> None:
+        self.signal_all(signal.SIGCONT)
+
+    def kill(self) -> None:
+        pids = self.signal_all(signal.SIGKILL)
+        assert self.process
+        self.process.wait()
+        until("all sessions have ended", lambda: all(map(has_ended, pids)))
+
+    def close(self) -> None:
+        if self.process and self.process.poll() is None:
+            self.resume()
+            self.process.send_signal(signal.SIGQUIT)  # unlike SIGKILL, this frees its shared memory
+            self.process.wait()
+        self.endings.close()
+
+    def address(self, database: str = "postgres", user: str = SUPERUSER) -> str:
+        """It lacks the password, which is in `password_file`."""
+        return f"host={HOST} port={self.port} dbname={database} user={user}"
+
+    def psql(self, database: str = "postgres") -> subprocess.Popen[str]:
+        """A session of the superuser, which reads statements from its stdin and ends at the first error."""
+        return subprocess.Popen([program("psql"), "-XqAt", "-vON_ERROR_STOP=1", self.address(database)],
+                                env={"PGPASSWORD": self.password, "PGCLIENTENCODING": "UTF8"}, encoding="utf-8",
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def sql(self, statements: str, database: str = "postgres") -> list[str]:
+        """The rows of the results. Their columns are joined by |, and NULL is empty."""
+        with self.psql(database) as session:
+            printed = session.communicate(statements)[0]
+        assert session.returncode == 0, f"{statements}: {printed}"
+        return printed.splitlines()

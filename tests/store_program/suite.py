@@ -1,0 +1,30 @@
+"""cobnut-store with SQLite, PostgreSQL and HTTP, and store.h, through their sockets.
+
+It tests the cobnut-store that lies beside --binary.
+"""
+import contextlib
+import functools
+from collections.abc import Callable
+
+from tests.harness import Play, Runner
+from tests.harness.postgres import Postgres
+from tests.harness.runner import tests_in
+
+from . import tables, with_header, with_http, with_postgres, with_sqlite
+from .stage import PostgresStage, SqliteStage, Stage
+
+GROUPS = {"postgres": tests_in(with_postgres, tables), "sqlite": tests_in(with_sqlite, tables),
+          "http": tests_in(with_http), "header": tests_in(with_header)}
+
+
+def main() -> int:
+    scenarios = {f"{group}_{name}": test for group, tests in GROUPS.items() for name, test in tests.items()}
+    runner = Runner(__doc__, scenarios, jobs=3)
+    binary = runner.parse(takes_test_binary=False).binary
+    with contextlib.ExitStack() as endings:
+        stages: dict[str, Callable[..., Stage]] = {"sqlite": SqliteStage, "http": Stage, "header": Stage}
+        if any(name.startswith("postgres") for name in runner.chosen()):
+            stages["postgres"] = functools.partial(PostgresStage, endings.enter_context(Postgres()))
+        status = runner.run([Play(name, scenario, functools.partial(stages[name.split("_")[0]], binary))
+                             for name, scenario in runner.chosen().items()])
+    return status

@@ -1,0 +1,59 @@
+"""store.h, by its example."""
+import os
+import shutil
+import stat
+import subprocess
+
+from tests.harness import ROOT, WAIT_SECONDS
+
+from .stage import ALL_BYTES, FUTURE_MS, ODD_KEYS, Stage, fails
+
+SOURCES = os.path.join(ROOT, "src", "store_program")
+
+
+def try_example(stage: Stage, *compiler: str) -> None:
+    os.mkdir(stage.path("cobnut"))
+    shutil.copy(os.path.join(SOURCES, "store.h"), stage.path("cobnut"))
+    words, files = [str(stage.path("file-store")), str(stage.path("files"))], stage.path("files")
+    subprocess.run([*compiler, "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Werror", "-pthread", "-I",
+                    stage.folder, "-o", words[0], os.path.join(SOURCES, "file_store.c")], check=True)
+    files.mkdir()
+    client, second = stage.launch(*words), stage.client()
+    assert stat.S_IMODE(os.stat(stage.socket).st_mode) == 0o600
+    pairs = {key: key for key in ODD_KEYS} | {b"\0": ALL_BYTES * 1000, b"empty": b""}
+    assert client.batch(*(["SET", *pair] for pair in pairs.items())) == [b"OK"] * len(pairs)
+    assert len(os.listdir(files)) == len(pairs) and (files / "%2E%2E%2F%2E%2E%2Fx").is_file()
+    assert second.question(*pairs, "k" * 300) == [(value, -1) for value in pairs.values()] + [(None, -2)]
+    assert client.batch(*(["DEL", key] for key in pairs), ["DEL", "none"]) == [1] * len(pairs) + [0]
+
+    client.ok(f"SET a 1 PXAT {FUTURE_MS}", "SET b 2 PXAT 5", "set c 3")
+    assert second.question("a", "b") == [(b"1", FUTURE_MS), (None, -2)] and second.call("GET", "c") == b"3"
+    assert client.batch(["PEXPIREAT", "c", FUTURE_MS], ["PEXPIREAT", "none", 1]) == [1, 0]
+    assert second.call("PEXPIRETIME", "c") == FUTURE_MS
+    fails(client.batch(["SET", "a", 4], ["SET", "k" * 300, "v"], ["SET", "c", 5]), "ERR", "too long")
+    assert client.call_all([["MULTI"], ["DEL", "c"], ["DISCARD"]]) == [b"OK", b"QUEUED", b"OK"]
+    (files / "broken").write_bytes(b"")
+    failed, values, pong = client.call_all([["MGET", "a", "broken"], ["MGET", "a", "c"], ["PING"]])
+    fails(failed, "TRYAGAIN", "cannot read")
+    assert (values, pong) == ([b"4", b"3"], b"PONG")
+    for wrong in (["FENCE", "users"], ["SCAN", "0"], ["GET"], ["SET", "k", "v", "PXAT", "x"]):
+        fails(client.call(*wrong), "ERR", "unknown command")
+    second.socket.sendall(b"*1\r\n$99999999999\r\n")
+    fails(second.read(), "ERR", "Protocol error")
+
+    assert b"in use" in subprocess.run([*words, "--listen", stage.socket], capture_output=True, check=False).stderr
+    stage.processes[0].kill()
+    stage.processes.pop().wait()
+    assert stage.launch(*words).call("GET", "a") == b"4"  # on the socket that was left behind
+    stage.processes[0].terminate()
+    assert stage.processes.pop().wait(WAIT_SECONDS) == 0 and not os.path.exists(stage.socket)
+
+
+def test_c(stage: Stage) -> None:
+    """the example, compiled as C"""
+    try_example(stage, "gcc", "-std=c99")
+
+
+def test_cpp(stage: Stage) -> None:
+    """the example, compiled as C++"""
+    try_example(stage, "g++", "-std=c++11", "-x", "c++")

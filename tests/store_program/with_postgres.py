@@ -1,0 +1,167 @@
+"""What only PostgreSQL has: SQLSTATE, grants, logins, sessions, and a server that can die."""
+from tests.harness import HOST, resp, until
+from tests.harness.postgres import Postgres
+
+from .stage import FUTURE_MS, PostgresStage, fails
+from .tables import STRINGS
+
+
+def test_one_query(stage: PostgresStage) -> None:
+    """a question costs one query, also if its end arrives late"""
+    stage.sql("CREATE TABLE rows AS SELECT id, 'v' AS body, NULL::bigint AS ends FROM generate_series(0, 99) id;"
+              "CREATE SEQUENCE queries; CREATE VIEW t AS SELECT * FROM rows WHERE (SELECT nextval('queries')) > 0")
+    strings = stage.start(columns="id, body, ends", read_only="yes")
+    hashes = stage.start(columns="id, *, ends", read_only="yes")
+    assert strings.question(*range(100)) == [(b"v", -1)] * 100
+    question = [[command, key] for key in range(100) for command in ("HGETALL", "PEXPIRETIME")]
+    assert hashes.call_all(question) == [[b"body", b"v"], -1] * 100
+    late = resp.encode(["PEXPIRETIME", 1])
+    strings.socket.sendall(resp.encode(["MGET", 1]) + late[:5])
+    assert strings.read() == [b"v"]
+    strings.socket.sendall(late[5:])
+    assert strings.read() == -1
+    assert stage.sql("SELECT last_value FROM queries") == ["3"]
+
+
+def test_sqlstates(stage: PostgresStage) -> None:
+    """the classes 22 and 23 refuse, and all others are away"""
+    stage.sql(STRINGS + "; CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql"
+              " AS $$ BEGIN RAISE NOTICE 'noise'; RAISE E'two\\nlines' USING ERRCODE = NEW.body; END $$;"
+              "CREATE TRIGGER fail BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fail()")
+    client = stage.start()
+    for state in ("22001", "22P02", "23502", "23505", "25006", "40001", "40P01", "42501", "53100", "P0001", "XX000"):
+        code = "ERR" if state[:2] in ("22", "23") else "TRYAGAIN"
+        assert client.call("SET", "k", state) == f"{code} two lines (SQLSTATE {state})"
+    assert "noise" not in stage.describe()
+
+
+def test_types(stage: PostgresStage) -> None:
+    """keys of each type, values that PostgreSQL parses, and time zones"""
+    uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+    stage.sql(f"CREATE DOMAIN code AS varchar(3) NOT NULL; ALTER DATABASE {stage.name} SET timezone = 'Asia/Tokyo';"
+              f"ALTER DATABASE {stage.name} SET bytea_output = 'escape'")
+    cases = [("uuid", uuid, uuid.upper()), ("smallint", "-32768", "32768"), ("code", "äöü", "abc "), ("bytea", "a", "")]
+    for kind, fit, unfit in cases:
+        stage.sql(f"CREATE TABLE t_{kind} (id {kind} PRIMARY KEY, body jsonb, ends timestamp, small integer)")
+        client = stage.start(table=f"t_{kind}", columns="id, body, ends")
+        assert client.call("SET", fit, '{"a":1}', "PXAT", FUTURE_MS) == b"OK"
+        assert client.question(unfit, fit) == [(None, -2), (b'{"a": 1}', FUTURE_MS)]
+        if unfit:
+            fails(client.call("SET", unfit, "1"), "ERR", "does not fit")
+    fails(client.call("SET", "a", "{"), "ERR", "22P02")
+    assert stage.sql("SELECT ends FROM t_bytea; UPDATE t_bytea SET ends = 'infinity'") == ["2100-01-01 00:00:00.123"]
+    assert client.call("PEXPIRETIME", "a") == -1
+    stage.sql("UPDATE t_bytea SET ends = '-infinity'")
+    assert client.call("PEXPIRETIME", "a") == -2
+    stage.check(1, "must be a timestamp, or a bigint", table="t_uuid", columns="id, body, small")
+    stage.sql("CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);"
+              "CREATE TABLE t (id text COLLATE loose PRIMARY KEY, body text)")
+    stage.check(1, "compared exactly")
+
+
+def test_encoding(stage: PostgresStage) -> None:
+    """a key that the database's encoding lacks fails no other"""
+    stage.use(stage.server, "ENCODING LATIN1 TEMPLATE template0")
+    stage.sql(STRINGS)
+    client = stage.start()
+    client.ok("SET ä ö")
+    assert client.call("MGET", "€", "ä") == [None, "ö".encode()]
+    fails(client.call("SET", "€", "v"), "ERR", "22P05")
+
+
+def test_grants(stage: PostgresStage) -> None:
+    """a revoked grant is away, and a new password needs no restart"""
+    user, password = stage.name, stage.path("password")
+    stage.sql(f"{STRINGS}; CREATE USER {user} PASSWORD 'first secret'; GRANT ALL ON t TO {user}")
+    password.write_text("first secret\n")
+    stage.settings |= {"address": stage.server.address(stage.name, user), "password_file": password}
+    client = stage.start()
+    client.ok("SET k v")
+    stage.sql(f"REVOKE INSERT ON t FROM {user}")
+    fails(client.call("SET", "k", "w"), "TRYAGAIN", "permission denied")
+    assert client.call("GET", "k") == b"v"
+    stage.check(1, "save: permission denied")
+    stage.sql(f"REVOKE SELECT ON t FROM {user}; ALTER USER {user} PASSWORD 'second secret'")
+    fails(client.call("PING"), "TRYAGAIN", "permission denied")
+    fails(client.call("PING"), "TRYAGAIN", "password authentication failed")
+    stage.sql(f"GRANT ALL ON t TO {user}")
+    password.write_text("second secret")
+    client.ok("SET k w")
+    assert "secret" not in stage.describe()
+
+
+def test_addresses(stage: PostgresStage) -> None:
+    """--check tells a wrong login from a database that is away, and shows no password"""
+    stage.sql(STRINGS)
+    place, nowhere = f"{HOST}:{stage.server.port}", f"{HOST}:{stage.free_port()}"
+    stage.check(0, address=f"postgresql://postgres:{stage.server.password}@{place}/{stage.name}", password_file="")
+    stage.check(1, "cannot open the password file", password_file=stage.path("none"))
+    stage.check(1, '"none" does not exist', address=stage.server.address("none"))
+    for status, cause, address in [(1, "authentication failed", f"postgresql://postgres:secret@{place}/postgres"),
+                                   (2, "refused", f"postgresql://postgres:secret@{nowhere}/postgres"),
+                                   (1, "neither", f"postgresql://postgres:secret%zz@{place}"),
+                                   (1, "neither", f"{stage.server.address()} password=my secret"),
+                                   (1, "%40", f"postgresql://{HOST}:secret/x@{place}")]:
+        assert "secret" not in stage.check(status, cause, address=address, password_file="")
+
+
+def test_killed(stage: PostgresStage) -> None:
+    """the database dies, hangs and comes back"""
+    server = stage.endings.enter_context(Postgres())
+    stage.use(server)
+    stage.sql(STRINGS)
+    client, idle, fenced = stage.start(), stage.client(), stage.client()
+    fenced.ok("FENCE users", "SET k v")
+    idle.expect("PING", "PONG")
+    with stage.holding("LOCK t IN EXCLUSIVE MODE"):
+        client.send_batch(["SET", "k", "lost"])
+        until("the batch waits", stage.waiting_sessions)
+        server.kill()
+    fails(client.read(), "TRYAGAIN")
+    for reply in client.call_all([["MGET", "k"], ["PEXPIRETIME", "k"], ["PING"], ["FENCE", "orders"]]):
+        fails(reply, "TRYAGAIN", "refused")
+    stage.check(2, "refused")
+    born_without = stage.start()
+    fails(born_without.call("PING"), "TRYAGAIN")
+    server.start()
+    assert idle.call("GET", "k") == born_without.call("GET", "k") == b"v"
+    for each in (fenced, client):
+        fails(each.call("GET", "k"), "TRYAGAIN", "FENCE again")
+    fenced.ok("FENCE users", "SET k w")
+
+    hasty = stage.start(timeout_ms=200)
+    until("it has connected", lambda: hasty.call("PING") == b"PONG")
+    server.pause()
+    fails(hasty.call("GET", "k"), "TRYAGAIN", "has not answered")
+    fails(hasty.call("GET", "k"), "TRYAGAIN", "timeout expired")
+    server.resume()
+    until("it has connected again", lambda: hasty.call("GET", "k") == b"w")
+
+
+def test_late_batch(stage: PostgresStage) -> None:
+    """a batch that waits in the database never commits after a FENCE, or after its time limit"""
+    stage.sql(STRINGS + "; INSERT INTO t VALUES ('locked', 'first')")
+    old, new, hasty = stage.start(timeout_ms=90_000), stage.start(), stage.start(timeout_ms=300)
+    old.ok("FENCE users")
+    with stage.holding("UPDATE t SET body = 'held'"):
+        old.send_batch(["SET", "k", "old"], ["SET", "locked", "old"])
+        until("the batch waits", stage.waiting_sessions)
+        new.ok("FENCE users", "SET k new")
+        fails(old.read(), "FENCED")
+        until("the batch has timed out",
+              lambda: "57014" in hasty.batch(["SET", "k", "hasty"], ["SET", "locked", "hasty"]))
+    assert stage.sql("SELECT * FROM t ORDER BY id FOR UPDATE") == ["k|new", "locked|first"]
+
+
+def test_ended_session(stage: PostgresStage) -> None:
+    """a fenced session that an operator ends is away, until another one takes its name"""
+    stage.sql(STRINGS)
+    client = stage.start()
+    client.ok("FENCE users")
+    stage.sql("SELECT pg_terminate_backend(pid, 90000) FROM pg_stat_activity"
+              " WHERE application_name = 'cobnut-store' AND datname = current_database()")
+    for _ in range(2):
+        fails(client.call("SET", "k", "v"), "TRYAGAIN")
+    stage.client().ok("FENCE users")
+    fails(client.call("SET", "k", "v"), "FENCED")
+    assert stage.sql("SELECT * FROM t") == []
