@@ -78,6 +78,10 @@ set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
+# cobnut-store with PostgreSQL, SQLite and HTTP, and store.h.
+add_test(NAME store_program COMMAND ${suite} store_program --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
+
 # The same random commands to valkey-server and to ours; longer runs by hand: python3 -m tools.differ --count 1000000.
 add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
