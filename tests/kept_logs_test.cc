@@ -210,7 +210,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
 class LaterLog {
  public:
   void write(const std::string& from) {
-    log_.format = data_log::kFormat;
+    log_.format = data_log::kSecondFormat;
     log_.begin(1);
     old_value("text", false);
     in_older_files_ = true;

@@ -419,4 +419,21 @@ constexpr Bytes kLogLacksMap =
     "the append-only log does not yet hold the keys of a map whose persistence was turned on: try "
     "again when its rewrite has ended";
 
+// stores
+constexpr Bytes kNoSuchStore = "ERR no map of this name has a store";
+constexpr Bytes kStoreOnReplica = "STORE only the master can ask the store of this map: ask it";
+constexpr Bytes kStoreUndeclaredKey =
+    "STORE this key is not in memory, and only the KEYS of a script are loaded from the store";
+constexpr Bytes kStoreTakesOver =
+    "STORE this node is still taking the map over, so a script may use only its KEYS: try again";
+constexpr Bytes kStoreDrains =
+    "STORE the store has to catch up before a slot migration or a shutdown: try again";
+constexpr Bytes kStoreQueueFull = "STORE too many writes are waiting for the store: see MAP.STORE";
+constexpr Bytes kStoreCannotScan = "ERR an HTTP store cannot list its keys";
+constexpr Bytes kFillRuns = "ERR MAP.LOAD is already running for this map";
+constexpr Bytes kEntryNotSetAside = "ERR only a write that is set aside can be dropped";
+constexpr Bytes kSwapdbWithStore =
+    "ERR SWAPDB is not allowed for database 0 while a map has a store";
+constexpr Bytes kMigrateUnsent = "STORE the store still lacks writes to these keys: see MAP.STORE";
+
 }  // namespace cobnut::err

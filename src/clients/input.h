@@ -25,6 +25,9 @@ class Input {
 
   Bytes unread() const { return {data_ + begin_, end_ - begin_}; }
   void consume(size_t n) { begin_ += n; }
+  // What was consumed from here on is unread again. REQUIRES: that was in this turn, with no read
+  // since.
+  void unconsume(const char* from) { begin_ = static_cast<size_t>(from - data_); }
 
   // Where the next bytes are to be received: room for at least `least`, or the rest of a long word.
   // Then call received() with the number of bytes that came.

@@ -92,6 +92,8 @@ void Effects::tell() {
 
 void Effects::clear() {
   nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
+  has_outbox_records_ = false;
+  outbox_puts_.clear();
   readers_ = nullptr;
   attached_.clear();
   changes_.clear();
@@ -119,12 +121,15 @@ Key Effects::keep(const Key& key) {
 
 void Effects::on_mutation(const Mutation& mutation) {
   const uint64_t by = is_expired_or_evicted(mutation.event) ? 0 : client_;
-  changes_.push_back(
-      {mutation.kind, mutation.event, mutation.made, mutation.db, keep(mutation.key), by});
-  if (mutation.map_ttl != Mutation::MapTtl::kNone) [[unlikely]] {
-    changes_.back().map_ttl = mutation.map_ttl;
-    has_map_ttl_ = true;
-  }
+  changes_.push_back({.kind = mutation.kind,
+                      .event = mutation.event,
+                      .made = mutation.made,
+                      .db = mutation.db,
+                      .key = keep(mutation.key),
+                      .by = by,
+                      .map_ttl = mutation.map_ttl,
+                      .sets_expiry = mutation.sets_expiry});
+  has_map_ttl_ |= mutation.map_ttl != Mutation::MapTtl::kNone;
   if (!with_records_) return;
   if (mutation.made) made_ = mutation.key.position;
   if (is_expired_or_evicted(mutation.event)) write_expired(mutation);
@@ -306,6 +311,15 @@ void Effects::write_function(std::span<const Bytes> words) {
 
 void Effects::write_without_key(Words words) {
   if (with_records_) append({.key_word = 0, .words = std::span(words.begin(), words.size())});
+}
+
+void Effects::write_outbox(std::span<const Bytes> words, const Key* put) {
+  if (!with_records_) return;
+  has_outbox_records_ = true;
+  if (put != nullptr) outbox_puts_.push_back(keep(*put));
+  append_record(records_,
+                {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .words = words});
+  joins_ = in_command_ || transactions_ > 0;
 }
 
 void Effects::write_bookmark(const Bookmark& bookmark) {

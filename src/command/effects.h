@@ -38,9 +38,11 @@
 // Owner: the thread that holds the shards.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <memory_resource>
 #include <optional>
 #include <span>
@@ -62,6 +64,7 @@ class Message;
 class MapTable;
 struct Request;
 struct Shard;
+struct WriteTicket;
 
 class Effects final : public MutationListener {
  public:
@@ -84,6 +87,7 @@ class Effects final : public MutationListener {
     Whole whole = Whole::kNo;
     uint16_t other_db = 0;
     Mutation::MapTtl map_ttl = Mutation::MapTtl::kNone;
+    bool sets_expiry = false;
 
     bool is_whole() const { return whole != Whole::kNo; }
   };
@@ -94,6 +98,9 @@ class Effects final : public MutationListener {
   };
   // Both in the order in which they happened.
   std::span<const Change> changes() const { return changes_; }
+  std::span<const Change> changes_of_command() const {  // that has not ended yet
+    return std::span(changes_).subspan(first_change_);
+  }
   std::span<const Read> reads() const { return reads_; }        // of tracked clients
   Bytes records() const { return records_; }                    // one after another
   Bytes bookmark() const { return bookmark_; }                  // the last of them, if it is one
@@ -102,7 +109,9 @@ class Effects final : public MutationListener {
   std::span<Shard* const> shards() const { return attached_; }  // those that are held
   const MapTable& maps() const;                                 // REQUIRES: there is such a shard
   bool has_unlogged() const { return has_unlogged_; }           // Record::is_unlogged
-  bool has_weaker_maps() const { return has_weaker_maps_; }     // MapTable::Sets::weaker
+  bool has_outbox_records() const { return has_outbox_records_; }
+  std::span<const Key> outbox_puts() const { return outbox_puts_; }  // keys with a new entry
+  bool has_weaker_maps() const { return has_weaker_maps_; }          // MapTable::Sets::weaker
 
   // -- for the thread that holds shards
   void begin(const ChangeListeners& readers);
@@ -159,6 +168,19 @@ class Effects final : public MutationListener {
   void write_function(std::span<const Bytes> words);
   // A record that concerns no key and no database. REQUIRES: the same.
   void write_without_key(Words words);
+  // A record of the outbox, whose word 1 is its key. The log gets it, whatever the key's map says.
+  // `put`: that key, if the record makes an entry. Replies about the key depend on that.
+  void write_outbox(std::span<const Bytes> words, const Key* put = nullptr);
+  // The reply to the request that runs now waits for a write-through, for at most so long.
+  void add_ticket(std::shared_ptr<WriteTicket> ticket, int64_t timeout_ms) {
+    tickets_.all.push_back(std::move(ticket));
+    tickets_.timeout_ms = std::max(tickets_.timeout_ms, timeout_ms);
+  }
+  struct Tickets {
+    std::vector<std::shared_ptr<WriteTicket>> all;
+    int64_t timeout_ms = 0;
+  };
+  Tickets take_tickets() { return std::exchange(tickets_, {}); }
   // The data are now those of this history at this offset. It goes into the log with all changes of
   // these shards, so after a crash the log has both or neither.
   void write_bookmark(const Bookmark& bookmark);
@@ -177,9 +199,6 @@ class Effects final : public MutationListener {
 
   Key keep(const Key& key);
   void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
-  std::span<const Change> changes_of_command() const {
-    return std::span(changes_).subspan(first_change_);
-  }
   bool collect_changed();
   void write_changed(Context& cx, Args args);
   void write_databases(Context& cx, Args args);
@@ -212,6 +231,9 @@ class Effects final : public MutationListener {
   bool has_weaker_maps_ = false;
   bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
   bool has_unlogged_ = false;
+  bool has_outbox_records_ = false;
+  std::vector<Key> outbox_puts_;
+  Tickets tickets_;
   using WeakerReply = std::pair<const Request*, Awaits>;
   std::vector<WeakerReply> weaker_replies_;
 

@@ -17,6 +17,7 @@ struct Request {
   // It has one key, the same as the request before it in the batch. That is only a hint, except
   // that the shard is the same: SELECT may have changed the database in between.
   bool same_key = false;
+  const char* text = nullptr;  // in a batch: where it begins in the input of its session
 };
 
 // A request gets the row of a container only if there is no such subcommand.
@@ -47,6 +48,7 @@ enum class Outcome : uint8_t {
   kRan,       // its function was called, which may have replied an error
   kRejected,  // it may not run as it stands, or not now
   kUnknown,   // there is no such command
+  kWaits,     // for a store. It has not run, and has no reply (executor/stores/store_gate.h)
 };
 
 }  // namespace cobnut

@@ -74,6 +74,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kFunctionCommands},
     {&kMapCommands},
     {&kMapWalkCommands},
+    {&kStoreCommands},
     {&kTransactionCommands},
     {&kMemoryCommands},
     {&kDebugCommands},

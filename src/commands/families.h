@@ -76,6 +76,7 @@ extern const std::span<const CommandSpec> kScriptCommands;
 extern const std::span<const CommandSpec> kFunctionCommands;
 extern const std::span<const CommandSpec> kMapCommands;
 extern const std::span<const CommandSpec> kMapWalkCommands;
+extern const std::span<const CommandSpec> kStoreCommands;
 extern const std::span<const CommandSpec> kTransactionCommands;
 extern const std::span<const CommandSpec> kMemoryCommands;
 extern const std::span<const CommandSpec> kDebugCommands;

@@ -15,6 +15,25 @@ int strength_of(AppendFsync policy) {
   return policy == AppendFsync::kAlways ? 2 : policy == AppendFsync::kEverysec ? 1 : 0;
 }
 
+std::string store_problem(const MapDefinition& map) {
+  const StoreSource& store = map.store;
+  if (store.kind.empty()) return {};
+  if (database_of_map(map.name)) return "the map of a database cannot have a store";
+  const bool is_sql = store.kind == "postgres" || store.kind == "sqlite";
+  const bool is_socket = !store.socket_path().empty();
+  if (is_socket != store.address.empty())
+    return is_socket ? "a store on a unix socket takes no store-address"
+                     : "its store needs a store-address";
+  if (is_sql && (store.columns.empty() || (store.table.empty() && store.load_sql.empty())))
+    return "its store needs a table and its columns, such as columns = \"id, body\"";
+  if (!is_sql && !(store.table + store.load_sql + store.save_sql + store.delete_sql).empty())
+    return "table, load, save and delete are only for postgres and sqlite";
+  if (store.kind == "http" && !store.columns.empty()) return "an HTTP store has no columns";
+  if (store.kind != "http" && !store.ca_file.empty()) return "store-ca-file is only for http";
+  if (store.kind == "sqlite" && !store.password_file.empty()) return "SQLite takes no password";
+  return {};
+}
+
 std::string map_problem(const MapDefinition& map, const Options& options) {
   if (const std::optional<int> db = database_of_map(map.name); db && *db >= options.databases)
     return "the server has no such database: raise the server's option databases";
@@ -28,7 +47,7 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
     return "persistence must be on while the server's backup-count is above 0, since a backup "
            "must restart with all keys";
   }
-  return {};
+  return store_problem(map);
 }
 
 void add_doubts(const MapDefinition& map, const Options& options,
@@ -41,6 +60,13 @@ void add_doubts(const MapDefinition& map, const Options& options,
     doubt("persistence and appendfsync have no effect while appendonly is no");
   if (map.backup_count > 0 && map.backup_count < options.backup_count)
     doubt("its replies wait for as many backups as the server's: only backup-count 0 waits less");
+  if (map.store.kind.empty() && (map.store != StoreSource{} || map.store_tuning != StoreTuning{}))
+    doubt("the fields of a store have no effect, since it has no store");
+  if (!map.store.kind.empty() && map.store.write == StoreWrite::kBehind && !options.appendonly &&
+      options.backup_count == 0)
+    doubt(
+        "a crash loses the writes that its store lacks, unless a replica has them: set appendonly "
+        "yes");
   if (database_of_map(map.name) > 0 && options.cluster_enabled)
     doubt("it gets no keys, since a cluster has only database 0");
 }

@@ -24,6 +24,34 @@ struct MapSize {
   bool operator==(const MapSize&) const = default;
 };
 
+enum class StoreWrite : uint8_t { kNone, kThrough, kBehind };
+enum class StoreOnError : uint8_t { kError, kMiss };
+
+// Where the rows of a map are (docs/STORES.md). Another source is another store.
+struct StoreSource {
+  std::string kind;  // "postgres", "sqlite", "http" or "unix:PATH"; empty: the map has no store
+  std::string address, password_file, ca_file;
+  std::string table, columns;
+  std::string load_sql, save_sql, delete_sql;
+  std::string writer;  // the name under which a server outside of a cluster fences
+  bool strips_prefix = false;
+  StoreWrite write = StoreWrite::kNone;
+
+  Bytes socket_path() const { return kind.starts_with("unix:") ? Bytes(kind).substr(5) : Bytes(); }
+  bool has_hashes() const;  // else its rows are strings
+  bool has_expiry() const;  // whether a row may have one
+  bool operator==(const StoreSource&) const = default;
+};
+
+struct StoreTuning {
+  int64_t write_delay_ms = 500;
+  int64_t timeout_ms = 1000;
+  int64_t absent_ttl_ms = 1000;
+  int64_t queue_keys = 100'000;
+  StoreOnError on_error = StoreOnError::kError;
+  bool operator==(const StoreTuning&) const = default;
+};
+
 // An optional field without a value means "as the server".
 struct MapDefinition {
   std::string name;    // a prefix followed by a star, such as "session:*"; or "db:3"
@@ -35,6 +63,8 @@ struct MapDefinition {
   bool persistence = true;
   std::optional<AppendFsync> appendfsync;
   std::optional<int64_t> backup_count;
+  StoreSource store;
+  StoreTuning store_tuning;
 
   bool operator==(const MapDefinition&) const = default;
 };

@@ -125,10 +125,10 @@ bool read_max_size(MapDefinition& map, Bytes text) {
   return size.has_value();
 }
 
-bool read_persistence(MapDefinition& map, Bytes text) {
+bool read_yes_or_no(Bytes text, bool& field) {
   const bool yes = equal_ignore_case(text, "yes") || equal_ignore_case(text, "true");
   if (!yes && !equal_ignore_case(text, "no") && !equal_ignore_case(text, "false")) return false;
-  map.persistence = yes;
+  field = yes;
   return true;
 }
 
@@ -140,6 +140,63 @@ bool read_map_backup_count(MapDefinition& map, Bytes text) {
 }
 
 using Map = MapDefinition;
+
+// ---- stores
+
+constexpr std::array<Bytes, 3> kStoreWriteNames = {"none", "through", "behind"};
+constexpr std::array<Bytes, 2> kStoreOnErrorNames = {"error", "miss"};
+constexpr int64_t kStoreTimeMaxMs = 3'600'000;
+constexpr Bytes kStoreTextAllowed = "a UTF-8 text of at most 4096 bytes, without zero bytes";
+
+bool is_store_text(Bytes text) {
+  return text.size() <= 4096 && is_utf8(text) && text.find('\0') == Bytes::npos;
+}
+
+bool read_store_kind(Map& map, Bytes text) {
+  constexpr size_t kSocketBytesMax = 5 + 107;  // sockaddr_un
+  const bool is_socket =
+      text.starts_with("unix:/") && text.size() <= kSocketBytesMax && is_store_text(text);
+  if (!is_socket && text != "none" && text != "postgres" && text != "sqlite" && text != "http")
+    return false;
+  map.store.kind = text == "none" ? "" : text;
+  return true;
+}
+
+bool read_store_queue(Map& map, Bytes text) {
+  const int64_t keys = parse_int(text).value_or(0);
+  if (keys > 0) map.store_tuning.queue_keys = keys;
+  return keys > 0;
+}
+
+template <std::string StoreSource::*kField>
+constexpr MapField store_text(Bytes name, Bytes doc, bool secret = false) {
+  return {.name = name,
+          .read =
+              [](Map& map, Bytes text) {
+                if (is_store_text(text)) map.store.*kField = text;
+                return is_store_text(text);
+              },
+          .text = [](const Map& map) { return map.store.*kField; },
+          .allowed = kStoreTextAllowed,
+          .doc = doc,
+          .guarded = true,
+          .secret = secret};
+}
+
+template <int64_t StoreTuning::*kField, int64_t kLeastMs = 0>
+constexpr MapField store_time(Bytes name, Bytes doc) {
+  return {.name = name,
+          .read =
+              [](Map& map, Bytes text) {
+                const std::optional<int64_t> ms = parse_duration_ms(text, kStoreTimeMaxMs);
+                if (ms >= kLeastMs) map.store_tuning.*kField = *ms;
+                return ms >= kLeastMs;
+              },
+          .text = [](const Map& map) { return duration_text(map.store_tuning.*kField); },
+          .allowed = kLeastMs > 0 ? "a duration from 1ms to 1h"
+                                  : "a duration of at most 1h, such as 500ms, or none",
+          .doc = doc};
+}
 
 constexpr MapField kMapFields[] = {
     {.name = "ttl",
@@ -172,7 +229,7 @@ constexpr MapField kMapFields[] = {
      .allowed = "lru, lfu, random, ttl, none or server",
      .doc = "Which keys of the map are evicted. With none, a full map refuses writes."},
     {.name = "persistence",
-     .read = read_persistence,
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.persistence); },
      .text = [](const Map& map) { return std::string(map.persistence ? "yes" : "no"); },
      .allowed = "yes or no",
      .doc = "Whether the keys are written to the append-only log."},
@@ -190,6 +247,66 @@ constexpr MapField kMapFields[] = {
          },
      .allowed = "a whole number from 0 on, or server",
      .doc = "With 0, replies about the map do not wait for backups."},
+    {.name = "store",
+     .read = read_store_kind,
+     .text = [](const Map& map) { return map.store.kind.empty() ? "none" : map.store.kind; },
+     .allowed = "postgres, sqlite, http, unix:/path/of/a/socket or none",
+     .doc = "The database or service from which absent keys are loaded.",
+     .guarded = true},
+    store_text<&StoreSource::address>(
+        "store-address", "A connection string, a SQLite file, or a URL with {key}.", true),
+    store_text<&StoreSource::password_file>("store-password-file",
+                                            "A file with the password of the store."),
+    store_text<&StoreSource::ca_file>("store-ca-file",
+                                      "The authorities that an HTTP store must be certified by."),
+    store_text<&StoreSource::table>("table", "The table that holds the rows."),
+    store_text<&StoreSource::columns>(
+        "columns",
+        "The columns of key, value and, if any, expiry. With * as the value, a row is a hash."),
+    {.name = "strip-prefix",
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.strips_prefix); },
+     .text = [](const Map& map) { return std::string(map.store.strips_prefix ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether the store sees keys without the prefix of the map.",
+     .guarded = true},
+    store_text<&StoreSource::load_sql>("load", "SQL of your own that reads rows."),
+    store_text<&StoreSource::save_sql>("save", "SQL of your own that writes a row."),
+    store_text<&StoreSource::delete_sql>("delete", "SQL of your own that deletes a row."),
+    {.name = "write",
+     .read = [](Map& map,
+                Bytes text) { return read_enumerator(kStoreWriteNames, text, map.store.write); },
+     .text =
+         [](const Map& map) {
+           return enumerator_text<StoreWrite>(kStoreWriteNames, map.store.write);
+         },
+     .allowed = "through, behind or none",
+     .doc = "Whether a write reaches the store before its reply, after it, or not at all.",
+     .guarded = true},
+    store_time<&StoreTuning::write_delay_ms>("write-delay",
+                                             "For how long write-behind gathers changes."),
+    store_text<&StoreSource::writer>(
+        "store-writer",
+        "Outside of a cluster: the name that a master and its replicas share for fencing."),
+    store_time<&StoreTuning::timeout_ms, 1>("store-timeout",
+                                            "For how long a client waits for the store."),
+    store_time<&StoreTuning::absent_ttl_ms>(
+        "store-absent-ttl", "For how long the server remembers that there is no such row."),
+    {.name = "store-on-error",
+     .read =
+         [](Map& map, Bytes text) {
+           return read_enumerator(kStoreOnErrorNames, text, map.store_tuning.on_error);
+         },
+     .text =
+         [](const Map& map) {
+           return enumerator_text<StoreOnError>(kStoreOnErrorNames, map.store_tuning.on_error);
+         },
+     .allowed = "error or miss",
+     .doc = "What a read gets when its load fails."},
+    {.name = "store-queue",
+     .read = read_store_queue,
+     .text = [](const Map& map) { return to_text(map.store_tuning.queue_keys); },
+     .allowed = "a whole number from 1 on",
+     .doc = "So many keys may wait for the store before writers have to wait too."},
 };
 
 }  // namespace
@@ -232,8 +349,8 @@ Status set_map_field(MapDefinition& map, Bytes field, Bytes text) {
                  known};
   }
   if (row->read(map, text)) return Ok{};
-  return Error{std::string(row->name) + " must be " + std::string(row->allowed) + ", not '" +
-               printable(text, kMapTextShown) + "'"};
+  const std::string wrong = row->secret ? "" : ", not '" + printable(text, kMapTextShown) + "'";
+  return Error{std::string(row->name) + " must be " + std::string(row->allowed) + wrong};
 }
 
 std::vector<std::string> map_words(const MapDefinition& map) {

@@ -19,6 +19,8 @@ struct MapField {
   std::string (*text)(const MapDefinition&);  // which read() takes back
   Bytes allowed;                              // completes "must be ..."
   Bytes doc;                                  // one line
+  bool guarded = false;  // MAP.SET changes it only where enable-protected-configs allows it
+  bool secret = false;   // it may hold a password, so no reply or message shows it
 
   bool is_bool() const { return text({}) == "yes" || text({}) == "no"; }
 };

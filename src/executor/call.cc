@@ -1,9 +1,12 @@
 #include "executor/call.h"
 
+#include "base/clock.h"
 #include "base/ticks.h"
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/command_clock.h"
+#include "executor/stores/store_changes.h"
+#include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
 
 namespace cobnut {
@@ -44,6 +47,7 @@ Outcome Call::perform_recorded(Function function) {
   if (effects != nullptr) effects->begin_command(client_.id);
   function(cx);
   if (effects == nullptr) return Outcome::kRan;
+  if (server_.write_guards.has(WriteGuard::kStores)) note_store_changes(cx, request_.args);
   effects->end_command(cx, request_.args);
   if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
   if (client_.notes_reads && (request_.spec->flags & kReadonly))
@@ -52,15 +56,39 @@ Outcome Call::perform_recorded(Function function) {
 }
 
 // BGSAVE saves a key before it changes.
-[[gnu::cold, gnu::noinline]] Outcome Call::perform_watched() {
+Outcome Call::perform_saved() {
   if ((request_.spec->flags & kWrite) && server_.write_guards.has(WriteGuard::kSaver))
     server_.saving.saver->before_write(request_, keys);
   return perform_recorded([this](Context& cx) { cx.spec.run(cx, request_.args); });
 }
 
-[[gnu::always_inline]] inline Outcome Call::perform() {
-  if (keys.effects() != nullptr || server_.write_guards.has(WriteGuard::kSaver)) [[unlikely]]
-    return perform_watched();
+[[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, StoreWait* wait) {
+  const AdmissionRequest question{request_, client_, server_, &keys, 0, script};
+  StoreGate gate(question, wait);
+  const StoreGate::Verdict verdict = gate.open();
+  if (verdict == StoreGate::Verdict::kWaits) return Outcome::kWaits;
+  if (verdict == StoreGate::Verdict::kRefused)
+    return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
+  const Outcome outcome = perform_saved();
+  if (wait != nullptr && keys.effects() != nullptr) {
+    const Effects::Tickets tickets = keys.effects()->take_tickets();
+    wait->tickets.insert(wait->tickets.end(), tickets.all.begin(), tickets.all.end());
+    if (!tickets.all.empty()) wait->tickets_until_ms = monotonic_clock_ms() + tickets.timeout_ms;
+  }
+  return outcome;
+}
+
+[[gnu::noinline]] Outcome Call::perform_watched(const ScriptRights* script, StoreWait* wait) {
+  if (server_.write_guards.has(WriteGuard::kStores) && !client_.replays &&
+      !needs_no_store(request_, keys, server_))
+    return perform_with_stores(script, wait);
+  return perform_saved();
+}
+
+[[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, StoreWait* wait) {
+  if (keys.effects() != nullptr ||
+      server_.write_guards.has_either(WriteGuard::kSaver, WriteGuard::kStores)) [[unlikely]]
+    return perform_watched(script, wait);
   Context cx = context();
   cx.spec.run(cx, request_.args);
   return Outcome::kRan;
@@ -70,7 +98,7 @@ Outcome Call::run() {
   const Bytes error = refusal_to_run({request_, client_, server_, &keys});
   if (!error.empty()) [[unlikely]]
     return refuse(Way::kRun, error);
-  return perform();
+  return perform(nullptr, nullptr);
 }
 
 // The commands that EXEC and scripts call do it for themselves, since TOUCH marks its keys anyway.
@@ -85,20 +113,20 @@ void Call::set_touching(bool touching) {
   }
 }
 
-Outcome Call::run(Way way, const ScriptRights* script) {
+Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
   Admission* const admission = script != nullptr ? script->admission : nullptr;
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
   const bool touches = !client_.no_touch || touches_anyway(request_.spec);
   if (!touches) set_touching(false);
-  outcome_ = perform();
+  outcome_ = perform(script, wait);
   if (!touches) set_touching(true);
   return outcome_;
 }
 
-Outcome Call::run_timed(Way way, const ScriptRights* script) {
+Outcome Call::run_timed(Way way, const ScriptRights* script, StoreWait* wait) {
   const uint64_t begin = ticks();
-  run(way, script);
+  run(way, script, wait);
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());
   return outcome_;
 }

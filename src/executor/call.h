@@ -13,6 +13,7 @@ namespace cobnut {
 
 class CommandClock;
 struct KeyTaker;
+struct StoreWait;
 
 class Call {
  public:
@@ -38,10 +39,11 @@ class Call {
 
   // Way::kRun, for a batch, which is timed as a whole.
   Outcome run();
-  // Any way. Also does what CLIENT NO-TOUCH asks for.
-  Outcome run(Way way, const ScriptRights* script = nullptr);
+  // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores, before
+  // the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on to such.
+  Outcome run(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);
   // The same, and takes the time.
-  Outcome run_timed(Way way, const ScriptRights* script = nullptr);
+  Outcome run_timed(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);
   // Way::kServe: its client has waited, and now one of its keys has something. Takes the time.
   Outcome serve(const KeyTaker& taker, size_t key);
 
@@ -54,10 +56,12 @@ class Call {
 
  private:
   Outcome refuse(Way way, Bytes error);
-  Outcome perform();
+  Outcome perform(const ScriptRights* script, StoreWait* wait);
   template <typename Function>
   Outcome perform_recorded(Function function);
-  Outcome perform_watched();
+  Outcome perform_watched(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_saved();
   void save_served_keys(const KeyTaker& taker, size_t key);
   Awaits awaits_of_keys(const Effects& effects) const;
   Context context();

@@ -10,6 +10,7 @@
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
+#include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/log_needs.h"
 #include "executor/waits/wait_reason.h"
@@ -194,7 +195,7 @@ template <bool kHasModes>
   const Outcome outcome = kHasModes ? call.run(Way::kRun) : call.run();
   home_.clock.ended(request, outcome, call.reply);
   if (outcome != Outcome::kRan) [[unlikely]]
-    spare_refused(request, call.reply);
+    note_not_run(request, outcome, call.reply);
   if (home_.clock.weighs()) [[unlikely]]
     home_.clock.weigh(request, output.written() - before);
   return outcome;
@@ -218,7 +219,9 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
     refuse_request(request, refused, reply, home_);
   } else if (queues(session, request.spec)) {
     queue_or_refuse(request, reply, home_);
-  } else if (run_into<true>(request, reply) != Outcome::kRan) {
+  } else if (const Outcome outcome = run_into<true>(request, reply); outcome == Outcome::kWaits) {
+    return reply.close();
+  } else if (outcome != Outcome::kRan) {
     note_refusal(session, request, server_);
   }
   reply.close();
@@ -237,9 +240,10 @@ void Executor::run_transaction(const Request& exec) {
   open_output(session);
   const size_t before = session.output.written();
   Call call(server_, exec, session.client, held(), session.output);
-  if (call.run_timed(Way::kRun) != Outcome::kRan) {
+  if (const Outcome outcome = call.run_timed(Way::kRun); outcome != Outcome::kRan) {
+    note_not_run(exec, outcome, call.reply);
+    if (outcome == Outcome::kWaits) return;
     note_refusal(session, exec, server_);
-    spare_refused(exec, call.reply);
   }
   call.account(home_.clock);
   if (home_.clock.weighs()) home_.clock.weigh(exec, session.output.written() - before);
@@ -247,10 +251,36 @@ void Executor::run_transaction(const Request& exec) {
 }
 
 // A refusal shows no key, so it does not wait. A client must learn that its write has not happened.
-[[gnu::cold, gnu::noinline]] void Executor::spare_refused(const Request& request,
-                                                          const Reply& reply) {
+[[gnu::cold, gnu::noinline]] void Executor::note_not_run(const Request& request, Outcome outcome,
+                                                         const Reply& reply) {
   if (home_.entered.effects() != nullptr && !shows_absent_key(reply.error_code()))
     refused_.push_back(&request);
+  if (outcome == Outcome::kWaits) send_to_wait(request);
+}
+
+// The request has to wait for a store, so it travels. What its session has sent after it leaves the
+// batch and is read again later (I6). The loads of those requests begin now, so that the misses of
+// a pipeline make one question.
+void Executor::send_to_wait(const Request& request) {
+  Session& session = *request.session;
+  Request* const end = batch_ + batch_size_;
+  Request* const later = batch_size_ == 0 ? end : batch_ + (&request - batch_) + 1;
+  Request* const others =
+      std::find_if(later, end, [&](const Request& each) { return each.session != &session; });
+  for (const Request& each : std::span(later, others)) {
+    if (each.spec == nullptr || each.spec->route != Route::kKeys) break;  // SELECT, AUTH
+    Keys keys(server_.shards, session.client.db, held().now_ms, held().shards, held().effects);
+    const AdmissionRequest question{each, session.client, server_, &keys};
+    if (each.args.key_count() > 0 && is_surely_admitted(question))
+      StoreGate(question, nullptr).look_ahead();
+  }
+  if (later != others) {
+    session.input.unconsume(later->text);
+    session.parser.reset();
+    batch_size_ = static_cast<size_t>(std::move(others, end, later) - batch_);
+  }
+  home_.sessions.take_out(session);
+  travelling_.send(request);
 }
 
 [[gnu::cold]] void Executor::gate_replies() {

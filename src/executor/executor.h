@@ -134,7 +134,8 @@ class Executor final : private LoopWaker {
   void run_transaction(const Request& exec);
   void heed_alerts(Session& session);  // of other threads: CLIENT KILL, new permissions
   void serve_entered();
-  void spare_refused(const Request& request, const Reply& reply);
+  void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
+  void send_to_wait(const Request& request);
   void gate_replies();  // makes the batch's replies wait for the changes that they show
   void open_output(Session& session);
   void close_output();

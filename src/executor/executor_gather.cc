@@ -138,7 +138,8 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       return Gathered::kNothing;
   }
   Request& request = batch_[batch_size_];  // in its place in the batch, if it gets there
-  request = {&session, find_row(session.parser.words(), request_before()), session.parsed_words()};
+  request = {&session, find_row(session.parser.words(), request_before()), session.parsed_words(),
+             false, session.input.unread().data()};
   if (is_web_request(request)) [[unlikely]] {
     if (!first) return Gathered::kLater;  // after earlier replies
     if (batch_size_ > 0 || !home_.entered.empty())

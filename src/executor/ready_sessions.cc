@@ -10,7 +10,7 @@ void ReadySessions::answer(Session& session, Output& reply) {
   if (session.on_completed()) ready(session);
 }
 
-void ReadySessions::forget(Session& session) {
+void ReadySessions::take_out(Session& session) {
   if (session.state() == Session::State::kReady) {
     Session** link = &head_;
     Session* previous = nullptr;
@@ -22,6 +22,10 @@ void ReadySessions::forget(Session& session) {
     if (tail_ == &session) tail_ = previous;
     session.take_turn();
   }
+}
+
+void ReadySessions::forget(Session& session) {
+  take_out(session);
   if (session.in_turn) std::erase(touched_, &session);
   session.in_turn = false;
 }

@@ -60,6 +60,7 @@ class ReadySessions {
   const std::vector<Session*>& touched() const { return touched_; }
   void clear_touched() { touched_.clear(); }
 
+  void take_out(Session& session);  // it is not ready any more, if it was
   void forget(Session& session);
 
  private:

@@ -11,6 +11,7 @@
 #include "command/effects.h"
 #include "command/table.h"
 #include "executor/call.h"
+#include "executor/stores/outbox_records.h"
 #include "keyspace/without_map_ttl.h"
 #include "rdb/codec.h"
 
@@ -19,6 +20,7 @@ namespace {
 
 constexpr size_t kArenaKept = 64 * 1024;  // bytes of replies between two resets
 constexpr char kTooManyRecords[] = "there are too many group records";
+constexpr char kBadOutboxRecord[] = "a record of the outbox is malformed";
 
 // They also stand for members that were due (effects.h), so nothing is due for them.
 bool removes_members(const CommandSpec& spec) {
@@ -171,6 +173,11 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
 
 Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keyspace,
                            int64_t now_ms) {
+  if (is_outbox_record(record.words)) {
+    const bool is_applied =
+        record.key_word == 1 && apply_outbox_record(server_, record.words, nullptr);
+    return is_applied ? Status(Ok{}) : Error{kBadOutboxRecord};
+  }
   if (record.flags & Record::kGone) {
     keyspace.set_time({keyspace.clock_ms(), 0});  // nothing is due
     const Found found = keyspace.peek(record.db, key);
@@ -222,6 +229,9 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     if (!server_.group_records.set(effects, words[1], words[2])) return Error{kTooManyRecords};
     return std::string();
   }
+  if (is_outbox_record(words))
+    return apply_outbox_record(server_, words, effects) ? Result<std::string>(std::string())
+                                                        : Error{kBadOutboxRecord};
   const CommandSpec* const spec = row_of(words);
   const bool may_run =
       spec != nullptr && (may_be_written(*spec) || (accepts_scripts_ && is_script_command(*spec)));

@@ -58,7 +58,21 @@ void SlicedCommand::execute(LoopPort&) {
 
 void SlicedCommand::finished(LoopPort&) {
   fiber_.reset();
+  if (waits_for_store_ || !store_wait_.tickets.empty()) server().stores.wake_all();
+  go_on();
+}
+
+// The next slice begins when the stores have the write-throughs of this one.
+void SlicedCommand::go_on() {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (!session_.closing && store_wait_.awaits_tickets(now_ms))
+    return home_.held.hold_until([this] { go_on(); }, store_wait_.tickets_until_ms);
+  if (const std::string error = store_wait_.tickets_error(); !error.empty()) fail(error);
   if (is_over_) return end();
+  if (waits_for_store_ && !session_.closing &&
+      store_wait_.goes_on(server().stores.generation(), now_ms))
+    return home_.held.hold_until([this] { go_on(); }, store_wait_.until_ms);
+  waits_for_store_ = false;
   if (!waits_for_) return next_slice();
   home_.held.hold([this] { next_slice(); }, *waits_for_);
 }
@@ -100,7 +114,7 @@ void SlicedCommand::run_slice() {
   const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
   do {
     step(server().shards[shard]->keyspace);
-  } while (!is_over_ && shard_ == shard && monotonic_clock_us() < deadline_us);
+  } while (!is_over_ && !waits_for_store_ && shard_ == shard && monotonic_clock_us() < deadline_us);
   serve_waiting(server(), shards_, effects.if_begun());
   log_needs_.raise(effects.finish());
   for (Shard* each : shards_) each->publish_memory();
@@ -121,7 +135,7 @@ void SlicedCommand::step(Keyspace& keyspace) {
     const Key key(names_.back());
     const Found found = slots_[slot_of(key.position)] ? keyspace.peek(db_, key) : Found();
     if (found) visit(db_, key, *found.entry);
-    names_.pop_back();
+    if (!waits_for_store_) names_.pop_back();
   } else if (from_) {
     const Position next = keyspace.visit_segment(db_, *from_, [&](Bytes key, const Entry& entry) {
       if (chooses(db_, key, entry)) names_.emplace_back(key);
@@ -152,8 +166,11 @@ std::optional<Bytes> SlicedCommand::run(const CommandSpec& spec, std::span<const
   scratch_.clear();
   scratch_.set_limit(reply_bytes_max(session_, server().options.current()));
   scratch_.open(nullptr);
-  Call(server(), one, client, held_, scratch_).run(Way::kRun);
+  Call call(server(), one, client, held_, scratch_);
+  waits_for_store_ = call.run(Way::kRun, nullptr, &store_wait_) == Outcome::kWaits;
   scratch_.close();
+  if (waits_for_store_) return std::nullopt;
+  store_wait_.began_ms = 0;
   if (held_.effects != nullptr) awaits_ |= held_.effects->take_awaits(one);
   const Bytes reply = scratch_.joined();
   if (scratch_.is_cut()) {

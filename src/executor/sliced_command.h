@@ -22,6 +22,7 @@
 #include "clients/owned_words.h"
 #include "executor/call.h"
 #include "executor/home_loop.h"
+#include "executor/stores/store_wait.h"
 
 namespace cobnut {
 
@@ -49,7 +50,7 @@ class SlicedCommand : private MultiShardJob {
   // -- for visit()
   int64_t now_ms() const { return held_.now_ms; }
   // Runs a request that names this key, and returns its reply. Nothing: the reply was an error,
-  // which ends the command.
+  // which ends the command; or the request waits for a store, and the key is visited again.
   std::optional<Bytes> run(const CommandSpec& spec, std::span<const Bytes> words, const Key& key,
                            const Client& client);
   void fail(Bytes error);
@@ -64,6 +65,7 @@ class SlicedCommand : private MultiShardJob {
   void step(Keyspace& keyspace);
   void leave_shard(const Keyspace& keyspace);
   bool serves(uint32_t slot) const;
+  void go_on();
   void end();
   Request request() const { return {&session_, &spec_, words_.args()}; }
 
@@ -87,11 +89,13 @@ class SlicedCommand : private MultiShardJob {
   std::vector<Shard*> shards_;     // shard_, and those to which blocked clients move elements
   std::vector<uint32_t> missing_;  // more of the latter
   std::optional<Hold> waits_for_;
+  bool waits_for_store_ = false;
   std::optional<Fiber> fiber_;  // a function may be slow, and rest
   Call::Held held_{};
   Output scratch_;
 
   uint64_t keys_done_ = 0;
+  StoreWait store_wait_;
   AwaitedPositions log_needs_;
   Awaits awaits_ = kAwaitsNothing;
   std::string error_;

@@ -41,7 +41,7 @@ void count_lease_loss(ClusterState& cluster) {
 
 // The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
 // cannot be a deadlock.
-void TravellingCommands::send(const Request& request) {
+void TravellingCommands::send(const Request& request, StoreWait wait) {
   Session& session = *request.session;
   const std::span<Shard* const> shards = wanted_.of(request);
   session.await_letter();
@@ -49,10 +49,11 @@ void TravellingCommands::send(const Request& request) {
   note_command(session, request.spec);
   if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
     home_.counters.commands_queued.add();
-    shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0]), home_.port);
+    shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0], std::move(wait)),
+                         home_.port);
   } else {
     home_.counters.transactions_queued.add();
-    submit(new SequencedCommand(*this, request, shards), home_.port);
+    submit(new SequencedCommand(*this, request, shards, std::move(wait)), home_.port);
   }
 }
 
@@ -90,13 +91,14 @@ void TravellingCommands::drop_queued() {
 
 // ---- one command
 
-Completion::Completion(TravellingCommands& owner, const Request& request)
+Completion::Completion(TravellingCommands& owner, const Request& request, StoreWait wait)
     : owner_(owner),
       home_(owner.home_),
       session_(*request.session),
       spec_(request.spec),
       words_(request.args),
-      place_(owner.all_.insert(owner.all_.end(), this)) {
+      place_(owner.all_.insert(owner.all_.end(), this)),
+      store_wait_(std::move(wait)) {
   output_.set_limit(reply_bytes_max(session_, home_.server.options.current()));
 }
 
@@ -136,7 +138,8 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
             output_);
   // The commands that it calls are shown as the options and monitors of now want it.
   if (session != nullptr) home_.clock.begin_batch();
-  outcome_ = call.run_timed(Way::kRun);
+  outcome_ = call.run_timed(Way::kRun, nullptr, &store_wait_);
+  must_wait_ = outcome_ == Outcome::kWaits;
   if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
     count_lease_loss(server.cluster);
   took_ns_ = call.took_ns();
@@ -168,18 +171,48 @@ void Completion::try_again() {
   } else if (is_wanted) {
     if (wait_reason(WaitWay::kGranted, request(), home_.server, monotonic_clock_ms()))
       return owner_.parked_.push_back(this);
+    if (awaits_store()) return;
     session_.letter_came();
-    owner_.send(request());
+    owner_.send(request(), std::move(store_wait_));
   }
   owner_.all_.erase(place_);
   delete this;
 }
 
+bool Completion::awaits_store() {
+  if (!store_wait_.goes_on(home_.server.stores.generation(), monotonic_clock_ms())) return false;
+  home_.held.hold_until([this] { try_again(); }, store_wait_.until_ms);
+  return true;
+}
+
+// If the store refuses a write, or is too slow, its error replaces the reply.
+bool Completion::awaits_write_through() {
+  if (!session_.closing && store_wait_.awaits_tickets(monotonic_clock_ms())) {
+    home_.held.hold_until([this] { awaits_write_through() ? void() : reply(); },
+                          store_wait_.tickets_until_ms);
+    return true;
+  }
+  const std::string error = store_wait_.tickets_error();
+  if (error.empty()) return false;
+  output_.clear();
+  output_.open(nullptr);
+  Reply reply(output_, session_.client.resp);
+  reply.error(error);
+  error_code_ = reply.error_code();
+  output_.close();
+  return false;
+}
+
 void Completion::deliver() {
+  if (must_wait_ || !store_wait_.tickets.empty()) home_.server.stores.wake_all();
   if (must_wait_) {
     taken_.store(false);
     return try_again();
   }
+  if (store_wait_.tickets.empty() || !awaits_write_through()) reply();
+}
+
+void Completion::reply() {
   owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
   const Request request = this->request();
@@ -200,11 +233,12 @@ void Completion::deliver() {
   delete this;
 }
 
-QueuedCommand::QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard)
+QueuedCommand::QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard,
+                             StoreWait wait)
     : server_(owner.home_.server),
       shard_(shard),
       client_(request.session->client),
-      completion_(new Completion(owner, request)) {}
+      completion_(new Completion(owner, request, std::move(wait))) {}
 
 void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
   DEBUG_ASSERT(&lock == &shard_.lock);
@@ -219,11 +253,11 @@ void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
 }
 
 SequencedCommand::SequencedCommand(TravellingCommands& owner, const Request& request,
-                                   std::span<Shard* const> shards)
+                                   std::span<Shard* const> shards, StoreWait wait)
     : server_(owner.home_.server),
       shards_(shards.begin(), shards.end()),
       client_(request.session->client),
-      completion_(new Completion(owner, request)) {
+      completion_(new Completion(owner, request, std::move(wait))) {
   locks.reserve(shards_.size());
   for (Shard* shard : shards_) locks.push_back(&shard->lock);
   if (request.spec->flags & kAtHome) runs_on = &owner.home_.port;

@@ -2,6 +2,8 @@
 // client, so that any loop can run it. Only the reply goes back: it is posted to the loop of the
 // connection before the shards are left (I16).
 //
+// A command that waits for a store travels too: it is parked on its loop, and sent anew.
+//
 // When a script is slow, the loop of the connection answers -BUSY to what still waits
 // (refuse_queued). At the end of the process it drops what still waits (drop_queued).
 // Such a command keeps its place in the queues, and does nothing when its turn comes.
@@ -19,6 +21,7 @@
 #include "command/request.h"
 #include "executor/home_loop.h"
 #include "executor/route.h"
+#include "executor/stores/store_wait.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
@@ -33,7 +36,7 @@ class TravellingCommands {
   bool empty() const { return all_.empty(); }
   // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
   // session sent before has run.
-  void send(const Request& request);
+  void send(const Request& request, StoreWait wait = {});  // `wait`: of an earlier try
   void resume_parked();
   // A script is slow, or all keys are being replaced. Those that still wait get an error.
   void refuse_queued();
@@ -56,7 +59,7 @@ class TravellingCommands {
 // and times its clients' commands.
 class Completion final : public Message {
  public:
-  Completion(TravellingCommands& owner, const Request& request);
+  Completion(TravellingCommands& owner, const Request& request, StoreWait wait);
   Request request() const { return {&session_, spec_, words_.args()}; }
   // For the connection's loop, which then answers the client itself. False: the command runs
   // already.
@@ -71,6 +74,10 @@ class Completion final : public Message {
   void try_again();
 
  private:
+  void reply();
+  bool awaits_store();
+  bool awaits_write_through();
+
   TravellingCommands& owner_;
   HomeLoop& home_;
   Session& session_;  // gone if the command was withdrawn
@@ -87,12 +94,13 @@ class Completion final : public Message {
   uint64_t took_ns_ = 0;
   AwaitedPositions log_needs_;  // what the reply depends on
   std::string error_code_;
+  StoreWait store_wait_;
 };
 
 // For one shard that was busy.
 class QueuedCommand final : public Job {
  public:
-  QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard);
+  QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard, StoreWait wait);
   void run_held(ShardLock& lock, LoopPort& me) override;
 
  private:
@@ -107,7 +115,7 @@ class QueuedCommand final : public Job {
 class SequencedCommand final : public MultiShardJob {
  public:
   SequencedCommand(TravellingCommands& owner, const Request& request,
-                   std::span<Shard* const> shards);
+                   std::span<Shard* const> shards, StoreWait wait = {});
   // Goes on with a command that needs more than its one shard.
   SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more);
   void execute(LoopPort& me) override;

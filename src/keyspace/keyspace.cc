@@ -165,8 +165,11 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
 [[gnu::cold]] void Keyspace::tell(Mutation mutation) {
   if (mutation.kind != Mutation::Kind::kNotice)
     mutation.made = std::exchange(inserted_, std::nullopt) == mutation.key.position;
-  if (mutation.kind != Mutation::Kind::kRemoved)
+  if (mutation.kind != Mutation::Kind::kRemoved) {
     mutation.map_ttl = std::exchange(map_ttl_, Mutation::MapTtl::kNone);
+    mutation.sets_expiry = std::exchange(sets_expiry_, false) || mutation.made ||
+                           mutation.kind == Mutation::Kind::kExpiry;
+  }
   if (recorder_ != nullptr) recorder_->on_mutation(mutation);
   for (MutationListener* listener : listeners_) listener->on_mutation(mutation);
 }

@@ -114,6 +114,11 @@ class Keyspace {
     recorder_ = recorder;
     look_for_listeners();
   }
+  // With true, nobody hears of changes. They must be undone before the shard is left.
+  void set_silent(bool silent) {
+    look_for_listeners();
+    heard_ &= !silent;
+  }
   bool has_recorder() const { return recorder_ != nullptr; }
 
   // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
@@ -198,6 +203,7 @@ class Keyspace {
   Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms,
                      Event event);  // kNoExpiry: persist
   void remove(int db, const Key& key, Found found, Event event);
+  void remove_due(int db, const Key& key);  // one that is left because expiry is paused
   // Notes how the key was used before it came here: for eviction, and for OBJECT.
   void set_past_use(Found found, const PastUse& use);
   // Whether the policy of the key goes by how often it is used, and not by when.
@@ -315,7 +321,6 @@ class Keyspace {
   void look_for_listeners() { heard_ = has_maps_ || recorder_ != nullptr || !listeners_.empty(); }
   void change_time(const Moment& now);
   Found live(int db, const Key& key);
-  void remove_due(int db, const Key& key);
   bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
@@ -383,6 +388,7 @@ class Keyspace {
   bool heard_ = false;     // has_maps_, or there is a listener or a recorder
   bool applies_map_ttl_ = true;
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
+  bool sets_expiry_ = false;                            // the same
   uint64_t swaps_ = 0;
   size_t detached_entry_bytes_ = 0;  // sums over both kinds of detached tables
   size_t detached_metadata_bytes_ = 0;

@@ -46,6 +46,7 @@ void Keyspace::follow_maps() {
 
 Written Keyspace::put_with_maps(int db, const Key& key, Found found, const Value& value,
                                 int64_t expiry_ms, Event event) {
+  sets_expiry_ = expiry_ms != kKeepExpiry;
   if (found && applies_map_ttl_ && (expiry_ms == kNoExpiry || expiry_ms == kKeepExpiry)) {
     const MapPolicy& policy = map_table()[parts_->maps.of(db, *found.entry)];
     if (policy.ttl_ms > 0 && (expiry_ms == kNoExpiry || policy.ttl_on_write)) {
@@ -55,6 +56,7 @@ Written Keyspace::put_with_maps(int db, const Key& key, Found found, const Value
   }
   const Written written = store(db, key, found, value, expiry_ms, event);
   map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
+  sets_expiry_ = false;
   return written;
 }
 

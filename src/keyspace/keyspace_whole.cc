@@ -63,8 +63,8 @@ void Keyspace::flush_all() {
 
 void Keyspace::drop_keys(int db) {
   std::unique_ptr<Table>& t = tables_[static_cast<size_t>(db)];
-  if (t == nullptr) return;
   for (MutationListener* listener : listeners_) listener->on_flush(db);
+  if (t == nullptr) return;
   stats_.dirty.add(t->keys());
   stats_.keys.add(0 - uint64_t{t->keys()});
   subtract_weights(*t);

@@ -92,6 +92,7 @@ enum class Event : uint8_t {
   kXclaim,
   kXautoclaim,
   kXreadgroup,
+  kLoaded,  // from a store. It is not announced
   kCount,
 };
 const char* event_name(Event event);
@@ -116,6 +117,7 @@ struct Mutation {
     kOwed,     // the key gets it when the command ends: Keyspace::restart_ttl()
   };
   MapTtl map_ttl = MapTtl::kNone;
+  bool sets_expiry = false;  // with maps: the expiry from before, if any, no longer counts
   // The members that have expired, with the events hexpired, sexpired and zexpired. Only the
   // recorder is told them (Keyspace::set_recorder).
   std::span<const std::string> members = {};

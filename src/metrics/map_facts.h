@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+
+#include "metrics/store_facts.h"
 
 namespace cobnut {
 
@@ -16,6 +19,7 @@ struct MapFacts {
   uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
   uint64_t refused = 0;       // writes, because the map was full
   uint64_t keys_to_sort = 0;  // of all maps: the walk after a change has yet to look at so many
+  std::optional<StoreFacts> store;
 };
 
 }  // namespace cobnut

@@ -8,6 +8,11 @@ std::optional<uint64_t> of_map(const MapFacts& map) {
   return map.*kField;
 }
 
+template <auto kField>
+std::optional<uint64_t> of_store(const MapFacts& map) {
+  return map.store ? std::optional<uint64_t>((*map.store).*kField) : std::nullopt;
+}
+
 using enum MetricKind;
 
 constexpr MapFigure kMapFigures[] = {
@@ -22,6 +27,21 @@ constexpr MapFigure kMapFigures[] = {
     {"refused", kCounter, of_map<&MapFacts::refused>, "writes refused because the map was full"},
     {"keys_to_sort", kGauge, of_map<&MapFacts::keys_to_sort>,
      "keys of the node that the walk after a change of maps has yet to look at"},
+    {"store_up", kGauge, of_store<&StoreFacts::is_up>, "0: the last load or write has failed"},
+    {"store_fenced", kGauge, of_store<&StoreFacts::is_fenced>,
+     "1: another server writes under this one's name"},
+    {"store_loads", kCounter, of_store<&StoreFacts::loads>, "keys that the store was asked for"},
+    {"store_rows_written", kCounter, of_store<&StoreFacts::rows_written>,
+     "changes that the store has taken"},
+    {"store_rows_refused", kCounter, of_store<&StoreFacts::rows_refused>,
+     "changes that the store has refused"},
+    {"store_failures", kCounter, of_store<&StoreFacts::failures>,
+     "questions and batches that found the store away"},
+    {"outbox_keys", kGauge, of_store<&StoreFacts::outbox_keys>,
+     "keys whose last change the store lacks"},
+    {"outbox_bytes", kGauge, of_store<&StoreFacts::outbox_bytes>, "the memory of these changes"},
+    {"outbox_set_aside", kGauge, of_store<&StoreFacts::set_aside>,
+     "those of them that wait for MAP.STORE RETRY or DROP"},
 };
 
 }  // namespace

@@ -164,6 +164,7 @@ void LoopThread::run_background() {
     if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
       period_ms = kTickOverdueMs;
     server_.tracking.tend(i);
+    server_.shards[i]->loads.sweep(keyspace.clock_ms());
   }
   compaction_.end();
   if (free_discarded()) period_ms = kTickOverdueMs;

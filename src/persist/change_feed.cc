@@ -47,9 +47,11 @@ void ChangeFeed::hear(const Effects& effects) {
   const Bytes records = effects.records(), bookmark = effects.bookmark();
   if (records.empty()) return;
   if (!bookmark.empty()) [[unlikely]]
-    stream_.need_later_format();
+    stream_.need_format(kSecondFormat);
+  if (effects.has_outbox_records()) [[unlikely]]
+    stream_.need_format(kOutboxFormat);
   const bool changes = records.size() != bookmark.size();
-  const bool expired = !effects.changes().empty() &&
+  const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {
                          return is_expiry(change, effects.maps());
                        });
@@ -70,15 +72,19 @@ void ChangeFeed::hear(const Effects& effects) {
 
 void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   const AwaitedPositions after = AwaitedPositions::both(position);
-  bool all = effects.changes().empty();
+  const auto raise = [&](int db, const Key& key) {
+    const Awaits awaits =
+        effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsBoth;
+    server_.shards.of(key.position).log_needs.raise(after, awaits);
+  };
+  bool all = effects.changes().empty() && !effects.has_outbox_records();
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
-    if (change.is_whole() || is_expiry(change, effects.maps())) continue;
-    const Awaits awaits = effects.has_weaker_maps()
-                              ? effects.maps().policy_of(change.db, change.key.bytes).awaits
-                              : kAwaitsBoth;
-    server_.shards.of(change.key.position).log_needs.raise(after, awaits);
+    // A successor would load the same row, so nobody waits for that either.
+    if (!change.is_whole() && change.event != Event::kLoaded && !is_expiry(change, effects.maps()))
+      raise(change.db, change.key);
   }
+  for (const Key& key : effects.outbox_puts()) raise(0, key);
   if (!all) return;
   for (Shard* shard : effects.shards()) shard->log_needs = after;
 }
@@ -94,7 +100,7 @@ uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
 }
 
 void ChangeFeed::write_for_log(Bytes records) {
-  stream_.need_later_format();
+  stream_.need_format(kSecondFormat);
   const uint64_t position = stream_.append(records, wall_clock_ms(), 0);
   for (Shard* shard : server_.shards) shard->log_needs.raise({.disk = position});
   for (StreamReader* reader : stream_.readers()) reader->nudge();
@@ -110,7 +116,7 @@ void ChangeFeed::remember(Bytes bookmark, uint64_t position) {
 
 bool ChangeFeed::bookmark(const Bookmark& bookmark, uint64_t since) {
   if (server_.data_log.lacks_keys.load()) return false;
-  stream_.need_later_format();
+  stream_.need_format(kSecondFormat);
   return append_bookmark(record_of(bookmark), since);
 }
 

@@ -93,29 +93,32 @@ MapSet Maps::free_numbers() const {
   return ~used;
 }
 
-Status Maps::can_follow(const Options& options) const {
-  const MapTablePointer now = table();
-  const auto is_new = [&](const MapDefinition& map) { return now->find(map.name) == kNoMap; };
-  if (std::ranges::count_if(options.maps, is_new) <= std::popcount(free_numbers())) return Ok{};
-  return Error{"the keys of a deleted map are still being sorted: try again in a moment"};
-}
-
-void Maps::follow(const Options& options) {
-  const MapTablePointer before = table();
+// REQUIRES: there are enough free numbers.
+MapPolicies Maps::policies_of(const Options& options) const {
   MapPolicies policies;
-  std::vector<MapNumber> order;
   MapSet free = free_numbers();
   for (const MapDefinition& map : options.maps) {
-    MapNumber number = before->find(map.name);
+    MapNumber number = in_force().find(map.name);
     if (number == kNoMap) {
       ASSERT(free != 0);
       number = static_cast<MapNumber>(std::countr_zero(free));
       free &= ~map_bit(number);
-      refusals_[number].store(0);
     }
     policies[number] = policy_of(map, options);
-    order.push_back(number);
   }
+  return policies;
+}
+
+Status Maps::prepare(const Options& options) {
+  const auto is_new = [&](const MapDefinition& map) { return in_force().find(map.name) == kNoMap; };
+  if (std::ranges::count_if(options.maps, is_new) > std::popcount(free_numbers()))
+    return Error{"the keys of a deleted map are still being sorted: try again in a moment"};
+  return server_.stores.prepare(options, MapTable(policies_of(options)));
+}
+
+void Maps::follow(const Options& options) {
+  const MapTablePointer before = in_force_;
+  const MapPolicies policies = policies_of(options);
   const EvictionSettings eviction = eviction_settings(options);
   for (Shard* shard : server_.shards) shard->keyspace.set_eviction(eviction);
   order_of_server_.store(eviction.order);
@@ -124,10 +127,14 @@ void Maps::follow(const Options& options) {
   const auto after = std::make_shared<const MapTable>(
       policies, has_log ? refilled_after(*before, MapTable(policies)) : std::vector<std::string>());
   install(after);
+  server_.stores.follow(options);
+  for_maps(after->sets().all & ~before->sets().all,
+           [&](MapNumber map) { refusals_[map].store(0); });
   {
     const MutexLock lock(mutex_);
     table_ = after;
-    order_ = std::move(order);
+    order_.clear();
+    for (const MapDefinition& map : options.maps) order_.push_back(after->find(map.name));
     digest_ = digest_of(options.maps);
   }
   if (has_log) server_.data_log.log->follow_maps(*before, *after);
@@ -174,6 +181,8 @@ std::vector<MapFacts> Maps::facts() const {
                                                 .max_keys = policy.max_keys,
                                                 .max_bytes = policy.max_bytes,
                                                 .refused = refusals_[map].load()});
+    if (const StorePointer store = server_.stores.find(policy.name))
+      facts.store = server_.stores.facts(*store, map);
     for (const Shard* shard : server_.shards) {
       const ShardMaps& maps = shard->keyspace.maps();
       facts.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final

@@ -30,8 +30,10 @@ class Maps {
   explicit Maps(Server& server) : server_(server) {}
 
   // -- REQUIRES: all shards are held, or no loop runs
-  Status can_follow(const Options& options) const;  // an error: a new map finds no free number
-  // Tells every shard what the options say of eviction and of maps. REQUIRES: can_follow().
+  // Opens new stores. An error: a new map finds no free number, or Stores::prepare() has failed.
+  Status prepare(const Options& options);
+  // Tells every shard what the options say of eviction and of maps. REQUIRES: prepare(), if the
+  // maps have changed.
   void follow(const Options& options);
   // A compaction has written all keys whose persistence was turned on (MapTable::refilled()).
   void end_refill();
@@ -54,6 +56,7 @@ class Maps {
 
  private:
   MapSet free_numbers() const;
+  MapPolicies policies_of(const Options& options) const;
   void install(const MapTablePointer& after);
 
   Server& server_;

@@ -16,6 +16,19 @@ void Server::refuse_queued() {
   for (LoopWaker* waker : wakers) waker->refuse_queued();
 }
 
+bool Server::leads(int64_t now_ms) const {
+  const Phase phase = lifecycle.phase();
+  if ((phase != Phase::kServing && phase != Phase::kStopping) || !lifecycle.has_data() ||
+      replication.is_replica.load())
+    return false;
+  if (!cluster.enabled()) return true;
+  if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load()) return false;
+  for (uint32_t slot = 0; slot < kSlots; slot++) {
+    if (cluster.slots.state(slot) != SlotState::kElsewhere) return true;
+  }
+  return false;
+}
+
 bool Server::holds_writes(int64_t now_ms) {
   return pause.kind_at(now_ms) != ClientPause::Kind::kNone ||
          holds.now().has_any_of(

@@ -38,6 +38,7 @@
 #include "process/replication.h"
 #include "process/saver.h"
 #include "process/set_dueling.h"
+#include "process/stores.h"
 #include "process/users.h"
 #include "process/write_guards.h"
 #include "shard/shard_map.h"
@@ -102,7 +103,8 @@ struct Server {
   // Makes the client's loop look at its alerts soon, even if the client is silent.
   std::function<void(ClientInfo&)> kick;
   Users users{*this, options.current()};
-  ClusterState cluster;  // last, since it is large
+  ClusterState cluster;  // late, since it is large
+  Stores stores{*this};  // last, since its threads use all the others
 
   // Each calls its namesake in every loop's LoopWaker.
   void resume_clients();
@@ -110,6 +112,9 @@ struct Server {
   void refuse_queued();
   // Whether every client's write has to wait now. Then nobody else may change a key either.
   bool holds_writes(int64_t now_ms);
+  // Whether this node may change its group's data by itself: it is a master that serves. In a
+  // cluster it has slots and a lease, so it does not just wait for an election.
+  bool leads(int64_t now_ms) const;
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   uint64_t commands_run() const;  // by all loops

@@ -13,12 +13,16 @@ enum class WriteGuard : uint8_t {
   kReplication,  // this server is a read-only replica, or lacks replicas
   kBackups,      // the backups have not answered for too long
   kMaps,         // some map has a limit
+  kStores,       // some map has a store
 };
 
 class WriteGuards {
  public:
   bool any() const { return word_.load(std::memory_order_relaxed) != 0; }
   bool has(WriteGuard guard) const { return (word_.load() & bit_of(guard)) != 0; }
+  bool has_either(WriteGuard a, WriteGuard b) const {
+    return (word_.load() & (bit_of(a) | bit_of(b))) != 0;
+  }
   void set(WriteGuard guard, bool on) {
     on ? word_.fetch_or(bit_of(guard)) : word_.fetch_and(~bit_of(guard));
   }

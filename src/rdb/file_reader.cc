@@ -242,6 +242,7 @@ class FileParser {
     if (name == kNoEvictFact) next_.stays = true;
     if (name.starts_with(kGroupRecordFact))
       facts_.group_records[std::string(name.substr(kGroupRecordFact.size()))] = value;
+    if (name == kOutboxFact) facts_.outbox += value;
     facts_.origin.read(name, value);
     return Ok{};
   }

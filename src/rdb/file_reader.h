@@ -46,6 +46,7 @@ struct FileFacts {
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
   std::map<std::string, std::string> group_records;  // by their names
+  std::string outbox;
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
   Origin origin;
 };

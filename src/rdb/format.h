@@ -77,6 +77,8 @@ constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a 
 constexpr char kNoEvictFact[] = "cobnut-no-evict";
 // This one, followed by a name, holds a record of process/group_records.h.
 constexpr std::string_view kGroupRecordFact = "cobnut-group-record:";
+// This one holds the records of executor/stores/outbox_records.h.
+constexpr char kOutboxFact[] = "cobnut-outbox";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
 // last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.
 constexpr char kActiveTimesFact[] = "cobnut-active-times";

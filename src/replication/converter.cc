@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/table.h"
+#include "executor/stores/outbox_records.h"
 #include "process/group_records.h"
 #include "rdb/crc64.h"
 #include "rdb/format.h"
@@ -19,9 +20,9 @@
 namespace cobnut::replication {
 namespace {
 
-// A group record has no row, since no client may send it.
+// Group records and those of the outbox have no row, since no client may send them.
 bool is_unknown_to_redis(Bytes command) {
-  if (equal_ignore_case(command, GroupRecords::kCommand)) return true;
+  if (equal_ignore_case(command, GroupRecords::kCommand) || command == kOutboxCommand) return true;
   const CommandSpec* const row = command_table().find_by_either_name(command);
   return row != nullptr && (row->flags & kNotInRedis) != 0;
 }

@@ -114,7 +114,10 @@ struct RequestParser::Partial {
 
 void RequestParser::FreePartial::operator()(Partial* partial) const { delete partial; }
 
-void RequestParser::reset() { partial_.reset(); }
+void RequestParser::reset() {
+  partial_.reset();
+  wanted_ = 0;
+}
 
 size_t RequestParser::heap_bytes() const {
   return partial_ ? sizeof(Partial) + partial_->words.capacity() * sizeof(Partial::Word) : 0;

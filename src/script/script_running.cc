@@ -270,7 +270,7 @@ bool only_declared_keys(const Context& cx) {
 // Calls run(interpreter, host), or replies why the script may not start.
 template <typename Run>
 void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std::string& name,
-                     const ScriptFlags& flags, Run run) {
+                     const ScriptFlags& flags, std::span<const Bytes> keys, Run run) {
   Admission own;
   Admission& admission = cx.session->queueing() ? *cx.session->transaction->admission : own;
   const bool room = has_room(cx, args, flags);
@@ -289,6 +289,7 @@ void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std
        .allow_oom = flags.allow_oom || room,
        .declared_keys_only = only_declared_keys(cx),
        .slot = has_one_slot ? &slot : nullptr,
+       .keys = keys,
        .only_key =
            cx.client.has_one_key ? std::optional(std::pair(cx.client.db, args[3])) : std::nullopt,
        .admission = &admission},
@@ -307,7 +308,7 @@ void show_script_to_monitors(const Context& cx, Args args) {
 void run_script(Context& cx, Args args, const Script& script) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kNotInteger);
   if (!words) return;
-  run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags,
+  run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, words->keys,
                   [&](InterpreterInUse& interpreter, ScriptHost& host) {
                     interpreter->run(script, words->keys, words->arguments, host, cx.reply);
                   });
@@ -317,7 +318,7 @@ void run_function(Context& cx, Args args, const Function& function) {
   const std::optional<ScriptWords> words = script_words(cx, args, err::kFunctionKeys);
   if (!words) return;
   run_if_admitted(cx, args, RunningScript::Kind::kFunction, function.name, function.flags,
-                  [&](InterpreterInUse& interpreter, ScriptHost& host) {
+                  words->keys, [&](InterpreterInUse& interpreter, ScriptHost& host) {
                     interpreter->run_function(function, words->keys, words->arguments, host,
                                               cx.reply);
                   });

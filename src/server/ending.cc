@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <bitset>
 #include <chrono>
 #include <csignal>
 #include <ctime>
@@ -21,6 +23,8 @@ constexpr std::chrono::milliseconds kPoll{5};
 constexpr int64_t kDiskMostMs = 5000;     // that a disk which has failed may take to work again
 constexpr int64_t kHurriedMostMs = 1000;  // that scripts and transactions have when it hurries
 constexpr int64_t kTellAfterMs = 1000;    // that a stop waits for scripts
+
+const std::bitset<kSlots> kAllSlots = ~std::bitset<kSlots>();
 
 // Signals that came while the server tried to stop asked for the same stop.
 void forget_stops() {
@@ -101,6 +105,7 @@ void Ending::hand_over() {
 Ending::Outcome Ending::try_to_end() {
   const OnInterrupt hurries(&server_.lifecycle);
   Status saved = await_log();
+  if (saved.ok()) await_stores();
   if (saved.ok()) await_replicas();
   while (saved.ok()) {
     const Outcome outcome = await_shards();
@@ -111,7 +116,8 @@ Ending::Outcome Ending::try_to_end() {
       saved = await_log();
       continue;
     }
-    saved = save();
+    saved = check_outbox();
+    if (saved.ok()) saved = save();
     if (saved.ok() && is_last_copy_ && !has_stored_all_) tell_of_lost_keys(server_);
     if (saved.ok()) return outcome;
   }
@@ -135,6 +141,42 @@ Status Ending::await_log() {
          monotonic_clock_ms() < until_ms)
     std::this_thread::sleep_for(kPoll);
   return keeper_.finish_first_cycle();
+}
+
+// Writes to maps with a store wait from here on. If the log keeps the outbox, the stop does not wait
+// for a store that is away.
+void Ending::await_stores() {
+  constexpr int64_t kLoggedMostMs = 10'000, kUnloggedMostMs = 60'000;
+  Stores& stores = server_.stores;
+  if (stores.all().empty()) return;
+  if (!std::exchange(drains_, true)) stores.begin_drain(kAllSlots);
+  const bool is_logged = server_.data_log.on.load();
+  const int64_t until_ms = monotonic_clock_ms() + (is_logged ? kLoggedMostMs : kUnloggedMostMs);
+  const auto is_away = [](const StorePointer& store) {
+    return !store->facts().is_up || store->facts().is_fenced;
+  };
+  if (stores.unsent_keys() > 0)
+    log::info("server", "the stop waits until the stores have all writes");
+  while (stores.unsent_keys() > 0 && monotonic_clock_ms() < until_ms &&
+         server_.lifecycle.is_patient() && !server_.replication.is_replica.load() &&
+         !(is_logged && std::ranges::any_of(stores.all(), is_away))) {
+    stores.wake_all();
+    std::this_thread::sleep_for(kPoll);
+  }
+}
+
+// An error: the stop would lose writes that a store has yet to get. REQUIRES: all shards are held.
+Status Ending::check_outbox() {
+  const int64_t keys = server_.stores.outbox_keys();
+  if (keys == 0 || server_.data_log.on.load() || server_.replication.is_replica.load()) return Ok{};
+  const std::string lack =
+      "the stores lack " + std::to_string(keys) + " writes, and no log has them";
+  const MutexLock lock(mutex_);
+  if (server_.stores.unsent_keys() > 0 && !wish_.force && !wish_.nosave &&
+      !server_.lifecycle.hurries())
+    return Error{lack};
+  log::warning("server", "%s", lack.c_str());
+  return Ok{};
 }
 
 // They have what clients were told, as far as shutdown-timeout allows.
@@ -222,6 +264,7 @@ void Ending::release() {
 
 void Ending::go_on() {
   release();
+  if (std::exchange(drains_, false)) server_.stores.end_drain(kAllSlots);
   replicator_.let_clients_write();
   answer(false);
 }

@@ -48,6 +48,8 @@ class Ending {
   Outcome try_to_end();
   void hand_over();
   Status await_log();
+  void await_stores();
+  Status check_outbox();
   void await_replicas();
   Outcome await_shards();
   bool has_new_log();
@@ -57,6 +59,7 @@ class Ending {
   void answer(bool ends);
 
   bool has_stored_all_ = false;  // the main thread
+  bool drains_ = false;          // the same: await_stores() has begun a drain
   bool is_last_copy_ = false;    // the same: no other node of the cluster is known to have the keys
   Server& server_;
   DumpSaver& saver_;

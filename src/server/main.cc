@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <string>
 
+#include "base/text.h"
 #include "base/version.h"
 #include "command/table.h"
 #include "commands/families.h"
@@ -14,6 +15,7 @@
 #include "process/user_sources.h"
 #include "server/server.h"
 #include "server/try_cluster.h"
+#include "store/store_program.h"
 
 namespace cobnut {
 namespace {
@@ -48,6 +50,24 @@ void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
       "requirepass has no effect: the user default has rules of its own, which say how it logs in");
 }
 
+// A store that is away does not stop the server, so that is only a note.
+int check_configuration(CommandLine& line) {
+  for (const MapDefinition& map : line.options.maps) {
+    if (map.store.kind.empty()) continue;
+    const store::StoreCheck check = store::check_store(map.store);
+    const std::string about = "the store of map '" + printable(map.name) + "'";
+    if (check.is == store::StoreCheck::Is::kWrong) {
+      fprintf(stderr, "cobnut: %s cannot work: %s\n", about.c_str(),
+              printable(check.cause).c_str());
+      return 1;
+    }
+    if (check.is == store::StoreCheck::Is::kAway)
+      line.notes.push_back(about + " is away, so it is not checked: " + printable(check.cause));
+  }
+  return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
+               "the configuration is good\n");
+}
+
 int run(std::span<const char* const> words) {
   Result<CommandLine> line = parse_command_line(words, rename_command);
   if (!line.ok()) return refuse_configuration(line.error());
@@ -62,8 +82,7 @@ int run(std::span<const char* const> words) {
     case CommandLine::Action::kVersion:
       return print("cobnut " + std::string(kCobnutVersion) + " (as Redis " + kRedisVersion + ")\n");
     case CommandLine::Action::kCheckConfig:
-      return print(join(line->notes, "\n") + (line->notes.empty() ? "" : "\n") +
-                   "the configuration is good\n");
+      return check_configuration(*line);
     case CommandLine::Action::kTryCluster:
       return try_cluster(line->trial);
     case CommandLine::Action::kCheckLog:

@@ -26,8 +26,8 @@ void MapTender::tick() {
 // A busy shard, or a pause of writes, puts it off until the next tick.
 void MapTender::publish(const std::string& digest) {
   HeldShards held(server_, server_.shards.all().first(1), nullptr);  // I20
-  if (held.entered() && !server_.replication.is_replica.load() &&
-      !server_.holds_writes(monotonic_clock_ms()))
+  const int64_t now_ms = monotonic_clock_ms();
+  if (held.entered() && server_.leads(now_ms) && !server_.holds_writes(now_ms))
     server_.group_records.set(held.effects(), Maps::kDigestRecord, digest);
 }
 

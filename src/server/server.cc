@@ -62,6 +62,7 @@
 #include "server/memory_tender.h"
 #include "server/signals.h"
 #include "server/threads.h"
+#include "store/map_store.h"
 
 namespace cobnut {
 namespace {
@@ -165,7 +166,7 @@ void take_seed_of_log(const Options& options) {
   if (seed) set_hash_seed(*seed);
 }
 
-void build_shards(Server& server, const Options& options, size_t count) {
+Status build_shards(Server& server, const Options& options, size_t count) {
   server.run_id = random_hex(40);
   server.started_ms = monotonic_clock_ms();
   if (options.appendonly) take_seed_of_log(options);
@@ -178,10 +179,15 @@ void build_shards(Server& server, const Options& options, size_t count) {
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
+  server.stores.open = [&server](const MapDefinition& map) {
+    return store::open_store(server, map);
+  };
+  if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
   server.maps.follow(options);
   for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
   server.notifications.follow_options();
   server.tracking.prepare();
+  return Ok{};
 }
 
 void print_start(const Options& options, const Server& server, size_t threads) {
@@ -252,6 +258,7 @@ class Tender {
     server_.pages.tend();
     memory_.tick();
     maps_.tick();
+    server_.stores.tend();
   }
 
  private:
@@ -284,7 +291,8 @@ void await_stopped(Loops loops, int64_t most_ms) {
 }
 
 // From here there is no way back. A second Ctrl-C ends the process at once.
-void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& services) {
+void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
+               Services& services) {
   const OnInterrupt exits(nullptr);
   services.http.stop();
   loops[0]->begin_stop();
@@ -292,7 +300,9 @@ void end_loops(Loops loops, Acceptor& acceptor, Ending& ending, Services& servic
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
   if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
+  server.stores.stop();
   ending.finish();
+  server.stores.await_stop();
   if (services.bus != nullptr) services.bus->end_moves();
   if (services.bus != nullptr) services.bus->await_jobs();
   services.migrator.end();
@@ -338,6 +348,20 @@ Status take_role(Server& server, Services& services, const Options& options) {
   if (!opened.ok()) return Error{opened.error()};
   services.bus = std::move(*opened);
   return Ok{};
+}
+
+void begin_serving(Server& server, DumpSaver& saver) {
+  saver.end_loading();
+  for (size_t i = 0; i < server.shards.size(); i++)
+    with_shard(server, i, [&] { server.shards[i]->keyspace.maps().resume_idling(); });
+  server.stores.first_role = server.replication.epoch.load();
+  if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
+    log::warning("store",
+                 "%lld writes wait for a store that no map has now. They are sent when such a map "
+                 "is defined again",
+                 static_cast<long long>(keys));
+  }
+  server.lifecycle.enter(Phase::kServing);
 }
 
 std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
@@ -387,7 +411,8 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
   server.supervised = background.supervised();
-  build_shards(server, options, shard_count(options, threads));
+  if (Status built = build_shards(server, options, shard_count(options, threads)); !built.ok())
+    return fail_start(options, built.error());
   const std::vector<std::unique_ptr<LoopThread>> loops = make_loops(server, threads);
   Acceptor acceptor(server, loops);
   if (Status listening = acceptor.listen(options); !listening.ok()) {
@@ -418,10 +443,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   if (!loaded.ok()) {
     server.lifecycle.enter(Phase::kUnreadable);
   } else {
-    services.saver.end_loading();
-    for (size_t i = 0; i < server.shards.size(); i++)
-      with_shard(server, i, [&] { server.shards[i]->keyspace.maps().resume_idling(); });
-    server.lifecycle.enter(Phase::kServing);
+    begin_serving(server, services.saver);
     print_start(options, server, threads);
     if (!options.logfile.empty()) log::info("server", "ready to accept connections");
     background.ready();
@@ -431,7 +453,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   background.stopping();
   if (outcome == Ending::Outcome::kEndsAmidScripts)
     end_amid_scripts(options, background, loops, services.keeper);
-  end_loops(loops, acceptor, ending, services);
+  end_loops(server, loops, acceptor, ending, services);
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   if (!loaded.ok()) return fail_start(options, loaded.error());
   services.keeper.end();

@@ -11,6 +11,8 @@
 #include "keyspace/watches.h"
 #include "memory/budget.h"
 #include "shard/awaited_positions.h"
+#include "shard/loads.h"
+#include "shard/outbox.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
@@ -43,7 +45,7 @@ struct alignas(64) Shard {
     if (keyspace.entry_bytes() != entry_bytes.get()) publish_all_memory();
   }
   void publish_all_memory() {
-    const auto bytes = static_cast<int64_t>(keyspace.used_bytes());
+    const auto bytes = static_cast<int64_t>(keyspace.used_bytes() + outbox.bytes());
     if (bytes != published_bytes) budget.publish(bytes - published_bytes);
     published_bytes = bytes;
     entry_bytes.set(keyspace.entry_bytes());
@@ -60,8 +62,10 @@ struct alignas(64) Shard {
   WatchTable watches{keyspace};
   MemoryBudget& budget;
   int64_t published_bytes = 0;
-  Counter entry_bytes;         // of the above, without tables: read by INFO from anywhere
-  WaitTable waits{keyspace};   // each batch looks whether it is empty, and reads the line before
+  Counter entry_bytes;        // of the above, without tables: read by INFO from anywhere
+  WaitTable waits{keyspace};  // each batch looks whether it is empty, and reads the line before
+  Loads loads{keyspace};
+  Outbox outbox;
   AwaitedPositions log_needs;  // after the last change; only while replies wait
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/errors.h"
 #include "cluster/migrate/migrate_link.h"
 #include "cluster/migrate/migrator.h"
 #include "executor/held_shards.h"
@@ -54,8 +55,10 @@ class Transfer {
     if (!has_some()) return {false, error_};
     if (!connect()) return {true, error_};
     close_slots(true);
+    const bool is_drained = drain_outbox();
     for (const auto& [shard, keys] : wanted_) {
-      for (std::span<const Key> left = keys; !left.empty() && link_.is_open() && may_go_on();)
+      for (std::span<const Key> left = keys;
+           is_drained && !left.empty() && link_.is_open() && may_go_on();)
         restore(restore(serialize(shard, left)));
     }
     for (const auto& [shard, keys] : stored_) remove(shard, keys);
@@ -80,12 +83,39 @@ class Transfer {
     return (!stops && has_role) || fail(err::kMigrateInterrupted);
   }
 
+  // REQUIRES: its shard is held.
+  bool is_unsent(const Key& key) const {
+    return order_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+  }
+
+  // The target may write to the store as soon as it has a key, so that must have our writes first.
+  // No new ones come, since the slots are closed.
+  bool drain_outbox() {
+    if (server_.stores.all().empty()) return true;
+    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    bool has_unsent = false;
+    server_.stores.begin_drain({});
+    for (const auto& [shard, keys] : wanted_) {
+      do {
+        if (has_unsent) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        server_.stores.wake_all();
+        with_shard(server_, shard, [&, &keys = keys] {
+          has_unsent = std::ranges::any_of(keys, [&](const Key& key) { return is_unsent(key); });
+        });
+      } while (has_unsent && monotonic_clock_ms() < until_ms && may_go_on());
+      if (has_unsent) break;
+    }
+    server_.stores.end_drain({});
+    return !has_unsent || fail(err::kMigrateUnsent);
+  }
+
   bool has_some() {
     return std::ranges::any_of(wanted_, [this](const auto& of_shard) {
       Keyspace& keyspace = server_.shards[of_shard.first]->keyspace;
       bool found = false;
       with_shard(server_, of_shard.first, [&] {
-        for (const Key& key : of_shard.second) found = found || keyspace.peek(order_.db, key);
+        for (const Key& key : of_shard.second)
+          found = found || keyspace.peek(order_.db, key) || is_unsent(key);
       });
       return found;
     });

@@ -97,6 +97,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   for (size_t i = 0; i < server.shards.size(); i++) {
     if (!changed.has(i)) continue;
     redirect_waiting(server, *server.shards[i]);
+    server.shards[i]->loads.cancel_all();
     drop_lost_keys(server, i, effects, until_us - monotonic_clock_us());
   }
 }

@@ -31,6 +31,8 @@ class KeySender {
 
   // -- REQUIRES: a job
   virtual void add_key(Bytes name) = 0;  // as it is now, or its removal
+  // Whether the stores have all writes to these keys. From the first call on, further ones wait.
+  virtual bool drain() { return true; }
   virtual void end_changes() = 0;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
+#include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
 
 namespace cobnut::cluster {
@@ -32,6 +33,7 @@ OutgoingKeys::OutgoingKeys(Server& server, const SlotSet& slots, SocketLink& lin
 }
 
 OutgoingKeys::~OutgoingKeys() {
+  if (drains_since_ms_ != 0) server_.stores.end_drain(slots_);
   run_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
 }
 
@@ -80,6 +82,28 @@ void OutgoingKeys::add_key(Bytes name) {
   add(records);
 }
 
+// When it is over, the slots close in the same job. From then on that makes writers wait.
+bool OutgoingKeys::drain() {
+  constexpr int64_t kDrainMostMs = 5000;
+  const auto has_unsent = [this](const Shard* shard) {
+    return std::ranges::any_of(shard->outbox.entries(), [this](const auto& named) {
+      return slots_[slot_of(named.second.position)];
+    });
+  };
+  if (std::ranges::none_of(server_.shards, has_unsent)) {
+    if (std::exchange(drains_since_ms_, 0) != 0) server_.stores.end_drain(slots_);
+    return true;
+  }
+  if (drains_since_ms_ == 0) {
+    drains_since_ms_ = monotonic_clock_ms();
+    server_.stores.begin_drain(slots_);
+  } else if (monotonic_clock_ms() - drains_since_ms_ > kDrainMostMs) {
+    const MutexLock lock(mutex_);
+    problem_ = "A store still lacks writes to these slots: see MAP.STORE";
+  }
+  return false;
+}
+
 // The target hides the keys until it has all, so a transaction need not stay one.
 void OutgoingKeys::hear(const Effects& effects) {
   if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) {
@@ -90,7 +114,9 @@ void OutgoingKeys::hear(const Effects& effects) {
   std::vector<Bytes> words;
   Record record;
   for (Bytes left = effects.records(); hears_ && read_record(&left, &words, &record);) {
-    if (!record.has_key()) continue;
+    if (!record.has_key() ||
+        (record.kind == Record::Kind::kWords && is_outbox_record(record.words)))
+      continue;
     const Position position = key_position(record.key_name());
     if (!slots_[slot_of(position)]) continue;
     const Walk& walk = walks_[server_.shards.index_of(position)];

@@ -35,6 +35,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   void send_libraries() override;
   std::string problem() override;
   void add_key(Bytes name) override;
+  bool drain() override;
   void end_changes() override { hears_ = false; }
 
  private:
@@ -59,6 +60,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   uint64_t cursor_ = 0;      // in it
   bool hears_ = true;
 
+  int64_t drains_since_ms_ = 0;  // monotonic; 0: no drain is under way
   Mutex mutex_;
   std::string records_ GUARDED_BY(mutex_);
   std::string problem_ GUARDED_BY(mutex_);

@@ -196,7 +196,7 @@ bool SlotExport::close_slots() {
   }
   if ((slots_in(host_.slot_record().arrived) & record_.slots).any()) return false;
   host_.write(role_, [this] {
-    if (!serves_all()) return;
+    if (!serves_all() || !keys_->drain()) return;
     keys_->end_changes();
     host_.set_closed(record_.slots, true);
     is_closed_ = true;

@@ -21,6 +21,10 @@ bool slot_has_keys(const Server& server, uint32_t slot) {
   return server.shards[server.shards.index_of_slot(slot)]->keyspace.keys_in_slot(0, slot) > 0;
 }
 
+bool slot_has_unsent_keys(const Server& server, uint32_t slot) {
+  return !server.shards[server.shards.index_of_slot(slot)]->outbox.keys_in_slot(slot).empty();
+}
+
 bool has_move_record(const Server& server, uint32_t slot) {
   return std::ranges::any_of(server.group_records.all(MoveRecord::kPrefix), [&](const auto& named) {
     const std::optional<MoveRecord> record = read_move_record(named.first, named.second);
@@ -60,6 +64,7 @@ void LocalNode::note_keys(ClusterOrder& order) const {
     const bool is_import = set->how == cluster_order::SetSlot::How::kImporting;
     set->has_keys =
         slot_has_keys(server_, set->slot) && (!is_import || has_move_record(server_, set->slot));
+    set->has_keys |= !is_import && slot_has_unsent_keys(server_, set->slot);
     return;
   }
   const auto note = [&](auto& any) {

@@ -124,11 +124,22 @@ void slot_stats_in_order(Context& cx, Args args) {
 
 void cmd_cluster_keyslot(Context& cx, Args args) { cx.reply.integer(key_slot(args[2])); }
 
+// Keys that are not in memory, but whose change their store lacks. A tool that migrates the slot must
+// name them to MIGRATE, which waits until they are sent.
+std::vector<Bytes> unsent_absent_keys(Context& cx, uint32_t slot) {
+  Shard& shard = *cx.server.shards[cx.server.shards.index_of_slot(slot)];
+  std::vector<Bytes> keys = shard.outbox.keys_in_slot(slot);
+  std::erase_if(keys,
+                [&](Bytes key) { return static_cast<bool>(shard.keyspace.peek(0, Key(key))); });
+  return keys;
+}
+
 void cmd_cluster_countkeysinslot(Context& cx, Args args) {
   if (!integer_argument(cx, args[2])) return;
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot) return cx.reply.error(err::kNoSuchSlot);
-  cx.reply.integer(keyspace_of(cx, *slot).keys_in_slot(0, *slot));
+  const auto unsent = static_cast<int64_t>(unsent_absent_keys(cx, *slot).size());
+  cx.reply.integer(keyspace_of(cx, *slot).keys_in_slot(0, *slot) + unsent);
 }
 
 void cmd_cluster_getkeysinslot(Context& cx, Args args) {
@@ -141,6 +152,9 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   keyspace_of(cx, *slot).for_each_in_slot(
       0, *slot, static_cast<size_t>(*count),
       [&](Bytes name, const Entry&) { names.emplace_back(name); });
+  for (const Bytes name : unsent_absent_keys(cx, *slot)) {
+    if (names.size() < static_cast<size_t>(*count)) names.emplace_back(name);
+  }
   cx.reply.array(names.size());
   for (const std::string& name : names) cx.reply.bulk(name);
 }

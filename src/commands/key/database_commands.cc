@@ -60,6 +60,8 @@ void cmd_swapdb(Context& cx, Args args) {
   for (const int64_t db : {*first, *second}) {
     if (!cx.client.replays && cx.server.maps.in_force().of_database(static_cast<int>(db)) != kNoMap)
       return cx.reply.error(err::kSwapdbWithMap);
+    if (!cx.client.replays && db == 0 && cx.server.write_guards.has(WriteGuard::kStores))
+      return cx.reply.error(err::kSwapdbWithStore);
   }
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.swap(static_cast<int>(*first), static_cast<int>(*second));

@@ -1,5 +1,6 @@
 // The definitions of maps and their figures: MAP.LIST, GET, SET, DEL, STATS and ENTRY.
 #include <algorithm>
+#include <array>
 #include <functional>
 
 #include "base/errors.h"
@@ -41,7 +42,8 @@ void cmd_map_get(Context& cx, Args args) {
   cx.reply.map(map_fields().size() + 1);
   for (const MapField& field : map_fields()) {
     cx.reply.bulk(field.name);
-    cx.reply.bulk(field.text(*map));
+    const std::string text = field.text(*map);
+    cx.reply.bulk(field.secret && !text.empty() ? "(hidden)" : text);
   }
   reply_figure(cx.reply, "keys-to-sort", facts->keys_to_sort);
 }
@@ -71,6 +73,36 @@ void cmd_map_entry(Context& cx, Args args) {
   reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
 }
 
+// A key that has got another store, or none, is no copy of its row any more. This looks at every key
+// at once, but only if the map that has changed has a store, or takes keys from one.
+void drop_keys_of_other_stores(Context& cx, const MapTable& before,
+                               std::span<const StorePointer> stores_before) {
+  Server& server = cx.server;
+  const MapTable& after = server.maps.in_force();
+  std::array<const Store*, kMapNumbers> had{};
+  bool has_changed = stores_before.size() != server.stores.all().size();
+  for (const StorePointer& store : stores_before) {
+    const MapNumber was = before.find(store->name), is = after.find(store->name);
+    had[was] = store.get();
+    has_changed |= server.stores.of(is) != store.get() ||
+                   before.stronger_prefixes(was) != after.stronger_prefixes(is);
+  }
+  if (!has_changed) return;
+  for (Shard* shard : cx.keys.shards()) {
+    shard->loads.cancel_all();
+    std::vector<std::string> names;
+    shard->keyspace.for_each(0, [&](Bytes key, const Entry&) {
+      if (had[before.match(0, key)] != server.stores.of_key(0, key)) names.emplace_back(key);
+    });
+    if (server.replication.is_replica.load()) continue;  // it keeps what its master has
+    for (const std::string& name : names) {
+      const Key key(name);
+      if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
+      shard->keyspace.remove(0, key, shard->keyspace.peek(0, key), Event::kEvicted);
+    }
+  }
+}
+
 // Edits the definitions and puts them into force. False: nothing has changed, and the error is
 // replied.
 bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefinition>&)>& edit) {
@@ -79,10 +111,13 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
   const Status changed = server.options.update([&](Options& options) -> Status {
     if (Status edited = edit(options.maps); !edited.ok()) return edited;
     if (Status fits = check_maps(options); !fits.ok()) return fits;
-    return server.maps.can_follow(options);
+    return server.maps.prepare(options);
   });
   if (!changed.ok()) return cx.reply.error("ERR " + changed.error()), false;
+  const MapTablePointer before = server.maps.table();
+  const std::vector<StorePointer> stores_before = server.stores.all();
   server.maps.follow(server.options.current());
+  drop_keys_of_other_stores(cx, *before, stores_before);
   for (const std::string& doubt : map_doubts(server.options.current())) {
     if (std::ranges::count(known_doubts, doubt) == 0) log::warning("config", "%s", doubt.c_str());
   }
@@ -96,11 +131,22 @@ void cmd_map_set(Context& cx, Args args) {
     auto map = std::ranges::find(maps, args[1], &MapDefinition::name);
     if (map == maps.end()) map = maps.insert(map, {.name = std::string(args[1])});
     for (size_t i = 2; i < args.size(); i += 2) {
+      const MapField* const field = find_map_field(args[i]);
+      if (field != nullptr && field->guarded &&
+          !allows(cx.server.options.current().enable_protected_configs, cx.client.local))
+        return Error{std::string(field->name) +
+                     " can be set at run time only with enable-protected-configs"};
       if (Status set = set_map_field(*map, args[i], args[i + 1]); !set.ok()) return set;
     }
     return Ok{};
   };
   if (change_maps(cx, set_fields)) cx.reply.ok();
+}
+
+bool is_secret_value(Args args, size_t word) {
+  const MapField* const field =
+      word >= 3 && word % 2 == 1 ? find_map_field(args[word - 1]) : nullptr;
+  return field != nullptr && field->secret;
 }
 
 void cmd_map_del(Context& cx, Args args) {
@@ -168,7 +214,8 @@ constexpr CommandSpec kMapRows[] = {
      .complexity = "O(1). For a new map, a walk in the background then looks at every key",
      .summary = "Defines a map, or changes fields of its definition.",
      .syntax = "name [data{field value}...]",
-     .tips = "request_policy:all_nodes response_policy:all_succeeded"},
+     .tips = "request_policy:all_nodes response_policy:all_succeeded",
+     .secret = is_secret_value},
     {.name = "map.stats",
      .run = cmd_map_stats,
      .arity = 2,

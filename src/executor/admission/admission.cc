@@ -406,6 +406,11 @@ Bytes refusal_to_run(const AdmissionRequest& question) {
   return first_error<kRun, true>(question);
 }
 
+bool is_surely_admitted(const AdmissionRequest& question) {
+  return (!question.client.judged || is_surely_allowed(question)) &&
+         (!question.client.routed || is_surely_served(question));
+}
+
 void reply_refusal(const Request& request, Bytes error, Reply& reply) {
   if (request.spec == nullptr || request.spec->route != Route::kQueued || is_redirect(error))
     return reply.error(error);

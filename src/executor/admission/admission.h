@@ -27,6 +27,9 @@ inline Bytes refusal_of_state(const Request& request, Server& server) {
   return refusal(Way::kRead, {request, session.client, server});
 }
 
+// Whether its user and its slot surely allow the request. Unlike refusal(), this has no effect.
+bool is_surely_admitted(const AdmissionRequest& question);
+
 // Replies that error. EXEC has discarded its queue then, and says so.
 void reply_refusal(const Request& request, Bytes error, Reply& reply);
 // How a refused request counts.

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -42,6 +43,7 @@ struct ScriptRights {
   // In cluster mode: the one slot that it may use, or kNoSlot until it has used one (redirects.h).
   // nullptr: any of this node.
   uint32_t* slot = nullptr;
+  std::span<const Bytes> keys;                    // its KEYS
   std::optional<std::pair<int, Bytes>> only_key;  // MAP.FCALL: its database and name
   Admission* admission = nullptr;                 // of the script's transaction
 };

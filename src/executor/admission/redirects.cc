@@ -46,7 +46,9 @@ Presence presence_of(const AdmissionRequest& q) {
     for_each_key(spec, args, [&](const Key& key) {
       // A request that will be refused anyway may name keys whose shards are not held.
       if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
-      (q.keys->peek(key) ? presence.has_some : presence.lacks_some) = true;
+      // A key whose change the store lacks stays here until that is sent.
+      const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+      (q.keys->peek(key) || is_unsent ? presence.has_some : presence.lacks_some) = true;
       if (!first) first = key.bytes;
       presence.names_several |= *first != key.bytes;
     });
@@ -163,6 +165,14 @@ std::string redirect(const AdmissionRequest& question) {
 
 std::string redirect_while_up(const AdmissionRequest& question) {
   return question.server.cluster.enabled() ? redirect_by_slot(question, false) : std::string();
+}
+
+std::string redirect_to_owner(const AdmissionRequest& question, uint32_t slot) {
+  const std::shared_ptr<const ClusterView> view = question.server.cluster.cluster->view();
+  if (view->owner_of(slot) == nullptr) return std::string(err::kSlotNotServed);
+  return client_error(Fate::kMoved, slot, *view,
+                      question.server.options.current().cluster_preferred_endpoint_type,
+                      has_tls(question.client.info));
 }
 
 bool is_redirect(Bytes error) {

@@ -40,4 +40,7 @@ inline bool is_surely_served(const AdmissionRequest& q) {
 // Whether redirect() has made this error.
 bool is_redirect(Bytes error);
 
+// MOVED, for a request that only the master of the slot can serve. REQUIRES: cluster mode.
+std::string redirect_to_owner(const AdmissionRequest& question, uint32_t slot);
+
 }  // namespace cobnut

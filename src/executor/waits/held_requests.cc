@@ -1,5 +1,6 @@
 #include "executor/waits/held_requests.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cobnut {
@@ -15,18 +16,26 @@ void HeldRequests::hold(Session& session, Hold reason) {
 
 void HeldRequests::hold(std::function<void()> goes_on, Hold reason) {
   if (empty()) reasons_ = {};
-  between_slices_.push_back(std::move(goes_on));
+  others_.push_back(std::move(goes_on));
   reasons_.add(reason);
 }
 
+void HeldRequests::hold_until(std::function<void()> goes_on, int64_t until_ms) {
+  if (empty()) reasons_ = {};
+  others_.push_back(std::move(goes_on));
+  until_ms_ = std::min(until_ms_, until_ms);
+}
+
 void HeldRequests::resume() {
-  for (const std::function<void()>& goes_on : std::exchange(between_slices_, {})) goes_on();
+  until_ms_ = INT64_MAX;
+  const std::vector<std::function<void()>> others = std::exchange(others_, {});
   for (Session* session : std::exchange(held_, {})) {
     session->let_go();
     session->info().blocked.free();
     server_.clients.count_blocked(-1);
     sessions_.ready(*session);
   }
+  for (const std::function<void()>& goes_on : others) goes_on();
 }
 
 void HeldRequests::forget(Session& session) {
@@ -39,7 +48,8 @@ int64_t HeldRequests::first_end_ms() const {
   HoldSet holds = server_.holds.now();
   if (server_.channels.is_full()) holds.add(Hold::kSubscribersBehind);
   if (!holds.has_all_of(reasons_)) return 0;
-  return reasons_.has(Hold::kClientPause) ? server_.pause.until_ms() : INT64_MAX;
+  return std::min(until_ms_,
+                  reasons_.has(Hold::kClientPause) ? server_.pause.until_ms() : INT64_MAX);
 }
 
 }  // namespace cobnut

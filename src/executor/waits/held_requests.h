@@ -19,6 +19,8 @@ class HeldRequests {
   void hold(Session& session, Hold reason);
   // The same for a command that runs in slices, between two of them.
   void hold(std::function<void()> goes_on, Hold reason);
+  // The same for a request that waits for a store, at most until this monotonic time.
+  void hold_until(std::function<void()> goes_on, int64_t until_ms);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
 
@@ -26,14 +28,15 @@ class HeldRequests {
   int64_t next_wake_ms() const { return empty() ? INT64_MAX : first_end_ms(); }
 
  private:
-  bool empty() const { return held_.empty() && between_slices_.empty(); }
+  bool empty() const { return held_.empty() && others_.empty(); }
   int64_t first_end_ms() const;
 
   Server& server_;
   ReadySessions& sessions_;
   std::vector<Session*> held_;
-  std::vector<std::function<void()>> between_slices_;
-  HoldSet reasons_;  // for which they wait
+  std::vector<std::function<void()>> others_;  // requests that have left the input
+  HoldSet reasons_;                            // for which they wait
+  int64_t until_ms_ = INT64_MAX;
 };
 
 }  // namespace cobnut

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "command/record_content.h"
 #include "executor/replay.h"
+#include "executor/stores/outbox_records.h"
 #include "keyspace/collection.h"
 #include "keyspace/nothing_due.h"
 #include "keyspace/without_map_ttl.h"
@@ -111,7 +112,10 @@ std::vector<std::string> libraries_now(const Server& server) {
 void drop_everything(Server& server) {
   if (server.saving.load_libraries) static_cast<void>(server.saving.load_libraries({}, false));
   server.group_records.clear();
-  for (Shard* shard : server.shards) shard->keyspace.flush_all();
+  for (Shard* shard : server.shards) {
+    shard->keyspace.flush_all();
+    shard->outbox.clear();
+  }
 }
 
 rdb::Origin origin_now(const Server& server) {
@@ -130,6 +134,10 @@ void write_group_records(rdb::FileWriter& file, const GroupRecords::All& records
     file.add_fact(std::string(rdb::kGroupRecordFact) + name, value);
 }
 
+void write_outbox(rdb::FileWriter& file, Bytes records) {
+  if (!records.empty()) file.add_fact(rdb::kOutboxFact, records);
+}
+
 Status write_dump(Server& server, const std::string& path) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
@@ -138,6 +146,7 @@ Status write_dump(Server& server, const std::string& path) {
   const bool with_due = origin.is_whole();
   write_origin(**file, origin);
   write_group_records(**file, server.group_records.all());
+  write_outbox(**file, outbox_records(server));
   for (const std::string& code : libraries_now(server)) (*file)->add_library(code);
   rdb::KeyRecords records(form);
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
@@ -180,6 +189,7 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
     if (!server.group_records.set(nullptr, name, value))
       return Error{"it has too many group records"};
   }
+  if (!apply_outbox_records(server, facts->outbox)) return Error{"its outbox is malformed"};
   if (facts->libraries.empty() || !server.saving.load_libraries) return facts;
   const Status loaded = server.saving.load_libraries(facts->libraries, how.replaces);
   return loaded.ok() ? std::move(facts) : Error{loaded.error()};

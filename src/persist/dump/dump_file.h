@@ -31,6 +31,7 @@ void drop_everything(Server& server);
 rdb::Origin origin_now(const Server& server);
 void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);  // if it is whole; before keys
 void write_group_records(rdb::FileWriter& file, const GroupRecords::All& records);
+void write_outbox(rdb::FileWriter& file, Bytes records);
 
 // REQUIRES: all shards are held.
 Status write_dump(Server& server, const std::string& path);

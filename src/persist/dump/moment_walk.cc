@@ -10,6 +10,7 @@
 #include "command/request.h"
 #include "command/table.h"
 #include "executor/held_shards.h"
+#include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
 
 namespace cobnut {
@@ -23,6 +24,7 @@ void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
   libraries_ = libraries_now(server_);
   group_records_ = server_.group_records.all();
+  outbox_ = outbox_records(server_);
   set_delay(server_.options.current().rdb_key_save_delay);
   // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
   const bool is_replica = server_.replication.is_replica.load();
@@ -53,10 +55,13 @@ void MomentWalk::before_change(const Key& key) {
 
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
 void MomentWalk::write_libraries(rdb::FileWriter& file) {
+  std::string outbox;
   with_shard(server_, 0, [&] {
     write_group_records(file, group_records_);
+    outbox = std::exchange(outbox_, {});
     for (const std::string& code : libraries_) file.add_library(code);
   });
+  write_outbox(file, outbox);
 }
 
 Status MomentWalk::write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on) {

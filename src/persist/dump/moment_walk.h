@@ -48,6 +48,7 @@ class MomentWalk {
   rdb::FileForm form_;
   std::vector<std::string> libraries_;  // of functions
   GroupRecords::All group_records_;
+  std::string outbox_;  // its records
   std::atomic<int64_t> delay_{0};
 };
 

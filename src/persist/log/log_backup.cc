@@ -13,6 +13,7 @@ namespace cobnut::data_log {
 namespace {
 
 constexpr int kNewFolder = 0750;  // mode
+constexpr char kSnapshotMark[] = "/snapshot";
 
 Error failed(const char* what, const std::string& path, int error) {
   return Error{std::string("cannot ") + what + " " + path + ": " + strerror(error)};
@@ -33,20 +34,22 @@ void remove_folder(const std::string& path) {
 }
 
 Status link_files(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                  const std::string& to) {
+                  const std::string& to, bool is_marked) {
   if (Status made = make_folder(to); !made.ok()) return made;
   for (uint32_t number = first; number <= newest.number; number++) {
     const std::string file = to + "/" + file_name(number);
     if (link(folder.path_of(number).c_str(), file.c_str()) != 0) return failed("link", file, errno);
   }
   if (const int error = write_newest(to, newest); error != 0) return failed("write", to, error);
+  if (is_marked && mkdir((to + kSnapshotMark).c_str(), kNewFolder) != 0)
+    return failed("make", to + kSnapshotMark, errno);
   return sync(to);
 }
 
 }  // namespace
 
 Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                   const std::string& name) {
+                   const std::string& name, bool is_marked) {
   const std::string backups = parent_of(folder.path()) + "/backups";
   const std::string path = backups + "/" + name, unfinished = backups + "/." + name;
   struct stat facts {};
@@ -57,12 +60,16 @@ Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& ne
   if (const int error = sync_parent(backups); error != 0)
     return failed("sync the folder of", backups, error);
   remove_folder(unfinished);  // of a server that was killed
-  Status linked = link_files(folder, first, newest, unfinished);
+  Status linked = link_files(folder, first, newest, unfinished, is_marked);
   if (linked.ok() && rename(unfinished.c_str(), path.c_str()) != 0)
     linked = failed("make", path, errno);
   if (linked.ok()) return sync(backups);
   remove_folder(unfinished);
   return linked;
+}
+
+bool take_snapshot_mark(const std::string& folder) {
+  return rmdir((folder + kSnapshotMark).c_str()) == 0;
 }
 
 }  // namespace cobnut::data_log

@@ -15,6 +15,10 @@ namespace cobnut::data_log {
 // It appears when all of it is on disk. REQUIRES: nobody writes to these files any more, or deletes
 // them meanwhile.
 Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                   const std::string& name);
+                   const std::string& name, bool is_marked = false);
+
+// With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox aside,
+// which may be older than the rows. This says whether the folder had the mark, and removes it.
+bool take_snapshot_mark(const std::string& folder);
 
 }  // namespace cobnut::data_log

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "command/effects.h"
 #include "executor/held_shards.h"
+#include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
 #include "persist/log/cycle_pace.h"
 
@@ -196,6 +197,11 @@ bool LogCollector::copy_all(Pace& pace) {
       with_shard(server_, i, [&] { more = copy_slice(i); });
       pace.keep();
     }
+    for (std::optional<std::string> from = ""; from;) {
+      if (stopped()) return false;
+      with_shard(server_, i, [&] { from = copy_outbox_slice(i, *from); });
+      pace.keep();
+    }
   }
   return true;
 }
@@ -229,6 +235,19 @@ void LogCollector::append(size_t shard, Bytes records) {
   stream_.append(records, server_.shards[shard]->keyspace.now_ms(), FrameHeader::kCollector);
   for (StreamReader* reader : stream_.readers()) reader->nudge();
   copied_ += records.size() + FrameHeader::kBytes;
+}
+
+// Returns the key with which it goes on; nothing: all entries are copied. REQUIRES: the shard is held.
+std::optional<std::string> LogCollector::copy_outbox_slice(size_t index, const std::string& from) {
+  constexpr size_t kSliceBytes = 32 << 10;
+  const Outbox::Entries& entries = server_.shards[index]->outbox.entries();
+  std::string records;
+  auto at = entries.lower_bound(from);
+  for (; at != entries.end() && records.size() < kSliceBytes; ++at)
+    append_outbox_records(records, at->first, at->second);
+  if (!records.empty()) stream_.need_format(kOutboxFormat);
+  append(index, records);
+  return at == entries.end() ? std::nullopt : std::optional(at->first);
 }
 
 // False: all of the shard is copied. REQUIRES: it is held.

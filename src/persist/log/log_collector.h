@@ -1,5 +1,6 @@
 // The collector of the data log, on a thread of its own. A cycle writes all that is there once more
-// into the stream: the libraries of functions, then the keys, shard by shard. When it is over, the
+// into the stream: the libraries of functions, then the keys and the outbox, shard by shard.
+// When it is over, the
 // files from before its beginning are not needed any more, and the log's thread deletes them.
 //
 //   G1  A key's copy is appended while its shard is held. So it stands in the right order among the
@@ -20,6 +21,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -63,6 +65,7 @@ class LogCollector {
   void begin_walk();
   void copy_keyless();
   bool copy_slice(size_t index);
+  std::optional<std::string> copy_outbox_slice(size_t index, const std::string& from);
   void append(size_t shard, Bytes records);
   bool stopped() const { return stops_.load() || cancelled_.load(); }
 

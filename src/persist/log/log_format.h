@@ -30,7 +30,8 @@
 //
 // Format 2 has more kinds of records (record.h), the files N.kept, and marks. A log is written in
 // format 1 until it needs one of these. So whoever uses none of the features behind them can go
-// back to a server that knows format 1 alone.
+// back to a server that knows format 1 alone. Format 3 adds the records of the outbox
+// (executor/stores/outbox_records.h).
 #pragma once
 
 #include <cstddef>
@@ -43,7 +44,9 @@
 namespace cobnut::data_log {
 
 constexpr uint16_t kFirstFormat = 1;
-constexpr uint16_t kFormat = 2;  // the newest that this server knows
+constexpr uint16_t kSecondFormat = 2;
+constexpr uint16_t kOutboxFormat = 3;
+constexpr uint16_t kFormat = 3;  // the newest that this server knows
 constexpr size_t kUnit = 8;      // bytes
 
 struct FileHeader {

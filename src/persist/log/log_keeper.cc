@@ -13,6 +13,7 @@
 #include "executor/held_shards.h"
 #include "persist/dump/aof_import.h"
 #include "persist/dump/dump_file.h"
+#include "persist/log/log_backup.h"
 #include "persist/log/log_reload.h"
 #include "persist/log/log_start.h"
 #include "persist/log/off_mark.h"
@@ -106,6 +107,10 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
     if (!server_.data_log.lacks_keys.load()) bookmark_ = begun->bookmark;
+    using enum Stores::Origin;
+    server_.stores.origin = take_snapshot_mark(path()) ? kOldFile
+                            : begun->ends_cleanly      ? kCleanStop
+                                                       : kCrash;
     if (begun->has_damage) write_anew();
     if (begun->marks != 0) collector_.begin();  // this version makes no marks: one stream has all
     if (!newer.empty()) warn_of(newer);

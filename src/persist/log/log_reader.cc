@@ -347,6 +347,8 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next() {
   checked->after_gap = skipped_;
   has_lost_ |= skipped_ || (torn_ && next_ != files_.size());
   follow_bookmarks(*checked);
+  ends_cleanly_ = !checked->frames.empty() &&
+                  (checked->frames.back().header.flags & FrameHeader::kCleanEnd) != 0;
   return std::shared_ptr<const CheckedFile>(std::move(checked));
 }
 

@@ -131,6 +131,8 @@ class LogReader {
   uint64_t end_offset() const { return end_offset_; }
   // The last bookmark, if no change follows it, and nothing is missing before it.
   std::optional<Bookmark> bookmark() const { return has_lost_ ? std::nullopt : bookmark_; }
+  // Whether the server has stopped gracefully after the last change, and nothing is missing.
+  bool ends_cleanly() const { return ends_cleanly_ && !has_lost_ && !has_damage(); }
   // The writer goes on with this number.
   uint32_t next_number() const { return next_number_; }
   const NewestFile& newest() const { return newest_; }  // as the folder names it
@@ -192,6 +194,7 @@ class LogReader {
   size_t next_older_ = 0;
   std::deque<std::string> mark_bits_;
   std::optional<Bookmark> bookmark_;
+  bool ends_cleanly_ = false;
   bool torn_ = false;      // the end of some file
   bool has_lost_ = false;  // a part of the stream, before its end
   uint64_t end_offset_ = 0;

@@ -81,7 +81,8 @@ Begun begun_after(const LogReader& reader, const LogReplay& replay) {
               .marks = reader.marks(),
               .live_bytes = 0,
               .has_damage = reader.has_damage() || replay.failures() > 0,
-              .bookmark = std::nullopt};
+              .bookmark = std::nullopt,
+              .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0};
   if (replay.failures() == 0) begun.bookmark = reader.bookmark();
   for (const StoredFile& file : reader.files()) begun.live_bytes += file.bytes;
   if (!reader.files().empty())

@@ -21,6 +21,7 @@ struct Begun {
   uint64_t live_bytes = 0;   // of the files that count, headers included
   bool has_damage = false;   // in these files: a start that may leave out nothing would stop
   std::optional<Bookmark> bookmark;  // where the replication of these data has stopped
+  bool ends_cleanly = false;         // LogReader::ends_cleanly()
 };
 
 struct LoadHow {

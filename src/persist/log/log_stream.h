@@ -127,10 +127,13 @@ class LogStream {
   // The same if nothing has changed since this position; copies of the log's collector are no
   // changes. 0: something has changed, or there is no reader, and nothing was appended.
   uint64_t append_unless_changed(uint64_t since, Bytes records, int64_t now_ms, uint32_t flags);
-  // Before the first record that format 1 of the log does not know: the log's next file has a later
-  // format.
-  void need_later_format() { needs_later_format_.store(true); }
-  bool needs_later_format() const { return needs_later_format_.load(); }
+  // Before the first record that only this format of the log knows. The log's next file has it.
+  void need_format(uint16_t format) {
+    for (uint16_t now = format_.load();
+         now < format && !format_.compare_exchange_weak(now, format);) {
+    }
+  }
+  uint16_t format() const { return format_.load(); }
 
   uint64_t appended() const { return appended_.load(); }
   // Bytes that some reader has not released.
@@ -179,7 +182,7 @@ class LogStream {
   uint64_t changed_ GUARDED_BY(mutex_) = 0;  // the position after the last change
   std::atomic<uint64_t> appended_{0};
   std::atomic<uint64_t> released_{0};  // by all readers: position
-  std::atomic<bool> needs_later_format_{false};
+  std::atomic<uint16_t> format_{1};
   std::atomic<uint64_t> pause_after_{UINT64_MAX};  // the least position at which a reader is behind
   // Changes under the mutex while all shards are held. So either of the two is enough to read it.
   std::vector<StreamReader*> readers_;

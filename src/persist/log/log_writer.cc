@@ -210,7 +210,7 @@ void LogWriter::drop_waiting() {
 
 bool LogWriter::write_chunk(const Chunk& chunk) {
   if (!sealed_) {
-    const bool is_too_old = file_->header().format == kFirstFormat && stream_.needs_later_format();
+    const bool is_too_old = file_->header().format < stream_.format();
     if ((file_->size() >= kFileBytes || is_too_old) && !next_file(0)) return false;
     seal(chunk);
     sealed_ = true;
@@ -256,7 +256,7 @@ bool LogWriter::next_file(uint8_t flags) {
 int LogWriter::make_file(uint8_t flags) {
   FileHeader header = next_;
   header.flags |= flags;
-  if (header.marks != 0 || stream_.needs_later_format()) header.format = kFormat;
+  header.format = std::max(stream_.format(), header.marks != 0 ? kSecondFormat : header.format);
   header.salt = secure_random();
   header.hash_seed = hash_seed();
   header.made_ms = wall_clock_ms();

@@ -214,7 +214,8 @@ Status LogWriter::link_all(const std::string& name) {
   const NewestFile last{file_->header().number, file_->size(), skipped_before_};
   if (const int error = make_file(0); error != 0)
     return Error{std::string("cannot begin a file of the data log: ") + strerror(error)};
-  return link_backup(*folder_, std::max(next_.from, 1u), last, name);
+  return link_backup(*folder_, std::max(next_.from, 1u), last, name,
+                     stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0);
 }
 
 }  // namespace cobnut::data_log

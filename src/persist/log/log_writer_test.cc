@@ -180,7 +180,7 @@ TEST_CASE("log writer: files have format 1 until a record needs another") {
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   log.append(80, 'x');
   log.wait_until_durable();
-  log.stream.need_later_format();
+  log.stream.need_format(kSecondFormat);
   for (int i = 0; i < 2; i++) {
     log.append(80, 'y');
     log.wait_until_durable();
@@ -191,7 +191,7 @@ TEST_CASE("log writer: files have format 1 until a record needs another") {
   const std::vector<StoredFile>& files = (*reader)->files();
   REQUIRE(files.size() == 2);
   CHECK(files[0].header.format == kFirstFormat);
-  CHECK(files[1].header.format == kFormat);
+  CHECK(files[1].header.format == kSecondFormat);
   std::string read = log.read();
   std::erase(read, '|');
   CHECK(read == log.written);

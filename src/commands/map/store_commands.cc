@@ -1,0 +1,179 @@
+// The store behind a map: MAP.STORE, MAP.LOAD and MAP.EVICT.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/errors.h"
+#include "base/text.h"
+#include "command/effects.h"
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "executor/stores/outbox_records.h"
+#include "process/server.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kAsideListedMax = 100;
+
+// Calls f(const std::string& key, const OutboxEntry&). REQUIRES: all shards are held.
+template <typename F>
+void for_each_entry(Context& cx, MapNumber map, F f) {
+  for (const Shard* shard : cx.keys.shards()) {
+    for (const auto& [key, entry] : shard->outbox.entries()) {
+      if (entry.map == map) f(key, entry);
+    }
+  }
+}
+
+void reply_store(Context& cx, MapNumber map) {
+  const std::string* oldest = nullptr;
+  const int64_t now_ms = cx.keys.shards()[0]->keyspace.clock_ms();
+  int64_t since_ms = now_ms;
+  std::vector<std::pair<Bytes, Bytes>> aside;
+  for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
+    if (!entry.set_aside.empty()) {
+      if (aside.size() < kAsideListedMax) aside.emplace_back(key, entry.set_aside);
+    } else if (oldest == nullptr || entry.since_ms < since_ms) {
+      oldest = &key;
+      since_ms = entry.since_ms;
+    }
+  });
+  const StoreFacts facts = cx.server.stores.facts(*cx.server.stores.of(map), map);
+  const std::pair<Bytes, uint64_t> figures[] = {
+      {"loads", facts.loads},
+      {"filling", facts.is_filling},
+      {"rows-written", facts.rows_written},
+      {"rows-refused", facts.rows_refused},
+      {"failures", facts.failures},
+      {"outbox-keys", facts.outbox_keys},
+      {"outbox-bytes", facts.outbox_bytes},
+      {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
+      {"set-aside", facts.set_aside}};
+  Reply& reply = cx.reply;
+  reply.map(std::size(figures) + 4);
+  reply.bulk("state");
+  reply.bulk(facts.is_fenced ? "fenced" : facts.is_up ? "up" : "away");
+  reply.bulk("last-error");
+  facts.last_error.empty() ? reply.null() : reply.bulk(facts.last_error);
+  for (const auto& [name, value] : figures) {
+    reply.bulk(name);
+    reply.integer(static_cast<int64_t>(value));
+  }
+  reply.bulk("oldest-key");
+  oldest == nullptr ? reply.null() : reply.bulk(*oldest);
+  reply.bulk("set-aside-keys");
+  reply.map(aside.size());
+  for (const auto& [key, reason] : aside) {
+    reply.bulk(key);
+    reply.bulk(reason);
+  }
+}
+
+void retry_store(Context& cx, MapNumber map) {
+  std::vector<std::string> keys;
+  for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
+    if (!entry.set_aside.empty()) keys.push_back(key);
+  });
+  for (const std::string& key : keys)
+    set_outbox_entry_aside(cx.server, Key(key), {}, cx.keys.effects());
+  cx.server.stores.of(map)->retry();
+  cx.reply.integer(static_cast<int64_t>(keys.size()));
+}
+
+// Only an entry that is set aside can go: any other may be on its way to the store. So can one that
+// has no store, or whose slot has left.
+void drop_entry(Context& cx, const Key& key) {
+  Shard& shard = cx.server.shards.of(key.position);
+  const OutboxEntry* const entry = shard.outbox.find(key.bytes);
+  if (entry == nullptr) return cx.reply.integer(0);
+  const bool has_left =
+      cx.server.cluster.enabled() &&
+      cx.server.cluster.slots.state(slot_of(key.position)) == SlotState::kElsewhere;
+  if (entry->set_aside.empty() && entry->map != kNoMap && !has_left)
+    return cx.reply.error(err::kEntryNotSetAside);
+  if (cx.server.write_guards.has(WriteGuard::kSaver)) cx.server.saving.saver->before_change(key);
+  if (const Found found = shard.keyspace.peek(0, key))
+    shard.keyspace.remove(0, key, found, Event::kEvicted);
+  remove_outbox_entry(cx.server, key, cx.keys.effects());
+  cx.server.stores.resume_waiting();
+  cx.reply.integer(1);
+}
+
+void cmd_map_store(Context& cx, Args args) {
+  const bool retries = args.size() == 3 && equal_ignore_case(args[2], "retry");
+  const bool drops = args.size() == 4 && equal_ignore_case(args[2], "drop");
+  if (args.size() > 2 && !retries && !drops) return cx.reply.error(err::kSyntax);
+  if (args.size() > 2 && cx.server.replication.is_replica.load())
+    return cx.reply.error(err::kStoreOnReplica);
+  if (drops && args[3].starts_with(prefix_of_map(args[1]))) return drop_entry(cx, Key(args[3]));
+  const MapNumber map = cx.server.maps.in_force().find(args[1]);
+  if (cx.server.stores.of(map) == nullptr) return cx.reply.error(err::kNoSuchStore);
+  drops ? cx.reply.integer(0) : retries ? retry_store(cx, map) : reply_store(cx, map);
+}
+
+void cmd_map_load(Context& cx, Args args) {
+  const StorePointer store = cx.server.stores.find(args[1]);
+  if (store == nullptr) return cx.reply.error(err::kNoSuchStore);
+  if (store->source.kind == "http") return cx.reply.error(err::kStoreCannotScan);
+  if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
+  store->begin_fill() ? cx.reply.ok() : cx.reply.error(err::kFillRuns);
+}
+
+void cmd_map_evict(Context& cx, Args args) {
+  int64_t evicted = 0;
+  for (size_t i = 0; i < args.key_count(); i++) {
+    const Key key = args.key(i);
+    if (cx.keys.db() == 0) cx.server.shards.of(key.position).loads.cancel(key.bytes);
+    const Found found = cx.keys.peek(key);
+    if (found) cx.keys.remove(key, found, Event::kEvicted);
+    evicted += static_cast<bool>(found);
+  }
+  cx.reply.integer(evicted);
+}
+
+constexpr CommandSpec kStoreRows[] = {
+    {.name = "map.evict",
+     .run = cmd_map_evict,
+     .arity = -2,
+     .flags = kWrite | kNotInRedis,
+     .keys = {1, -1, 1},
+     .key_flags = "RM delete",
+     .route = Route::kKeys,
+     .acl = "@keyspace",
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(N) where N is the number of keys",
+     .summary = "Drops keys from memory, and leaves their rows in the store.",
+     .syntax = "key...",
+     .tips = "request_policy:multi_shard response_policy:agg_sum"},
+    {.name = "map.load",
+     .run = cmd_map_load,
+     .arity = 2,
+     .flags = kAdmin | kNoscript,
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1). The rows are loaded in the background",
+     .summary = "Begins to fill a map with the rows of its store.",
+     .syntax = "name",
+     .tips = "request_policy:all_shards response_policy:all_succeeded"},
+    {.name = "map.store",
+     .run = cmd_map_store,
+     .arity = -2,
+     .flags = kAdmin | kNoscript | kNoMulti | kStale | kMayReplicate,
+     .route = Route::kAll,
+     .only_reads = [](std::span<const Bytes> words) { return words.size() <= 2; },
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(N) where N is the number of writes that stores still lack",
+     .summary = "Shows the state of a map's store, or deals with writes that it has refused.",
+     .syntax = "name [action{RETRY | DROP key:string}]",
+     .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
+};
+static_assert(well_formed(kStoreRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kStoreCommands{kStoreRows};
+
+}  // namespace cobnut

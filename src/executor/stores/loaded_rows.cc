@@ -1,0 +1,87 @@
+#include "executor/stores/loaded_rows.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "command/effects.h"
+#include "executor/admission/admission.h"
+#include "types/hash/hash_builder.h"
+
+namespace cobnut {
+namespace {
+
+// It is admitted and recorded as a command, but no client can name it.
+constexpr CommandSpec kLoadRow{.name = "load",
+                               .run = [](Context&, Args) {},
+                               .arity = -2,
+                               .flags = kWrite | kDenyOom,
+                               .keys = {1, -1, 1},
+                               .route = Route::kKeys,
+                               .record = record_value};
+
+bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row& row) {
+  const int64_t ttl_ms = keyspace.map_table().policy_of(0, key.bytes).ttl_ms;
+  const bool expires_first =
+      row.expiry_ms != kNoExpiry && (ttl_ms == 0 || row.expiry_ms < keyspace.now_ms() + ttl_ms);
+  const auto put = [&](const Value& value) {
+    return keyspace.put(0, key, {}, value, expires_first ? row.expiry_ms : kNoExpiry,
+                        Event::kLoaded) == Written::kOk;
+  };
+  if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
+  const Options& options = server.options.current();
+  HashBuilder hash(keyspace.heap(),
+                   {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
+                    .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
+  for (size_t i = 0; i + 1 < row.texts.size(); i += 2) hash.add(row.texts[i], row.texts[i + 1]);
+  if (!put(hash.value())) return false;
+  hash.stored();
+  return true;
+}
+
+}  // namespace
+
+Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
+  std::vector<Bytes> words = {kLoadRow.name};
+  std::vector<Position> positions;
+  for (const Key& key : names) {
+    words.push_back(key.bytes);
+    positions.push_back(key.position);
+  }
+  Request request{session, &kLoadRow, Args(words)};
+  request.args.set_keys(positions.data(), positions.size(), 1, 1);
+  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), keys.effects());
+  return refusal(Way::kRun, {request, Client{}, server, &of_first_database});
+}
+
+bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row) {
+  if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
+  Effects* const effects = keys.effects();
+  if (effects != nullptr) effects->begin_command(0);
+  const bool is_kept = put_row(server, keys.at(key), key, row);
+  if (effects == nullptr) return is_kept;
+  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
+  Output nothing;
+  Reply reply(nothing, 2);
+  const Client client;
+  Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
+  effects->end_command(cx, {});
+  return is_kept;
+}
+
+bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row) {
+  Keyspace& keyspace = keys.at(key);
+  keyspace.remove_due(0, key);
+  keyspace.set_silent(true);
+  const bool is_lent = put_row(server, keyspace, key, row);
+  keyspace.set_silent(false);
+  return is_lent;
+}
+
+void take_row_back(Keys& keys, const Key& key) {
+  Keyspace& keyspace = keys.at(key);
+  keyspace.set_silent(true);
+  if (const Found found = keyspace.peek(0, key)) keyspace.remove(0, key, found, Event::kNone);
+  keyspace.set_silent(false);
+}
+
+}  // namespace cobnut

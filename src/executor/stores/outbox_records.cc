@@ -1,0 +1,158 @@
+#include "executor/stores/outbox_records.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/numbers.h"
+#include "command/record.h"
+
+namespace cobnut {
+namespace {
+
+struct ChangeName {
+  Bytes name;
+  RowChange::Kind change;
+  Row::Kind row;
+};
+constexpr ChangeName kChangeNames[] = {{"string", RowChange::Kind::kPut, Row::Kind::kString},
+                                       {"hash", RowChange::Kind::kPut, Row::Kind::kHash},
+                                       {"delete", RowChange::Kind::kDelete, Row::Kind::kAbsent},
+                                       {"expire", RowChange::Kind::kExpire, Row::Kind::kAbsent}};
+constexpr Bytes kThrough = "through";
+constexpr size_t kNumberAt = 3, kKindAt = 4, kTextsAt = 7;
+
+// Calls write(std::span<const Bytes>). Nobody was promised the value of a write-through entry.
+template <typename F>
+void with_put_words(Bytes key, const OutboxEntry& entry, F write) {
+  const std::string number = std::to_string(entry.number);
+  std::vector<Bytes> words = {kOutboxCommand, key, "PUT", number, kThrough};
+  if (entry.is_through) return write(words);
+  const RowChange& change = *entry.change;
+  words[kKindAt] = std::ranges::find_if(kChangeNames, [&](const ChangeName& each) {
+                     return each.change == change.kind && each.row == change.row.kind;
+                   })->name;
+  const std::string expiry = to_text(change.row.expiry_ms);
+  words.insert(words.end(), {expiry, change.keeps_expiry ? "1" : "0"});
+  words.insert(words.end(), change.row.texts.begin(), change.row.texts.end());
+  write(words);
+}
+
+// nullptr: the words are malformed.
+std::shared_ptr<const RowChange> change_in(std::span<const Bytes> words) {
+  const auto* const name = std::ranges::find(kChangeNames, words[kKindAt], &ChangeName::name);
+  if (name == std::end(kChangeNames) || words.size() < kTextsAt) return nullptr;
+  const std::optional<int64_t> expiry_ms = parse_int(words[kKindAt + 1]);
+  const size_t texts = words.size() - kTextsAt;
+  const bool fits =
+      name->row == Row::Kind::kHash ? texts % 2 == 0 : texts == (name->row == Row::Kind::kString);
+  if (!expiry_ms || !fits) return nullptr;
+  return std::make_shared<const RowChange>(
+      RowChange{name->change,
+                {name->row, {words.begin() + kTextsAt, words.end()}, *expiry_ms},
+                words[kKindAt + 2] == "1"});
+}
+
+void set_entry(Server& server, const Key& key, uint64_t number,
+               std::shared_ptr<const RowChange> change, bool is_through, Effects* effects) {
+  Shard& shard = server.shards.of(key.position);
+  const MapNumber map = server.maps.in_force().match(0, key.bytes);
+  const Store* const store = server.stores.of(map);
+  shard.loads.cancel(key.bytes);  // O3, also for a key that is not in memory
+  shard.outbox.edit(key, [&](OutboxEntry& entry) {
+    if (entry.number == 0) entry.since_ms = shard.keyspace.clock_ms();
+    entry.number = number;
+    entry.change = std::move(change);
+    entry.is_through = is_through;
+    entry.set_aside.clear();
+    entry.map = store != nullptr && store->writes() ? map : kNoMap;
+    entry.answer = OutboxEntry::Answer::kNone;
+    if (effects == nullptr) return;
+    with_put_words(key.bytes, entry,
+                   [&](std::span<const Bytes> words) { effects->write_outbox(words, &key); });
+  });
+  shard.publish_all_memory();
+}
+
+}  // namespace
+
+uint64_t put_outbox_entry(Server& server, const Key& key, std::shared_ptr<const RowChange> change,
+                          bool is_through, Effects* effects) {
+  const uint64_t number = server.shards.of(key.position).outbox.next_number();
+  set_entry(server, key, number, std::move(change), is_through, effects);
+  return number;
+}
+
+void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects) {
+  server.shards.of(key.position).outbox.edit(key, [&](OutboxEntry& entry) {
+    const std::string number = std::to_string(entry.number), text(reason);
+    const Bytes words[] = {kOutboxCommand, key.bytes, "ASIDE", number, text};
+    if (effects != nullptr) effects->write_outbox(words);
+    entry.set_aside = text;
+    entry.answer = OutboxEntry::Answer::kNone;
+  });
+}
+
+void remove_outbox_entry(Server& server, const Key& key, Effects* effects) {
+  Shard& shard = server.shards.of(key.position);
+  const std::string number = std::to_string(shard.outbox.find(key.bytes)->number);
+  const Bytes words[] = {kOutboxCommand, key.bytes, "DONE", number};
+  if (effects != nullptr) effects->write_outbox(words);
+  shard.outbox.erase(key.bytes);
+  shard.publish_all_memory();
+}
+
+// During a compaction, a record may come before the copy of its entry.
+bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects) {
+  const uint64_t number = words.size() > kNumberAt ? parse_uint(words[kNumberAt]).value_or(0) : 0;
+  if (number == 0 || number > INT64_MAX) return false;
+  const Key key(words[1]);
+  if (words[2] == "PUT" && words.size() > kKindAt) {
+    const bool is_through = words[kKindAt] == kThrough;
+    std::shared_ptr<const RowChange> change = is_through ? nullptr : change_in(words);
+    if (!is_through && change == nullptr) return false;
+    set_entry(server, key, number, std::move(change), is_through, effects);
+    return true;
+  }
+  const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
+  const bool is_meant = entry != nullptr && entry->number == number;
+  if (words[2] == "ASIDE" && words.size() == kKindAt + 1) {
+    if (is_meant) set_outbox_entry_aside(server, key, words[kKindAt], effects);
+    return true;
+  }
+  if (words[2] != "DONE") return false;
+  if (is_meant) remove_outbox_entry(server, key, effects);
+  return true;
+}
+
+void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry) {
+  with_put_words(key, entry,
+                 [&](std::span<const Bytes> words) { append_record(to, {.words = words}); });
+  if (entry.set_aside.empty()) return;
+  const std::string number = std::to_string(entry.number);
+  const Bytes words[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};
+  append_record(to, {.flags = Record::kJoined, .words = words});
+}
+
+std::string outbox_records(const Server& server) {
+  std::string records;
+  for (const Shard* shard : server.shards) {
+    for (const auto& [key, entry] : shard->outbox.entries())
+      append_outbox_records(records, key, entry);
+  }
+  return records;
+}
+
+bool apply_outbox_records(Server& server, Bytes records) {
+  std::vector<Bytes> words;
+  for (Record record; !records.empty();) {
+    if (!read_record(&records, &words, &record) || record.kind != Record::Kind::kWords ||
+        !is_outbox_record(words) || !apply_outbox_record(server, words, nullptr))
+      return false;
+  }
+  return true;
+}
+
+}  // namespace cobnut

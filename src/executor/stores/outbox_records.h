@@ -1,0 +1,38 @@
+// The outbox is data (rule O6 of store/README.md). Each change of an entry is a record, which
+// reaches the log, snapshots and Cobnut's replicas:
+//
+//   OUTBOX key PUT number kind expiry keeps text...   kind: string, hash, delete, expire or through
+//   OUTBOX key ASIDE number reason                    an empty reason: the entry is sent again
+//   OUTBOX key DONE number
+//
+// All functions REQUIRE that the shard of the key is held. `effects`: nullptr if nobody listens.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+
+#include "command/effects.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+constexpr Bytes kOutboxCommand = "OUTBOX";
+inline bool is_outbox_record(std::span<const Bytes> words) { return words[0] == kOutboxCommand; }
+
+// Replaces the entry of the key. Returns the number of the change.
+uint64_t put_outbox_entry(Server& server, const Key& key, std::shared_ptr<const RowChange> change,
+                          bool is_through, Effects* effects);
+// These two REQUIRE that the key has an entry, and that `key` is no view into it.
+void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
+void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
+
+// Repeats a record. False: it is malformed.
+bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects);
+// Appends the records that make this entry, for a compaction or a snapshot.
+void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry);
+// The same for all entries, and back. REQUIRES: all shards are held.
+std::string outbox_records(const Server& server);
+bool apply_outbox_records(Server& server, Bytes records);
+
+}  // namespace cobnut

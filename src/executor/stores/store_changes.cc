@@ -1,0 +1,120 @@
+#include "executor/stores/store_changes.h"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/numbers.h"
+#include "command/effects.h"
+#include "executor/stores/outbox_records.h"
+#include "executor/stores/store_keys.h"
+#include "types/hash/hash.h"
+
+namespace cobnut {
+namespace {
+
+// What one command has done to one key.
+struct ChangedKey {
+  Position position;
+  bool value_changed = false;
+  enum class Expiry : uint8_t { kKept, kGiven, kOfMap } expiry = Expiry::kKept;
+};
+
+std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
+  std::map<Bytes, ChangedKey> keys;
+  for (const Effects::Change& change : cx.keys.effects()->changes_of_command()) {
+    const bool is_of_client = change.by != 0 && change.kind != Mutation::Kind::kNotice &&
+                              change.event != Event::kBless && change.event != Event::kUnbless;
+    if (!is_of_client || change.is_whole() || change.db != 0) continue;
+    ChangedKey& key =
+        keys.try_emplace(change.key.bytes, ChangedKey{change.key.position}).first->second;
+    key.value_changed |= change.kind != Mutation::Kind::kExpiry;
+    if (change.sets_expiry) {
+      const bool is_of_map = change.map_ttl == Mutation::MapTtl::kApplied;
+      key.expiry = is_of_map ? ChangedKey::Expiry::kOfMap : ChangedKey::Expiry::kGiven;
+    }
+  }
+  const bool is_unconditional = cx.spec.name == "del" || cx.spec.name == "unlink";
+  for (size_t i = 0; is_unconditional && cx.keys.db() == 0 && i < args.key_count(); i++)
+    keys.try_emplace(args.key(i).bytes, ChangedKey{args.key(i).position, true});
+  return keys;
+}
+
+Row row_of(const Entry& entry, int64_t now_ms) {
+  char digits[kIntTextMax];
+  if (entry.type() == Type::kString) return {Row::Kind::kString, {std::string(entry.text(digits))}};
+  Row row{Row::Kind::kHash};
+  HashView(entry, now_ms).for_each([&](const HashField& field) {
+    row.texts.emplace_back(field.field.text(digits));
+    row.texts.emplace_back(field.value.text(digits));
+  });
+  return row;
+}
+
+// A row keeps its expiry, or that of a change which it has yet to get.
+void keep_expiry(RowChange& change, const RowChange* unsent, int64_t of_key_ms) {
+  change.keeps_expiry = unsent == nullptr || unsent->keeps_expiry;
+  change.row.expiry_ms = change.keeps_expiry ? of_key_ms : unsent->row.expiry_ms;
+}
+
+// The key is gone. Nothing: its row stays as it is.
+std::optional<RowChange> removal_of(const Context& cx, const Store& store,
+                                    const RowChange* unsent) {
+  if (deletes_rows(cx.spec)) return RowChange{RowChange::Kind::kDelete};
+  if (cx.spec.group == "hash") {  // its last field has gone
+    RowChange emptied{.row = {Row::Kind::kHash}};
+    if (store.source.has_expiry()) keep_expiry(emptied, unsent, kNoExpiry);
+    return emptied;
+  }
+  if (cx.spec.group == "bitmap" || !store.source.has_expiry()) return std::nullopt;
+  RowChange expired = unsent != nullptr ? *unsent : RowChange{RowChange::Kind::kExpire};
+  expired.row.expiry_ms = cx.keys.now_ms() - 1;
+  expired.keeps_expiry = false;
+  return expired;
+}
+
+std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& key,
+                                   const ChangedKey& changed) {
+  const OutboxEntry* const entry = cx.server.shards.of(key.position).outbox.find(key.bytes);
+  const RowChange* const unsent = entry == nullptr ? nullptr : entry->change.get();
+  const Found found = cx.keys.at(key).peek(0, key);
+  if (!found) return removal_of(cx, store, unsent);
+  // A key of another type was there before the store, and no write to it is admitted.
+  const Type type = store.source.has_hashes() ? Type::kHash : Type::kString;
+  if (found->type() != type || (!changed.value_changed && !store.source.has_expiry()))
+    return std::nullopt;
+  RowChange change{.row = row_of(*found.entry, cx.keys.now_ms())};
+  if (!store.source.has_expiry() || !found->has_expiry()) return change;
+  if (changed.expiry == ChangedKey::Expiry::kGiven) change.row.expiry_ms = found->expiry_ms();
+  if (changed.expiry == ChangedKey::Expiry::kKept) keep_expiry(change, unsent, found->expiry_ms());
+  return change;
+}
+
+}  // namespace
+
+void note_store_changes(Context& cx, Args args) {
+  if (!(cx.spec.flags & kWrite) || cx.client.replays || !speaks_for_client(cx.spec)) return;
+  Effects& effects = *cx.keys.effects();
+  for (const auto& [name, changed] : changed_keys(cx, args)) {
+    const Store* const store = cx.server.stores.of_key(0, name);
+    if (store == nullptr || !store->writes()) continue;
+    const Key key(name, changed.position);
+    std::optional<RowChange> change = change_of(cx, *store, key, changed);
+    if (!change) continue;
+    const bool is_through = store->source.write == StoreWrite::kThrough;
+    const uint64_t number =
+        put_outbox_entry(cx.server, key, std::make_shared<const RowChange>(std::move(*change)),
+                         is_through, &effects);
+    if (!is_through) continue;
+    const auto ticket = std::make_shared<WriteTicket>();
+    ticket->number = number;
+    cx.server.shards.of(key.position).outbox.edit(key, [&](OutboxEntry& entry) {
+      std::erase_if(entry.tickets, [](const TicketPointer& each) { return each.use_count() == 1; });
+      entry.tickets.push_back(ticket);
+    });
+    effects.add_ticket(ticket, store->timeout_ms.load());
+  }
+}
+
+}  // namespace cobnut

@@ -1,0 +1,12 @@
+// Puts what a client's command has changed into the outbox (rule O1 of store/README.md).
+#pragma once
+
+#include "command/command.h"
+
+namespace cobnut {
+
+// After the function of the command, and before Effects::end_command(). A write-through change
+// leaves a ticket with the Effects. REQUIRES: cx.keys.effects().
+void note_store_changes(Context& cx, Args args);
+
+}  // namespace cobnut

@@ -1,0 +1,18 @@
+// What MAP.STORE, INFO, /metrics and the console tell of the store of one map on this node.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace cobnut {
+
+struct StoreFacts {
+  bool is_up = true;        // its last question or batch has worked
+  bool is_fenced = false;   // another server writes under its name, so this one has stopped
+  bool is_filling = false;  // MAP.LOAD
+  std::string last_error;
+  uint64_t loads = 0, rows_written = 0, rows_refused = 0, failures = 0;
+  uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,47 @@
+#include "shard/outbox.h"
+
+namespace cobnut {
+
+Outbox::Share Outbox::share_of(const Entries::value_type& named) {
+  const auto& [key, entry] = named;
+  const size_t value_bytes = entry.change ? sizeof(RowChange) + entry.change->row.bytes() : 0;
+  return {entry.map, 1, static_cast<int64_t>(sizeof(named) + key.size() + value_bytes),
+          !entry.set_aside.empty()};
+}
+
+// It adds first, so that no other thread sees an outbox that seems to be empty.
+void Outbox::count(const Share& before, const Share& after) {
+  bytes_ += static_cast<size_t>(after.bytes - before.bytes);
+  const auto add = [this](const Share& share, int64_t sign) {
+    if (share.keys == 0) return;
+    OutboxLoad& load = (*loads_)[share.map];
+    load.keys.fetch_add(sign);
+    load.bytes.fetch_add(sign * share.bytes);
+    if (share.set_aside != 0) load.set_aside.fetch_add(sign);
+  };
+  if (loads_ == nullptr) return;
+  add(after, 1);
+  add(before, -1);
+}
+
+std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
+  std::vector<Bytes> keys;
+  for (const auto& [key, entry] : entries_) {
+    if (slot_of(entry.position) == slot) keys.emplace_back(key);
+  }
+  return keys;
+}
+
+void Outbox::erase(Bytes key) {
+  const auto found = entries_.find(key);
+  if (found == entries_.end()) return;
+  count(share_of(*found), {});
+  entries_.erase(found);
+}
+
+void Outbox::clear() {
+  for (const auto& named : entries_) count(share_of(named), {});
+  entries_.clear();
+}
+
+}  // namespace cobnut

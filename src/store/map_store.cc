@@ -1,0 +1,81 @@
+#include "store/map_store.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/thread.h"
+#include "store/store_loader.h"
+#include "store/store_writer.h"
+
+namespace cobnut::store {
+namespace {
+
+class MapStore final : public Store {
+ public:
+  MapStore(Server& server, const MapDefinition& map)
+      : Store(map.name, map.store), context_{server, *this} {}
+  ~MapStore() override {
+    stop();
+    await_stop();
+  }
+
+  Status start() {
+    Status started = writes() ? add_thread("store-writer", [this] { writer_.run(); }) : Ok{};
+    for (size_t i = 0; i < StoreLoader::kThreads && started.ok(); i++)
+      started = add_thread("store-loader", [this, i] { loader_.run(i); });
+    return started;
+  }
+
+  bool submit(LoadPointer load) override { return loader_.submit(std::move(load)); }
+  void wake() override {
+    loader_.wake();
+    if (writes()) writer_.wake();
+  }
+  std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
+  std::string write_outage() const override { return context_.health.outage(StoreHealth::kWrites); }
+  bool lacks_column(Bytes field) const override { return writer_.lacks_column(field); }
+  bool begin_fill() override { return loader_.begin_fill(); }
+  void retry() override { writer_.retry(); }
+  StoreFacts facts() const override {
+    StoreFacts facts = context_.health.facts();
+    facts.is_filling = loader_.is_filling();
+    return facts;
+  }
+  void stop() override {
+    context_.stops.store(true);
+    loader_.wake_all();
+    writer_.wake();
+  }
+  bool has_stopped() const override { return running_.load() == 0; }
+  void await_stop() override {
+    for (Thread& thread : std::exchange(threads_, {})) thread.join();
+  }
+
+ private:
+  Status add_thread(const char* thread_name, std::function<void()> body) {
+    running_.fetch_add(1);
+    Result<Thread> thread = start_thread(thread_name, [this, body = std::move(body)] {
+      body();
+      running_.fetch_sub(1);
+    });
+    if (!thread.ok()) return running_.fetch_sub(1), Error{thread.error()};
+    threads_.push_back(std::move(*thread));
+    return Ok{};
+  }
+
+  StoreContext context_;
+  StoreLoader loader_{context_};
+  StoreWriter writer_{context_, [this] { loader_.wake(); }};
+  std::atomic<int> running_{0};
+  std::vector<Thread> threads_;
+};
+
+}  // namespace
+
+Result<StorePointer> open_store(Server& server, const MapDefinition& map) {
+  const auto store = std::make_shared<MapStore>(server, map);
+  if (Status started = store->start(); !started.ok()) return Error{started.error()};
+  return StorePointer(store);
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,12 @@
+// The store of one map, with its program and its threads. README.md says how the parts fit.
+#pragma once
+
+#include "config/map_definition.h"
+#include "process/server.h"
+
+namespace cobnut::store {
+
+// An error: a thread cannot be made. A database that is away is none.
+Result<StorePointer> open_store(Server& server, const MapDefinition& map);
+
+}  // namespace cobnut::store

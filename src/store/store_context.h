@@ -1,0 +1,73 @@
+// What the threads of one map's store share.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+
+#include "base/mutex.h"
+#include "executor/held_shards.h"
+#include "process/server.h"
+#include "store/store_health.h"
+#include "store/store_link.h"
+
+namespace cobnut::store {
+
+// A thread sleeps on it. A ring that comes while nobody sleeps is kept for the next sleeper.
+class Bell {
+ public:
+  void ring() {
+    {
+      const MutexLock lock(mutex_);
+      has_rung_ = true;
+    }
+    rung_.notify_one();
+  }
+  void sleep(int64_t ms) {
+    MutexLock lock(mutex_);
+    if (!has_rung_) rung_.wait_for(lock, std::chrono::milliseconds(ms));
+    has_rung_ = false;
+  }
+
+ private:
+  Mutex mutex_;
+  std::condition_variable_any rung_;
+  bool has_rung_ GUARDED_BY(mutex_) = false;
+};
+
+struct StoreContext {
+  Server& server;
+  Store& store;
+  StoreProgram program{store.source};
+  StoreHealth health{store.name};
+  std::atomic<bool> stops{false};
+  // The ReplicationState::epoch in which the writer has fenced. No load may come before it (O7).
+  std::atomic<uint64_t> fenced_role{UINT64_MAX};
+
+  // A link gives up much later than its clients do, since the answer still fills the cache.
+  StoreLink make_link() {
+    return {program, store.source, store.name, [this](int64_t silent_ms) {
+              constexpr int64_t kSilenceLeastMs = 15'000;
+              return stops.load() ||
+                     silent_ms > std::max(kSilenceLeastMs, 2 * store.timeout_ms.load());
+            }};
+  }
+
+  // Runs f(Shard&, MapNumber, Effects*) as soon as the shard is free. False: it has not run, since
+  // the store is not in force or is stopping.
+  template <typename F>
+  bool with_own_shard(size_t index, F f) {
+    for (; !stops.load(); std::this_thread::sleep_for(std::chrono::microseconds(20))) {
+      HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
+      if (!held.entered()) continue;
+      const MapNumber map = server.maps.in_force().find(store.name);
+      if (server.stores.of(map) != &store) return false;
+      f(*server.shards[index], map, held.effects());
+      return true;
+    }
+    return false;
+  }
+};
+
+}  // namespace cobnut::store

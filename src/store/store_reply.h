@@ -1,0 +1,30 @@
+// Reads the replies of a store, in RESP2. Pure.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace cobnut::store {
+
+struct StoreReply {
+  enum class Kind : uint8_t { kStatus, kError, kInteger, kText, kNull, kArray };
+  Kind kind = Kind::kNull;
+  Bytes text;  // a view of the input
+  int64_t integer = 0;
+  std::vector<StoreReply> elements;
+
+  bool is(Kind other) const { return kind == other; }
+};
+
+constexpr size_t kReplyTextMax = 512 << 20;  // bytes
+constexpr size_t kReplyLineMax = 64 << 10;   // bytes
+constexpr int64_t kReplyElementsMax = 1 << 20;
+constexpr int kReplyDepthMax = 2;  // of arrays: SCAN
+
+enum class Parsed : uint8_t { kDone, kIncomplete, kMalformed };
+// kDone: the reply is taken off the front of `input`.
+Parsed parse_reply(Bytes* input, StoreReply* reply);
+
+}  // namespace cobnut::store
