@@ -98,29 +98,36 @@ Keyspace::Evicted Keyspace::evict_from_maps(MapSet maps, std::span<const Positio
 }
 
 // Three victims share the cost of one search. A small map gives no more than it has to.
+// After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
+// key may go, and the next call would not know of these.
 Keyspace::Evicted Keyspace::evict_from_map(MapNumber map, std::span<const Position> spared) {
   constexpr uint64_t kLargeMapKeys = 1024;  // in one shard
   const uint64_t candidates = parts_->maps.stats(map).candidates.get();
   const size_t wanted = candidates >= kLargeMapKeys ? 3 : 1;
   MapHand::Sample sample;
-  const std::span<MapHand::Candidate> coldest_first = parts_->hands[map].search(
-      {parts_->segments, parts_->entries, map, map_table()[map], candidates}, sample);
-  size_t victims = 0, named = 0;
-  for (const MapHand::Candidate& candidate : coldest_first) {
-    if (victims == wanted) break;
-    Table& t = *static_cast<Table*>(candidate.segment->owner);
-    const Found found = t.found_at(candidate.spot);
-    const Key key(found->key(), parts_->entries.position_of(*found.slot));
-    if (std::ranges::binary_search(spared, key.position)) {
-      named++;
-    } else if (parts_->maps.of(t.db(), *found.entry) != map) {
-      sort_into_map(t, found);
-    } else {
-      take_out(t, key, found, due(t.db(), *found.entry) ? Event::kExpired : Event::kEvicted);
-      victims++;
+  size_t victims = 0, named = 0, sorted = 0;
+  do {
+    const std::span<MapHand::Candidate> coldest_first = parts_->hands[map].search(
+        {parts_->segments, parts_->entries, map, map_table()[map], candidates}, sample);
+    for (const MapHand::Candidate& candidate : coldest_first) {
+      if (victims == wanted) break;
+      Table& t = *static_cast<Table*>(candidate.segment->owner);
+      const Found found = t.found_at(candidate.spot);
+      const Key key(found->key(), parts_->entries.position_of(*found.slot));
+      if (std::ranges::binary_search(spared, key.position)) {
+        named++;
+      } else if (parts_->maps.of(t.db(), *found.entry) != map) {
+        sort_into_map(t, found);
+        sorted++;
+      } else {
+        take_out(t, key, found, due(t.db(), *found.entry) ? Event::kExpired : Event::kEvicted);
+        victims++;
+      }
     }
-  }
-  return victims > 0 ? Evicted::kYes : named == candidates ? Evicted::kNone : Evicted::kNotYet;
+    if (victims > 0) return Evicted::kYes;
+    if (named == 0 || sorted > 0) return Evicted::kNotYet;
+  } while (named < candidates);
+  return Evicted::kNone;
 }
 
 Keyspace::Evicted Keyspace::evict_by_server_policy(std::span<const Position> spared) {
