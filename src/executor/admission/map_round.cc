@@ -47,7 +47,8 @@ void MapRound::look_at_clock() {
   if (++searches_ % kSearchesPerLook != 0) return;
   const int64_t now_us = monotonic_clock_us();
   if (deadline_us_ == 0) deadline_us_ = now_us + budget_us_;
-  time_is_up_ = now_us >= deadline_us_ && freed_bytes_ >= demand_.bytes;
+  time_is_up_ =
+      now_us >= deadline_us_ && freed_.keys >= demand_.keys && freed_.bytes >= demand_.bytes;
 }
 
 void MapRound::evict_from(Shard& shard) {
@@ -57,9 +58,10 @@ void MapRound::evict_from(Shard& shard) {
   const MapStats& stats = stats_in(shard, map_);
   const uint64_t kept = stats.candidates.get() - stats.candidates.get() / 8;
   do {
-    const uint64_t bytes = stats.bytes.get();
+    const uint64_t keys = stats.keys.get(), bytes = stats.bytes.get();
     if (keyspace.evict_from_maps(map_bit(map_), spared_) == Keyspace::Evicted::kNone) break;
-    freed_bytes_ += bytes - stats.bytes.get();
+    freed_.keys += keys - stats.keys.get();
+    freed_.bytes += bytes - stats.bytes.get();
     look_at_clock();
   } while (!done() && stats.candidates.get() > kept);
   keyspace.free_piece();  // of a large victim, since something else comes in its place

@@ -54,7 +54,7 @@ class MapRound {
   const int64_t budget_us_;
   const std::span<const Position> spared_;
   uint64_t searches_ = 0;
-  uint64_t freed_bytes_ = 0;
+  MapDemand freed_;
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
   bool is_paused_ = false;  // by CLIENT PAUSE, or for a failover

@@ -1,0 +1,149 @@
+// What commands meet in a full map, and which maps give keys at maxmemory.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "commands/test_requests.h"
+#include "commands/testing.h"
+#include "keyspace/test_maps.h"
+
+namespace cobnut::testing {
+namespace {
+
+constexpr const char* kMapIsFull =
+    "-OOM command not allowed when map 'm:*' has reached its max-size";
+
+struct LimitedServer {
+  explicit LimitedServer(const std::string& fields, uint32_t shards = 8) : server(shards) {
+    REQUIRE(server.run("map.set m:* " + fields) == "+OK");
+  }
+  ~LimitedServer() {
+    for (Shard* shard : server.server.shards) CHECK(fault_in_maps(shard->keyspace) == "");
+  }
+  // One MSET of the keys <prefix><first> to before <prefix><end>.
+  std::string mset(const std::string& prefix, int first, int end, size_t bytes = 1) {
+    Words words = {"mset"};
+    for (int i = first; i < end; i++)
+      words.insert(words.end(), {prefix + std::to_string(i), std::string(bytes, 'v')});
+    return server.run(words);
+  }
+  MapFacts facts(size_t map = 0) const { return server.server.maps.facts()[map]; }
+
+  TestServer server;
+};
+
+}  // namespace
+
+TEST_CASE("map limits: one client never exceeds a limit in keys") {
+  for (const std::string prefix : {"m:", "m:{tag}"}) {
+    for (const int limit : {1, 3, 100, 1500}) {
+      LimitedServer limited("eviction lru max-size " + std::to_string(limit));
+      limited.mset("other", 0, 100);
+      uint64_t most = 0;
+      for (int i = 0; i < limit + 300; i++) {
+        limited.server.run("multi");  // else the shards that TestServer holds would seem busy
+        limited.mset(prefix, i, i + 1);
+        REQUIRE(limited.server.run("exec") == "[+OK]");
+        most = std::max(most, limited.facts().keys);
+      }
+      CHECK(most == limit);
+      CHECK(limited.facts().keys + 2 >= limit);
+      CHECK(limited.server.run("dbsize") == ":" + std::to_string(100 + limited.facts().keys));
+    }
+  }
+}
+
+TEST_CASE("map limits: a request makes room for all of its keys, though the time is up") {
+  LimitedServer limited("eviction lru max-size 500");
+  limited.server.run("config set maxmemory-eviction-tenacity 0");
+  REQUIRE(limited.mset("m:", 0, 500, 1000) == "+OK");
+  CHECK(limited.mset("m:", 500, 900) == "+OK");
+  CHECK(limited.facts().keys == 500);
+}
+
+TEST_CASE("map limits: a limit in bytes is exceeded by no more than one write") {
+  LimitedServer limited("eviction lfu max-size 100kb", 1);
+  for (int i = 0; i < 400; i++) {
+    const std::string key = "m:" + std::to_string(i % 2 == 0 ? i : 1);
+    REQUIRE(limited.server.run({"rpush", key, std::string(i % 2 == 0 ? 2000 : 100, 'v')})[0] ==
+            ':');
+    REQUIRE(limited.facts().bytes < 110 * 1024);
+  }
+  CHECK(limited.facts().bytes > 90 * 1024);
+  CHECK(limited.server.run("llen m:1") == ":200");
+  const uint64_t evicted = limited.facts().evicted;
+  CHECK(limited.mset("m:", 0, 1, 200'000) == kMapIsFull);
+  CHECK(limited.facts().evicted == evicted);
+}
+
+TEST_CASE("map limits: the keys that a request names stay") {
+  LimitedServer limited("eviction lru max-size 40", 1);
+  REQUIRE(limited.mset("m:", 0, 39) == "+OK");
+  limited.server.now_ms += 5000;
+  REQUIRE(limited.server.run("set m:newest v") == "+OK");
+  CHECK(limited.mset("m:", 0, 40) == "+OK");
+  CHECK(limited.server.run("exists m:newest") == ":0");
+  CHECK(limited.mset("m:", 0, 41) == kMapIsFull);
+  CHECK(limited.facts().evicted == 1);
+}
+
+TEST_CASE("map limits: a map that evicts nothing refuses only what adds to it") {
+  for (const char* fields : {"max-size 2 eviction none", "max-size 2", "max-size 2 eviction ttl"}) {
+    LimitedServer limited(fields);
+    const Step steps[] = {
+        {"mset m:a 1 m:b 2 other 3", "+OK"},
+        {"set m:c 1", kMapIsFull},
+        {"rename other m:c", kMapIsFull},
+        {"copy m:a m:c", kMapIsFull},
+        {"copy m:a m:a db 1", kMapIsFull},
+        {"sunionstore m:c none", kMapIsFull},
+        {"incr m:a", ":2"},
+        {"copy m:a outside", ":1"},
+        {"rename m:a m:c", "+OK"},
+        {"move m:c 1", ":1"},
+        {"del m:b", ":1"},
+        {"eval \"redis.call('set', 'm:d', 1) return redis.call('set', 'm:e', 1)\" 0", "+OK"},
+        {"set m:f 1", kMapIsFull},
+    };
+    for (const Step& step : steps)
+      CHECK_MESSAGE(limited.server.run(step.request) == step.reply, std::string(step.request));
+  }
+}
+
+TEST_CASE("map limits: under a volatile policy of the server, only keys with a TTL go") {
+  LimitedServer limited("max-size 2");
+  limited.server.run("config set maxmemory-policy volatile-lru");
+  limited.server.run("set m:stays v");
+  limited.server.run("set m:goes v ex 100");
+  CHECK(limited.server.run("set m:new v") == "+OK");
+  CHECK(limited.server.run("exists m:stays m:new") == ":2");
+  CHECK(limited.server.run("set m:more v") == kMapIsFull);
+}
+
+TEST_CASE("at maxmemory, limited maps give last, and maps without eviction never") {
+  for (const std::string policy : {"allkeys-lru", "volatile-lru", "noeviction"}) {
+    CAPTURE(policy);
+    LimitedServer limited("max-size 1000 eviction lru");
+    TestServer& server = limited.server;
+    server.run("map.set own:* eviction random");
+    server.run("map.set never:* eviction none");
+    for (const char* prefix : {"m:", "own:", "out:"}) limited.mset(prefix, 0, 100, 10'000);
+    for (Shard* shard : server.server.shards) shard->publish_all_memory();
+    server.run("config set maxmemory-policy " + policy + " maxmemory " +
+               std::to_string(server.server.budget.used()));
+    const bool evicts_outside = policy == "allkeys-lru";
+    int written = 0;
+    for (; limited.mset("never:", written, written + 1, 10'000) == "+OK"; written++) {
+      REQUIRE(written < 1000);
+      for (Shard* shard : server.server.shards) shard->publish_all_memory();
+      if (limited.facts(0).evicted == 0) continue;
+      REQUIRE(limited.facts(1).keys == 0);
+      if (evicts_outside) REQUIRE(server.run("keys out:*") == "[]");
+    }
+    CHECK(limited.facts(0).keys == 0);
+    CHECK(limited.facts(2).keys == written);
+    CHECK(server.run("dbsize") == ":" + std::to_string(written + (evicts_outside ? 0 : 100)));
+  }
+}
+
+}  // namespace cobnut::testing
