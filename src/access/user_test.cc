@@ -37,6 +37,21 @@ TEST_CASE("rules are shown in their order, without those that a later one overri
   CHECK(text_after("on >a ~* skip-sanitize-payload (+get) reset") == text_after(""));
 }
 
+TEST_CASE("a prefix is allowed by a literal beginning of it and a star") {
+  const auto allows = [](Bytes rules, Bytes prefix, KeyNeeds needs = kReadsAndWrites) {
+    return after(rules)->root().allows_prefix(prefix, needs);
+  };
+  for (const Bytes rules : {"allkeys", "~*", "~u*", "~other ~user:*", "~us\\er*"})
+    CHECK_MESSAGE(allows(rules, "user:"), rules);
+  for (const Bytes rules : {"", "~user:", "~user:?", "~user:1*", "~user:\\*", "~user:*1", "~[u]*",
+                            "%R~user:*", "%R~user:* %W~u*"})
+    CHECK_MESSAGE(!allows(rules, "user:"), rules);
+  CHECK(allows("%R~*", "", kReads));
+  CHECK(!allows("~u*", "", kReads));
+  CHECK(!allows("~a?*", "a?"));
+  CHECK(allows("~a\\?*", "a?"));
+}
+
 TEST_CASE("one pattern must give all that a command needs") {
   const Selector rights = after("%R~a* %W~*z ~b?")->root();
   CHECK(rights.allows_key("a", kReads));

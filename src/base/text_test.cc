@@ -90,3 +90,16 @@ TEST_CASE("text for people shows what a terminal would obey or hide") {
   CHECK(printable("abc", 3) == "abc");
   CHECK(printable("\xf0\x9f\x8c\xb0") == "\xf0\x9f\x8c\xb0");
 }
+
+TEST_CASE("the beginning of a glob ends at its first wildcard") {
+  const auto parts_of = [](Bytes pattern) {
+    const GlobBeginning beginning = glob_beginning(pattern);
+    return beginning.literal + "|" + std::string(beginning.rest);
+  };
+  CHECK(parts_of("") == "|");
+  CHECK(parts_of("user:*") == "user:|*");
+  CHECK(parts_of("a?b*") == "a|?b*");
+  CHECK(parts_of("a[bc]*") == "a|[bc]*");
+  CHECK(parts_of("a\\*\\\\b*") == "a*\\b|*");
+  CHECK(parts_of("a\\") == "a\\|");
+}

@@ -4,11 +4,16 @@
 // runs their words at the same time. One runs them as a replica does, for which nothing is ever
 // due: what has expired is still there. A row without a request here fails the test.
 //
+// The test runs once more with maps on the server, which change meanwhile. Some twins have other
+// maps, and a fourth one gets only what the log gets. After every step, each map weighs as much as
+// its entries.
+//
 // COBNUT_SEED=7 runs that seed, COBNUT_TWIN_STEPS=1000000 a longer test.
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <deque>
 #include <map>
 #include <random>
 #include <set>
@@ -18,6 +23,7 @@
 #include "commands/test_requests.h"
 #include "commands/test_views.h"
 #include "executor/replay.h"
+#include "keyspace/test_maps.h"
 
 namespace cobnut::testing {
 namespace {
@@ -31,16 +37,40 @@ while at <= #ARGV do
   at = last + 1
 end)lua";
 
+// -- maps
+
+constexpr const char* kTwinMaps[] = {"s*",    "st*",    "string0*", "set0*",  "l*",  "list0*",
+                                     "zset*", "zset0*", "hash2*",   "hash3*", "db:2"};
+// Each has only one key, so that no other map takes keys from it.
+constexpr const char* kUnloggedTwinMaps[] = {"string1*", "set1*",    "list1*", "zset1*",
+                                             "hash1*",   "stream1*", "log1*"};
+constexpr const char* kTwinMapFields[] = {
+    "ttl 2s ttl-on create", "ttl 3s ttl-on write", "ttl none",        "max-idle 2s",
+    "max-idle none",        "max-size 3",          "max-size 2kb",    "max-size none",
+    "eviction lru",         "eviction lfu",        "eviction random", "eviction ttl"};
+
 // -- the twins
 
 class Twin {
  public:
   // A start passes the words by where the key is gone; the others run them.
   enum class Reads : uint8_t { kAsStart, kAsClient, kAsReplica };
-  explicit Twin(Reads reads) : reads_(reads) {}
+  explicit Twin(Reads reads, bool only_logged = false) : reads_(reads), only_logged_(only_logged) {}
 
+  // Maps that would change its keys if it applied them.
+  void define_other_maps() {
+    for (const char* map : {"s* ttl 1s", "l* ttl 1s ttl-on write", "zset* max-idle 1s",
+                            "hash* max-size 1 eviction lru", "db:1 max-size 1 eviction none"})
+      REQUIRE(server.run(std::string("map.set ") + map) == "+OK");
+    for (Shard* shard : server.server.shards) shard->keyspace.maps().pause_idling();  // as a start
+  }
+  bool gets(const std::string& key) const {
+    return !only_logged_ || std::ranges::count(kUnloggedTwinMaps, key + "*") == 0;
+  }
   void take(const KeptEffects::Batch& batch) {
-    for_each_record(batch.records, [&](const Record& record) {
+    std::string logged;
+    if (only_logged_) append_logged_records(logged, batch.records);
+    for_each_record(only_logged_ ? logged : batch.records, [&](const Record& record) {
       server.now_ms = batch.now_ms;
       const Status applied = reads_ == Reads::kAsStart || record.kind == Record::Kind::kValue
                                  ? replay_.apply(record, batch.now_ms)
@@ -78,17 +108,34 @@ class Twin {
     return text;
   }
   const Reads reads_;
+  const bool only_logged_;
   Replay replay_{server.server};
 };
 
 class TwinTest {
  public:
   explicit TwinTest(uint64_t seed) : seed_(seed), asker_(server_, seed) {
+    // The replica first: to look at a key removes it if it is due, but not for a replica.
+    for (const auto reads :
+         {Twin::Reads::kAsReplica, Twin::Reads::kAsStart, Twin::Reads::kAsClient})
+      twins_.emplace_back(reads);
     // Other limits than the twins have: a record may not depend on them.
     for (const char* option :
          {"hash-max-listpack-entries 4", "set-max-listpack-entries 5",
           "zset-max-listpack-entries 3", "list-max-listpack-size 3", "stream-node-max-entries 3"})
       REQUIRE(server_.run(std::string("config set ") + option) == "+OK");
+  }
+
+  void define_maps(bool on_twins) {
+    has_maps_ = true;
+    REQUIRE(server_.run("config set maxmemory-policy allkeys-lru") == "+OK");
+    for (const std::string name : kUnloggedTwinMaps)
+      REQUIRE(server_.run({"map.set", name, "persistence", "no"}) == "+OK");
+    for (int i = 0; i < 30; i++) change_maps();
+    twins_.emplace_back(Twin::Reads::kAsStart, true);
+    if (!on_twins) return;
+    twins_[0].define_other_maps();
+    twins_[1].define_other_maps();
   }
 
   void run(uint64_t steps) {
@@ -97,6 +144,8 @@ class TwinTest {
       asked_ = "seed " + std::to_string(seed_) + ", step " + std::to_string(step) + ":";
       if (asker_.one_in(15)) {
         pass_time();
+      } else if (has_maps_ && asker_.one_in(50)) {
+        change_maps();
       } else if (asker_.one_in(10)) {
         run_transaction();
       } else {
@@ -105,8 +154,10 @@ class TwinTest {
       }
       replay();
       last_ = nullptr;
+      if (has_maps_) check_weights();
     }
     compare_all();
+    if (has_maps_) empty_maps();
   }
   const std::set<std::string_view>& wrote() const { return wrote_; }  // commands that changed a key
 
@@ -121,6 +172,31 @@ class TwinTest {
     server_.now_ms += asker_.between(1, 1500);
     asked_ += " time passes";
     if (asker_.one_in(2)) server_.run_background();
+  }
+  void change_maps() {
+    const auto one_of = [&](std::span<const char* const> texts) {
+      return std::string(texts[asker_.below(texts.size())]);
+    };
+    if (asker_.one_in(5)) return ask({"map.del", one_of(kTwinMaps)});
+    const std::string name = asker_.one_in(4) ? one_of(kUnloggedTwinMaps) : one_of(kTwinMaps);
+    const std::string request = "map.set " + name + " " + one_of(kTwinMapFields);
+    asked_ += "\n  " + request;
+    REQUIRE(server_.run(request) == "+OK");
+  }
+  void check_weights() {
+    for (const TestServer* each : {&server_, &twins_[0].server, &twins_[1].server}) {
+      for (Shard* shard : each->server.shards) {
+        const std::string fault = fault_in_maps(shard->keyspace);
+        REQUIRE_MESSAGE(fault.empty(), asked_ << "\n  " << fault);
+      }
+    }
+  }
+  // Key by key, since a flush only subtracts a sum.
+  void empty_maps() {
+    for (server_.client.db = 0; server_.client.db < 3; server_.client.db++) {
+      for (const std::string& key : elements_of(server_.run("keys *"))) server_.run({"del", key});
+    }
+    for (const MapFacts& map : server_.server.maps.facts()) CHECK(map.keys + map.bytes == 0);
   }
   void run_transaction() {
     ask({"multi"});
@@ -153,40 +229,47 @@ class TwinTest {
     }
     for (const auto& [db, key] : keys) compare(db, key);
   }
+  void set_touching(bool touching) {
+    for (Shard* shard : server_.server.shards) shard->keyspace.set_touching(touching);
+  }
   void compare(int db, const std::string& key) {
+    set_touching(false);  // a look at time 0 would make the key seem idle
     for (Twin& twin : twins_) {
       const int64_t now_ms = server_.now_ms;
       server_.now_ms = twin.server.now_ms = twin.time_to_compare(now_ms);
-      const std::string wanted = view_of(server_, db, key);
+      const std::string wanted = twin.gets(key) ? view_of(server_, db, key) : "nothing";
       server_.now_ms = now_ms;
       const std::string got = view_of(twin.server, db, key);
       REQUIRE_MESSAGE(got == wanted, asked_ << "\n  database " << db << ", " << key << " is " << got
                                             << "\n  and not " << wanted);
     }
+    set_touching(true);
   }
   // After all that is due has gone, with the keys that no record named.
   void compare_all() {
+    if (has_maps_) server_.run_background();  // the sorting walk sets timers
     server_.now_ms += 10'000;
     server_.run_background();
     replay();
     for (Twin& twin : twins_) twin.server.run_background();
     for (int db = 0; db < 3; db++) {
       server_.client.db = db;
-      const std::string size = server_.run("dbsize");
+      const Words keys = elements_of(server_.run("keys *"));
+      CHECK(server_.run("dbsize") == ":" + std::to_string(keys.size()));
       for (Twin& twin : twins_) {
         twin.server.client.db = db;
-        CHECK(twin.server.run("dbsize") == size);
+        const auto size = std::ranges::count_if(keys, [&](auto& key) { return twin.gets(key); });
+        CHECK(twin.server.run("dbsize") == ":" + std::to_string(size));
       }
-      for (const std::string& key : elements_of(server_.run("keys *"))) compare(db, key);
+      for (const std::string& key : keys) compare(db, key);
     }
   }
 
   const uint64_t seed_;
   TestServer server_;
   KeptEffects kept_{server_};
-  // The replica first: to look at a key removes it if it is due, but not for a replica.
-  Twin twins_[3] = {Twin(Twin::Reads::kAsReplica), Twin(Twin::Reads::kAsStart),
-                    Twin(Twin::Reads::kAsClient)};
+  std::deque<Twin> twins_;
+  bool has_maps_ = false;
   Asker asker_;
   std::string asked_;
   const CommandSpec* last_ = nullptr;  // of the step, if it is one command
@@ -202,7 +285,8 @@ std::vector<const CommandSpec*> writing_rows() {
   std::vector<const CommandSpec*> rows;
   for (const std::span<const CommandSpec> family : command_families()) {
     for (const CommandSpec& spec : family) {
-      if (spec.name == "migrate") continue;  // it needs another server, and is recorded as DEL
+      if (spec.name == "migrate") continue;    // it needs another server, and is recorded as DEL
+      if (spec.name == "map.clear") continue;  // it needs a loop, and runs one DEL for each key
       if (spec.run != nullptr && (spec.flags & kWrite)) rows.push_back(&spec);
       for (const CommandSpec& sub : spec.subcommands) {
         if (sub.flags & kWrite) rows.push_back(&sub);
@@ -246,6 +330,15 @@ TEST_CASE("twin: the records of random commands make the same values elsewhere")
     wrote.insert(test.wrote().begin(), test.wrote().end());
   }
   for (const std::string_view name : {"eval", "fcall"}) CHECK_MESSAGE(wrote.contains(name), name);
+}
+
+TEST_CASE("twin: the same with maps, whose weights stay exact") {
+  const uint64_t first = number_from_environment("COBNUT_SEED", 1);
+  for (uint64_t seed = first; seed < first + 2; seed++) {
+    TwinTest test(seed);
+    test.define_maps(seed % 2 == 0);
+    test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));
+  }
 }
 
 }  // namespace cobnut::testing

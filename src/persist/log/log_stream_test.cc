@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "base/random.h"
+#include "command/record.h"
 #include "persist/log/log_format.h"
 
 namespace cobnut::data_log {
@@ -38,6 +39,41 @@ std::vector<Seen> frames_of(const std::vector<Chunk>& chunks) {
       seen.push_back({std::string(frame.records), frame.now_ms, frame.flags, frame.end});
   }
   return seen;
+}
+
+std::string deletion_of(Bytes key, uint8_t flags, bool is_unlogged) {
+  const Bytes words[] = {"DEL", key};
+  std::string record;
+  append_record(record, {.flags = flags, .db = 3, .is_unlogged = is_unlogged, .words = words});
+  return record;
+}
+
+TEST_CASE("log stream: the logged part lacks the marked records, and keeps transactions apart") {
+  LogStream stream;
+  TestReader log(stream);
+  const auto logged_frames = [&] {
+    std::vector<Chunk> chunks = log.reader.take();
+    for (Chunk& chunk : chunks) {
+      const uint64_t end = chunk.end;
+      chunk = logged_part(chunk);
+      CHECK(chunk.end == end);
+    }
+    return frames_of(chunks);
+  };
+  const std::string begins = deletion_of("a", 0, false), marked = deletion_of("m", 0, true);
+  const std::string joins = deletion_of("a", Record::kJoined, false);
+  stream.append(marked, 1, 0, LogStream::kHasUnlogged);
+  CHECK(logged_frames().empty());
+  stream.append(begins + joins, 2, 0);
+  stream.append(marked, 3, 0, LogStream::kHasUnlogged);
+  stream.append(begins + deletion_of("m", Record::kJoined, true) + joins + marked + joins + joins,
+                4, FrameHeader::kNothingDue, LogStream::kHasUnlogged);
+  const std::vector<Seen> seen = logged_frames();
+  REQUIRE(seen.size() == 2);
+  CHECK(seen[0].records == begins + joins);
+  CHECK(seen[1].records == begins + joins + begins + joins);
+  CHECK(seen[1].now_ms == 4);
+  CHECK(seen[1].flags == FrameHeader::kNothingDue);
 }
 
 TEST_CASE("log stream: frames come out as they went in, small ones and large ones") {
