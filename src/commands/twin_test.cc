@@ -64,7 +64,7 @@ class Twin {
       REQUIRE(server.run(std::string("map.set ") + map) == "+OK");
     for (Shard* shard : server.server.shards) shard->keyspace.maps().pause_idling();  // as a start
   }
-  bool gets(const std::string& key) const {
+  bool is_given(const std::string& key) const {
     return !only_logged_ || std::ranges::count(kUnloggedTwinMaps, key + "*") == 0;
   }
   void take(const KeptEffects::Batch& batch) {
@@ -237,7 +237,7 @@ class TwinTest {
     for (Twin& twin : twins_) {
       const int64_t now_ms = server_.now_ms;
       server_.now_ms = twin.server.now_ms = twin.time_to_compare(now_ms);
-      const std::string wanted = twin.gets(key) ? view_of(server_, db, key) : "nothing";
+      const std::string wanted = twin.is_given(key) ? view_of(server_, db, key) : "nothing";
       server_.now_ms = now_ms;
       const std::string got = view_of(twin.server, db, key);
       REQUIRE_MESSAGE(got == wanted, asked_ << "\n  database " << db << ", " << key << " is " << got
@@ -258,7 +258,8 @@ class TwinTest {
       CHECK(server_.run("dbsize") == ":" + std::to_string(keys.size()));
       for (Twin& twin : twins_) {
         twin.server.client.db = db;
-        const auto size = std::ranges::count_if(keys, [&](auto& key) { return twin.gets(key); });
+        const auto size =
+            std::ranges::count_if(keys, [&](auto& key) { return twin.is_given(key); });
         CHECK(twin.server.run("dbsize") == ":" + std::to_string(size));
       }
       for (const std::string& key : keys) compare(db, key);

@@ -48,7 +48,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::vector<Bytes> words = words_of({reinterpret_cast<const char*>(data), size});
   for (size_t i = 1; i < words.size(); i++) check_order(words[i - 1], words[i]);
   for (size_t count = 0; count <= std::min<size_t>(words.size(), 300); count++) {
-    const Result<EntryQuery> query = read_entry_query(std::span(words).first(count));
+    Result<EntryQuery> query = read_entry_query(std::span(words).first(count));
     if (!query.ok()) {
       ASSERT(query.error().starts_with("ERR "));
       continue;

@@ -76,6 +76,32 @@ TEST_CASE("map limits: a limit in bytes is exceeded by no more than one write") 
   CHECK(limited.facts().evicted == evicted);
 }
 
+TEST_CASE("map limits: long keys, long values and large collections weigh what they take") {
+  LimitedServer limited("max-size 1gb eviction none ttl 1h ttl-on write");
+  const auto run = [&](const Words& request) {
+    REQUIRE(!limited.server.run(request).starts_with('-'));
+    for (Shard* shard : limited.server.server.shards)
+      REQUIRE_MESSAGE(fault_in_maps(shard->keyspace) == "", request[0]);
+  };
+  const std::string key = "m:" + std::string(2000, 'k'), text(50'000, 'v');
+  const Words writes[] = {
+      {"append", key, text},    {"set", key, text},           {"setbit", key, "9000000", "1"},
+      {"rpush", key, text},     {"sadd", key, text},          {"hset", key, "f", text},
+      {"zadd", key, "1", text}, {"xadd", key, "*", "f", text}};
+  for (const Words& write : writes) {
+    for (const Words& request : {write, write, Words{"persist", key}, Words{"copy", key, "m:copy"},
+                                 Words{"rename", key, "outside"}, Words{"rename", "outside", key},
+                                 write, Words{"rename", key, "m:copy"}, Words{"del", "m:copy"}})
+      run(request);
+    CHECK(limited.facts().bytes == 0);
+  }
+  for (int i = 0; i < 300; i++) {  // its table of members grows
+    const std::string member = std::to_string(i) + std::string(70, 'm');
+    run({"hset", "m:hash", member, "v"});
+    run({"hget", "m:hash", member});
+  }
+}
+
 TEST_CASE("map limits: the keys that a request names stay") {
   LimitedServer limited("eviction lru max-size 40", 1);
   REQUIRE(limited.mset("m:", 0, 39) == "+OK");
