@@ -424,8 +424,7 @@ constexpr Bytes kNoSuchStore = "ERR no map of this name has a store";
 constexpr Bytes kStoreOnReplica = "STORE only the master can ask the store of this map: ask it";
 constexpr Bytes kStoreUndeclaredKey =
     "STORE this key is not in memory, and only the KEYS of a script are loaded from the store";
-constexpr Bytes kStoreTakesOver =
-    "STORE this node is still taking the map over, so a script may use only its KEYS: try again";
+constexpr Bytes kStoreTakesOver = "STORE this node is still taking the map over: try again";
 constexpr Bytes kStoreDrains =
     "STORE the store has to catch up before a slot migration or a shutdown: try again";
 constexpr Bytes kStoreQueueFull = "STORE too many writes are waiting for the store: see MAP.STORE";

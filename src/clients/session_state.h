@@ -12,7 +12,7 @@
 //                  not run now                         command tries again
 //   kStalled       stall(): too many replies are       unstall(): the client has read half
 //                  unread                              of them
-//   kAwaitsDisk    await_disk(): its replies may not   disk_caught_up(): they may leave
+//   kAwaitsLog     await_disk(): its replies may not   disk_caught_up(): they may leave
 //                  leave yet, and nothing is to run
 //
 // A connection may end in any state. HomeLoop::forget() undoes what the state has registered
@@ -62,7 +62,7 @@ class SessionState {
     kBlocked,       // its command waits for an event, a key or a time: blocking.h
     kHeldBack,      // its next command waits in the input: executor/waits/wait_reason.h
     kStalled,       // the client does not read: no command runs until half of the replies are gone
-    kAwaitsDisk,    // its replies wait for the disk or the backups: reply_gate.h
+    kAwaitsLog,     // its replies wait for the disk or the backups: reply_gate.h
   };
   State state() const { return state_; }
 
@@ -93,8 +93,8 @@ class SessionState {
   void stall() { change(State::kIdle, State::kStalled); }
   void unstall() { change(State::kStalled, State::kIdle); }
 
-  void await_disk() { change(State::kIdle, State::kAwaitsDisk); }
-  void disk_caught_up() { change(State::kAwaitsDisk, State::kIdle); }
+  void await_disk() { change(State::kIdle, State::kAwaitsLog); }
+  void disk_caught_up() { change(State::kAwaitsLog, State::kIdle); }
 
   // -- what belongs to one state
   std::unique_ptr<Block> blocked;  // kBlocked

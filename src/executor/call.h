@@ -39,8 +39,9 @@ class Call {
 
   // Way::kRun, for a batch, which is timed as a whole.
   Outcome run();
-  // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores, before
-  // the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on to such.
+  // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores,
+  // before the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on
+  // to such.
   Outcome run(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);
   // The same, and takes the time.
   Outcome run_timed(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);

@@ -142,8 +142,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
              false, session.input.unread().data()};
   if (is_web_request(request)) [[unlikely]] {
     if (!first) return Gathered::kLater;  // after earlier replies
-    if (batch_size_ > 0 || !home_.entered.empty())
-      return Gathered::kAlone;  // it logs, which I2 forbids
+    if (batch_size_ > 0 || !home_.entered.empty()) return Gathered::kAlone;  // it logs too
     refuse_web_request(session);
     return Gathered::kNothing;
   }

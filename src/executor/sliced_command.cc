@@ -126,6 +126,7 @@ void SlicedCommand::step(Keyspace& keyspace) {
   const Position first = Position{keyspace.first_slot()} << kHashBits;
   // SWAPDB may have brought keys to a database that is done.
   if (!swaps_ || (end_db_ - first_db_ > 1 && swaps_ != keyspace.swaps())) {
+    begin_shard(*server().shards[shard_]);
     swaps_ = keyspace.swaps();
     db_ = first_db_;
     from_ = first;

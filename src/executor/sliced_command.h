@@ -40,6 +40,7 @@ class SlicedCommand : private MultiShardJob {
   Server& server() const { return home_.server; }
   uint64_t keys_done() const { return keys_done_; }
 
+  virtual void begin_shard(Shard&) {}  // before its first key
   // Whether to visit a key. It must not change the keyspace.
   virtual bool chooses(int db, Bytes key, const Entry& entry) const = 0;
   // Deals with a key that was chosen, perhaps some slices ago, and that exists.

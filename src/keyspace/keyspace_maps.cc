@@ -103,7 +103,8 @@ void Keyspace::restart_ttl(int db, const Key& key) {
 
 // ---- weights
 
-// A Collection that RENAME brings along keeps its counted size until the old entry has let go of it.
+// A Collection that RENAME brings along keeps its counted size until the old entry has let go of
+// it.
 MapWeight Keyspace::weight_of(const Found& found) const {
   Collection* const collection = found->collection();
   if (collection != nullptr && collection->counted_bytes() == 0) collection->count_bytes();

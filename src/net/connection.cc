@@ -221,7 +221,7 @@ void Connection::on_pushed() {
 
 bool Connection::idle_since(int64_t monotonic_ms) {
   const bool waits = state() == State::kAwaitsLetter || state() == State::kBlocked ||
-                     state() == State::kHeldBack || state() == State::kAwaitsDisk;
+                     state() == State::kHeldBack || state() == State::kAwaitsLog;
   const int64_t active_ms = info().last_active_ms.load(std::memory_order_relaxed);
   return active_ms <= monotonic_ms && !waits && !client.monitor && !subscribed();
 }

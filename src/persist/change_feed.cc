@@ -99,8 +99,8 @@ uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
   return position;
 }
 
-void ChangeFeed::write_for_log(Bytes records) {
-  stream_.need_format(kSecondFormat);
+void ChangeFeed::write_for_log(Bytes records, uint16_t format) {
+  stream_.need_format(format);
   const uint64_t position = stream_.append(records, wall_clock_ms(), 0);
   for (Shard* shard : server_.shards) shard->log_needs.raise({.disk = position});
   for (StreamReader* reader : stream_.readers()) reader->nudge();

@@ -53,11 +53,12 @@ class ChangeFeed final : private ChangeListener {
   uint64_t write_group_record(Bytes name, Bytes value);
   // Appends records of format 2 that replicas pass over. They count as a change, so they void the
   // bookmark before them. REQUIRES: the same.
-  void write_for_log(Bytes records);
+  void write_for_log(Bytes records, uint16_t format);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
-  // has changed since position `since`: that up to which the offset counts. False: something has, or the
-  // log lacks keys. A replica writes its bookmarks with its changes (Effects::write_bookmark).
+  // has changed since position `since`: that up to which the offset counts. False: something has,
+  // or the log lacks keys. A replica writes its bookmarks with its changes
+  // (Effects::write_bookmark).
   bool bookmark(const Bookmark& bookmark, uint64_t since);
   // The same once more, if nothing has changed since the last one. The collector calls it at the
   // beginning of a cycle.

@@ -64,9 +64,8 @@ class Stores {
 
   // Fixed before the first map is put into force. nullptr: tests without stores.
   std::function<Result<StorePointer>(const MapDefinition&)> open;
-  // What the data of this start are, for rule O6. Fixed before clients are served.
-  enum class Origin : uint8_t { kCleanStop, kCrash, kOldFile };
-  Origin origin = Origin::kOldFile;
+  // The start has read the log of a graceful stop (rule O6c). Fixed before clients are served.
+  bool has_all_changes = false;
   uint64_t first_role = 0;  // ReplicationState::epoch of that time
 
   // -- REQUIRES: all shards are held, or no loop runs

@@ -143,8 +143,8 @@ Status Ending::await_log() {
   return keeper_.finish_first_cycle();
 }
 
-// Writes to maps with a store wait from here on. If the log keeps the outbox, the stop does not wait
-// for a store that is away.
+// Writes to maps with a store wait from here on. If the log keeps the outbox, the stop does not
+// wait for a store that is away.
 void Ending::await_stores() {
   constexpr int64_t kLoggedMostMs = 10'000, kUnloggedMostMs = 60'000;
   Stores& stores = server_.stores;

@@ -357,8 +357,8 @@ void begin_serving(Server& server, DumpSaver& saver) {
   server.stores.first_role = server.replication.epoch.load();
   if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
     log::warning("store",
-                 "%lld writes wait for a store that no map has now. They are sent when such a map "
-                 "is defined again",
+                 "%lld writes are set aside, since no map has their store now. Define the map "
+                 "again, and see MAP.STORE",
                  static_cast<long long>(keys));
   }
   server.lifecycle.enter(Phase::kServing);
@@ -408,6 +408,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   set_command_table(&commands);
   set_min_block_bytes(options.memory_min_block_size);
   Server server(options, threads);
+  server.lifecycle.enter(Phase::kReading);  // before the threads of stores begin
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
   server.supervised = background.supervised();
@@ -432,7 +433,6 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   };
   background.write_pidfile();
   keep_functions(server.saving);
-  server.lifecycle.enter(Phase::kReading);
   acceptor.start();
   start_loops(loops, options, background);
   services.http.start(options);

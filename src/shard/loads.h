@@ -32,6 +32,10 @@ struct Load {
   int64_t fresh_until_ms = 0;  // a request that began after the answer may use it until then
   std::atomic<bool> has_answer{false};
 
+  // How many running requests have taken the answer for "no such row". The commands inside their
+  // EXEC or script may do so too.
+  int absent_for = 0;
+
   // Whether a request that began then may use the load.
   bool serves(int64_t request_began_ms, int64_t now_ms) const {
     return !has_answer.load() || answered_ms >= request_began_ms || now_ms < fresh_until_ms;

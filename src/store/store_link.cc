@@ -109,8 +109,9 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<Row>* rows) {
   return std::nullopt;
 }
 
-// A write names the expiry of its row, so one that keeps it has to ask first. A row that has expired
-// meanwhile is absent. Its key has then expired too, and that time keeps the row from coming back.
+// A write names the expiry of its row, so one that keeps it has to ask first. A row that has
+// expired meanwhile is absent. Its key has then expired too, and that time keeps the row from
+// coming back.
 Failed StoreLink::kept_expiries(std::span<const RowWrite> writes,
                                 std::vector<int64_t>* expiries_ms) {
   for (const RowWrite& write : writes) {

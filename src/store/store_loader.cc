@@ -203,7 +203,7 @@ bool StoreLoader::keep_rows(std::span<const LoadPointer> loads) {
                       (own_limit(server) == 0 || server.budget.used() < data_limit(server)) &&
                       !server.holds_writes(shard.keyspace.clock_ms()) &&
                       admit_rows(server, nullptr, keys, {&key, 1}).empty() &&
-                      keep_row(server, keys, key, load->row);
+                      keep_row(server, keys, key, load->row, load->row.expiry_ms);
       shard.loads.note_use(load);
       shard.publish_memory();
     }

@@ -44,12 +44,11 @@ bool StoreWriter::leads(uint64_t role) const {
 int64_t StoreWriter::round(StoreLink& link) {
   Store& store = context_.store;
   const uint64_t role = server_.replication.epoch.load();
-  if (server_.replication.is_replica.load()) return has_own_entries_ = false, kWriterSleepMs;
+  if (server_.replication.is_replica.load()) return kWriterSleepMs;
   if (!leads(role)) return kWriterSoonMs;
   const bool is_new_role = store.taken_over.load() != role;
   if (is_new_role) {
-    if (!take_over(context_, role, has_own_entries_)) return kWriterSoonMs;
-    has_own_entries_ = false;
+    if (!take_over(context_, role)) return kWriterSoonMs;
     store.taken_over.store(role);
     server_.stores.resume_waiting();
   }
@@ -189,8 +188,8 @@ bool StoreWriter::collect_from(Shard& shard, MapNumber map, Effects* effects, Ba
     const bool is_served =
         !server_.cluster.enabled() ||
         server_.cluster.slots.state(slot_of(entry.position)) != SlotState::kElsewhere;
-    if (entry.map != map || entry.change == nullptr || !is_served) continue;
-    if (entry.answer != Answer::kNone) {
+    if (entry.map != map || !is_served) continue;
+    if (entry.answer != Answer::kNone || entry.change == nullptr) {
       answered.push_back(key);
     } else if (entry.set_aside.empty()) {
       batch.unsent.push_back({key, entry.number, entry.change});
@@ -275,8 +274,10 @@ void StoreWriter::settle(const Batch& batch, uint64_t role) {
 // This is a write, so it waits for the end of a pause. The next sweep finds the entry again.
 void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
-  if (entry.answer == Answer::kNone || server_.holds_writes(shard.keyspace.clock_ms())) return;
-  if (entry.answer == Answer::kRefused) {
+  const bool has_no_value = entry.change == nullptr;  // after DEBUG RELOAD, as in O6b
+  if (entry.answer == Answer::kNone && !has_no_value) return;
+  if (server_.holds_writes(shard.keyspace.clock_ms())) return;
+  if (entry.answer == Answer::kRefused || has_no_value) {
     if (!entry.is_through) return set_outbox_entry_aside(server_, key, entry.refusal, effects);
     remove_key(server_, 0, key, effects, Notifies::kNo);
   }

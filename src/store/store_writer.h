@@ -70,9 +70,8 @@ class StoreWriter {
   std::optional<std::vector<std::string>> columns_ GUARDED_BY(mutex_);  // sorted
 
   // the writer's thread; times are monotonic
-  bool has_own_entries_ = true;  // those of the start: no master has confirmed them
-  bool has_session_ = false;     // it has fenced on this connection, and has not failed since
-  uint32_t failures_ = 0;        // in a row
+  bool has_session_ = false;  // it has fenced on this connection, and has not failed since
+  uint32_t failures_ = 0;     // in a row
   int64_t failed_ms_ = 0;
   int64_t swept_ms_ = 0;  // when the last sweep over all shards ended
   size_t shard_ = 0;      // where the sweep stands

@@ -11,23 +11,14 @@
 namespace cobnut::store {
 namespace {
 
-constexpr Bytes kFromOldFile =
-    "it comes from a dump.rdb or a log snapshot, and its row may be newer";
-
-void take_over_entries(Server& server, Shard& shard, MapNumber map, bool is_old, Effects* effects) {
+void drop_through_entries(Server& server, Shard& shard, MapNumber map, Effects* effects) {
   std::vector<std::string> names;
   for (const auto& [name, entry] : shard.outbox.entries()) {
-    if (entry.map == map) names.push_back(name);
+    if (entry.map == map && entry.change == nullptr) names.push_back(name);
   }
   for (const std::string& name : names) {
-    const Key key(name);
-    const OutboxEntry& entry = *shard.outbox.find(name);
-    if (entry.change == nullptr) {
-      remove_key(server, 0, key, effects, Notifies::kNo);
-      remove_outbox_entry(server, key, effects);
-    } else if (is_old && entry.set_aside.empty()) {
-      set_outbox_entry_aside(server, key, kFromOldFile, effects);
-    }
+    remove_key(server, 0, Key(name), effects, Notifies::kNo);
+    remove_outbox_entry(server, Key(name), effects);
   }
 }
 
@@ -47,11 +38,9 @@ Position drop_segment(Server& server, Shard& shard, MapNumber map, Position from
 
 }  // namespace
 
-bool take_over(StoreContext& context, uint64_t role, bool has_own_entries) {
+bool take_over(StoreContext& context, uint64_t role) {
   Server& server = context.server;
-  const bool is_first_role = role == server.stores.first_role;
-  const bool is_old = server.stores.origin == Stores::Origin::kOldFile && has_own_entries;
-  const bool has_all = is_first_role && server.stores.origin == Stores::Origin::kCleanStop;
+  const bool has_all = role == server.stores.first_role && server.stores.has_all_changes;
   bool may = true;
   const auto slice = [&](size_t index, const auto& work) {
     const bool has_run =
@@ -64,7 +53,7 @@ bool take_over(StoreContext& context, uint64_t role, bool has_own_entries) {
   };
   for (size_t i = 0; i < server.shards.size() && may; i++) {
     slice(i, [&](Shard& shard, MapNumber map, Effects* effects) {
-      take_over_entries(server, shard, map, is_old, effects);
+      drop_through_entries(server, shard, map, effects);
     });
     Position from = Position{server.shards[i]->keyspace.first_slot()} << kHashBits;
     for (bool more = !has_all; more && may; more = from != 0) {

@@ -4,15 +4,13 @@
 //   - It drops the keys of write-through entries. The store may or may not have their value.
 //   - It drops all keys without an entry, since the store may be newer. Only the first start after
 //     a graceful stop is sure to have all changes, and keeps them.
-//   - It sets aside the entries from a dump.rdb or a log snapshot: they may be older than the rows.
 #pragma once
 
 #include "store/store_context.h"
 
 namespace cobnut::store {
 
-// `has_own_entries`: the outbox is as the start has loaded it. False: it could not finish, since the
-// role has changed or writes are paused. Call it again.
-bool take_over(StoreContext& context, uint64_t role, bool has_own_entries);
+// False: it could not finish, since the role has changed or writes are paused. Call it again.
+bool take_over(StoreContext& context, uint64_t role);
 
 }  // namespace cobnut::store

@@ -295,7 +295,9 @@ MaybeFailure Session::scan(Words arguments) {
 MaybeFailure Session::noted(MaybeFailure failure) {
   if (failure && failure->cause == Failure::kRefused) return failure;
   const std::string text = failure ? one_line(failure->text) : "";
-  if (text != told_failure_) tell_(failure ? text : "the store works again");
+  const bool is_known = told_failure_.empty() ? !failure : text.starts_with(told_failure_);
+  if (is_known) return failure;
+  tell_(failure ? text : "the store works again");
   told_failure_ = text;
   return failure;
 }

@@ -33,12 +33,11 @@ bool has_passed(std::optional<int64_t> expires_ms) {
 template <typename Work>
 MaybeFailure SqlDriver::in_session(Work work) {
   MaybeFailure failure;
-  if (!is_open()) {
-    failure =
-        fence_ == Fence::kNone ? connect() : away("the fenced session has ended: FENCE again");
-  }
+  const bool has_ended = !is_open() && fence_ != Fence::kNone;
+  if (!is_open()) failure = has_ended ? away(last_failure_ + " (FENCE again)") : connect();
   if (!failure) failure = work();
   if (!failure || failure->cause == Failure::kRefused) return failure;
+  if (!has_ended) last_failure_ = failure->text;
   close();
   if (fence_ == Fence::kHeld || fence_ == Fence::kEnded) {
     fence_ = is_lock_lost() ? Fence::kLost : Fence::kEnded;
@@ -174,6 +173,7 @@ MaybeFailure SqlDriver::fence(Bytes name) {
   MaybeFailure failure = connect();
   if (!failure) failure = take_lock();
   if (failure) close();
+  if (failure) last_failure_ = failure->text;
   fence_ = failure ? Fence::kFailed : Fence::kHeld;
   return failure;
 }

@@ -63,6 +63,7 @@ class SqlDriver : public Driver {
   MaybeFailure add_change(Write& write, std::vector<Change>& changes);
 
   Fence fence_ = Fence::kNone;
+  std::string last_failure_;  // that has ended a session, or has kept one from beginning
 };
 
 }  // namespace cobnut::store_program

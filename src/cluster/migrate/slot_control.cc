@@ -8,6 +8,7 @@
 #include "executor/key_serving.h"
 #include "executor/remove_key.h"
 #include "executor/slot_usage.h"
+#include "executor/stores/outbox_records.h"
 
 namespace cobnut {
 namespace {
@@ -35,6 +36,17 @@ void settle_keys(Server& server, const SlotChange& change, SlotState before, Eff
   } else if (change.drops_keys && server.shards[shard]->keyspace.keys_in_slot(0, change.slot) > 0) {
     before == SlotState::kMigrating ? server.cluster.migrator->send_strays(change.slot)
                                     : lost.push_back(change.slot);
+  }
+}
+
+// A slot that was taken by force has left entries behind. They must not be sent if it comes back.
+void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects) {
+  if (server.replication.is_replica.load()) return;
+  for (const auto& [key, entry] : shard.outbox.entries()) {
+    if (entry.set_aside.empty() && !entry.is_through &&
+        server.cluster.slots.state(slot_of(entry.position)) == SlotState::kElsewhere)
+      set_outbox_entry_aside(server, Key(key), "its slot has left, and its row may be newer",
+                             effects);
   }
 }
 
@@ -81,12 +93,13 @@ void enable_cluster(Server& server, Cluster& cluster) {
 
 void change_slots(Server& server, std::span<const SlotChange> changes, Effects* effects) {
   ShardSet changed(server.shards);
-  bool loses = false, group_loses = false;
+  bool loses = false, group_loses = false, drops = false;
   for (const SlotChange& change : changes) {
     const SlotState before = server.cluster.slots.state(change.slot);
     server.cluster.slots.set(change.slot, change.state);
     changed.add_shard(server.shards.index_of_slot(change.slot));
     loses |= is_owned(before) && !is_owned(change.state);
+    drops |= change.drops_keys;
     group_loses |= before != change.state && change.state == SlotState::kElsewhere;
     if (is_of_group(before) != is_of_group(change.state)) reset(server.cluster.use[change.slot]);
     settle_keys(server, change, before, effects);
@@ -98,6 +111,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
     if (!changed.has(i)) continue;
     redirect_waiting(server, *server.shards[i]);
     server.shards[i]->loads.cancel_all();
+    if (drops) set_lost_entries_aside(server, *server.shards[i], effects);
     drop_lost_keys(server, i, effects, until_us - monotonic_clock_us());
   }
 }

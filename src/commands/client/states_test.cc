@@ -76,7 +76,7 @@ const Stay kStays[] = {
        return s.party.pass_time();
      },
      ":1500001"},
-    {"the disk", State::kAwaitsDisk,
+    {"the disk", State::kAwaitsLog,
      [](Scene& s) {
        s.party.server.data_log.holds = true;
        s.session.reply_needs.add_positions(AwaitedPositions::both(kPosition));

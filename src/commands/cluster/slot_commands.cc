@@ -124,8 +124,8 @@ void slot_stats_in_order(Context& cx, Args args) {
 
 void cmd_cluster_keyslot(Context& cx, Args args) { cx.reply.integer(key_slot(args[2])); }
 
-// Keys that are not in memory, but whose change their store lacks. A tool that migrates the slot must
-// name them to MIGRATE, which waits until they are sent.
+// Keys that are not in memory, but whose change their store lacks. A tool that migrates the slot
+// must name them to MIGRATE, which waits until they are sent.
 std::vector<Bytes> unsent_absent_keys(Context& cx, uint32_t slot) {
   Shard& shard = *cx.server.shards[cx.server.shards.index_of_slot(slot)];
   std::vector<Bytes> keys = shard.outbox.keys_in_slot(slot);

@@ -73,8 +73,8 @@ void cmd_map_entry(Context& cx, Args args) {
   reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
 }
 
-// A key that has got another store, or none, is no copy of its row any more. This looks at every key
-// at once, but only if the map that has changed has a store, or takes keys from one.
+// A key that has got another store, or none, is no copy of its row any more. This looks at every
+// key at once, but only if the map that has changed has a store, or takes keys from one.
 void drop_keys_of_other_stores(Context& cx, const MapTable& before,
                                std::span<const StorePointer> stores_before) {
   Server& server = cx.server;

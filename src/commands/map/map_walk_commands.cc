@@ -38,6 +38,7 @@ class MapClearing final : public SlicedCommand {
   }
 
  private:
+  void begin_shard(Shard& shard) override { shard.loads.cancel_all(); }
   bool chooses(int db, Bytes key, const Entry&) const override {
     return maps_->match(db, key) == map_;
   }

@@ -56,8 +56,8 @@ class EvictionRound {
   uint64_t candidates_of(const Shard& shard) const;
   void evict_from(Shard& shard);  // REQUIRES: it is held
   // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
-  // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a second
-  // pass.
+  // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a
+  // second pass.
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);
 
  private:

@@ -19,13 +19,14 @@ constexpr CommandSpec kLoadRow{.name = "load",
                                .route = Route::kKeys,
                                .record = record_value};
 
-bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row& row) {
+bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row& row,
+             int64_t expiry_ms) {
   const int64_t ttl_ms = keyspace.map_table().policy_of(0, key.bytes).ttl_ms;
   const bool expires_first =
-      row.expiry_ms != kNoExpiry && (ttl_ms == 0 || row.expiry_ms < keyspace.now_ms() + ttl_ms);
+      expiry_ms != kNoExpiry && (ttl_ms == 0 || expiry_ms < keyspace.now_ms() + ttl_ms);
   const auto put = [&](const Value& value) {
-    return keyspace.put(0, key, {}, value, expires_first ? row.expiry_ms : kNoExpiry,
-                        Event::kLoaded) == Written::kOk;
+    return keyspace.put(0, key, {}, value, expires_first ? expiry_ms : kNoExpiry, Event::kLoaded) ==
+           Written::kOk;
   };
   if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
   const Options& options = server.options.current();
@@ -53,11 +54,11 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
   return refusal(Way::kRun, {request, Client{}, server, &of_first_database});
 }
 
-bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row) {
+bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
   if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
   Effects* const effects = keys.effects();
   if (effects != nullptr) effects->begin_command(0);
-  const bool is_kept = put_row(server, keys.at(key), key, row);
+  const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   if (effects == nullptr) return is_kept;
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
   Output nothing;
@@ -68,11 +69,11 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row) {
   return is_kept;
 }
 
-bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row) {
+bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
   Keyspace& keyspace = keys.at(key);
   keyspace.remove_due(0, key);
   keyspace.set_silent(true);
-  const bool is_lent = put_row(server, keyspace, key, row);
+  const bool is_lent = put_row(server, keyspace, key, row, expiry_ms);
   keyspace.set_silent(false);
   return is_lent;
 }

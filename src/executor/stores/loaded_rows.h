@@ -15,11 +15,11 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 
 // The key expires at the earlier of the row's expiry and the TTL of its map. False: no memory.
 // REQUIRES: the key is absent, row.makes_key(), and no command is between its begin and its end.
-bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row);
+bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
 
 // The same while writes are paused or refused. Nobody hears of the key, and the caller takes it
 // back before it leaves the shard.
-bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row);
+bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
 }  // namespace cobnut

@@ -100,8 +100,26 @@ void remove_outbox_entry(Server& server, const Key& key, Effects* effects) {
   const std::string number = std::to_string(shard.outbox.find(key.bytes)->number);
   const Bytes words[] = {kOutboxCommand, key.bytes, "DONE", number};
   if (effects != nullptr) effects->write_outbox(words);
+  shard.loads.cancel(key.bytes);  // one that began beside the entry may have read the older row
   shard.outbox.erase(key.bytes);
   shard.publish_all_memory();
+}
+
+std::string set_aside_at_start(Server& server, bool is_old_file) {
+  std::string records;
+  for (const Shard* shard : server.shards) {
+    for (const auto& [key, entry] : shard->outbox.entries()) {
+      if (entry.change == nullptr || !entry.set_aside.empty()) continue;
+      if (!is_old_file && entry.map != kNoMap) continue;
+      set_outbox_entry_aside(
+          server, Key(key),
+          is_old_file ? "it comes from a dump.rdb or a log snapshot, and its row may be newer"
+                      : "a start has found no store for it, and its row may be newer",
+          nullptr);
+      append_outbox_records(records, key, entry);
+    }
+  }
+  return records;
 }
 
 // During a compaction, a record may come before the copy of its entry.

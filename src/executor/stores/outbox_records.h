@@ -26,6 +26,9 @@ uint64_t put_outbox_entry(Server& server, const Key& key, std::shared_ptr<const 
 // These two REQUIRE that the key has an entry, and that `key` is no view into it.
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
 void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
+// Rule O6d, for a start: sets aside the entries that have no store, or all if they come from a
+// dump.rdb or a log snapshot. Returns the records for the log. REQUIRES: all shards are held.
+std::string set_aside_at_start(Server& server, bool is_old_file);
 
 // Repeats a record. False: it is malformed.
 bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects);

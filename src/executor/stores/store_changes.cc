@@ -35,7 +35,7 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
       key.expiry = is_of_map ? ChangedKey::Expiry::kOfMap : ChangedKey::Expiry::kGiven;
     }
   }
-  const bool is_unconditional = cx.spec.name == "del" || cx.spec.name == "unlink";
+  const bool is_unconditional = !cx.reply.failed() && replaces_rows(cx.spec, args);
   for (size_t i = 0; is_unconditional && cx.keys.db() == 0 && i < args.key_count(); i++)
     keys.try_emplace(args.key(i).bytes, ChangedKey{args.key(i).position, true});
   return keys;

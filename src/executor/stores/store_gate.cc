@@ -10,6 +10,21 @@
 #include "executor/stores/loaded_rows.h"
 
 namespace cobnut {
+namespace {
+
+constexpr int64_t kTakeoverMostMs = 10'000;
+
+// The key has expired, perhaps by the TTL of its map. Only the store knows whether the row has too.
+bool lacks_expiry(const RowChange& change, int64_t now_ms) {
+  return change.keeps_expiry && !change.row.texts.empty() && !change.row.makes_key(now_ms);
+}
+
+const RowChange* unsent_change(const Shard& shard, const Key& key) {
+  const OutboxEntry* const entry = shard.outbox.find(key.bytes);
+  return entry == nullptr ? nullptr : entry->change.get();
+}
+
+}  // namespace
 
 StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
     : q_(question),
@@ -21,6 +36,7 @@ StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
 
 StoreGate::~StoreGate() {
   for (const Key& key : lent_) take_row_back(keys_, key);
+  for (const LoadPointer& load : absent_) load->absent_for--;
 }
 
 StoreGate::Verdict StoreGate::open() {
@@ -32,9 +48,10 @@ StoreGate::Verdict StoreGate::open() {
   if (!error_.empty()) return Verdict::kRefused;
   if (waits_until_ms_ == 0) return insert_answers() ? Verdict::kRuns : Verdict::kRefused;
   if (wait_ != nullptr) {
-    if (wait_->began_ms == 0) wait_->began_ms = now_ms_;
+    if (wait_->began_ms == 0 && !awaits_takeover_) wait_->began_ms = now_ms_;
     wait_->until_ms = waits_until_ms_;
     wait_->loads = std::move(loads_);
+    wait_->awaits_loads = awaits_loads_;
     wait_->generation = generation_;
   }
   return Verdict::kWaits;
@@ -70,29 +87,37 @@ void StoreGate::look_at(const CommandSpec& spec, const Args& args, const KeyAcce
   named_.push_back(key);
   const bool is_replica = server_.replication.is_replica.load();
   if (store->writes() && !is_replica &&
-      store->taken_over.load() != server_.replication.epoch.load()) {
-    if (is_inner_) return refuse(std::string(err::kStoreTakesOver));
-    waits_until_ms_ = now_ms_ + store->timeout_ms.load();  // without a limit: it needs no database
-    if (wait_ != nullptr) wait_->began_ms = 0;
-    return;
-  }
+      store->taken_over.load() != server_.replication.epoch.load())
+    return wait_for_takeover();
   if (store->writes() && access.writes) {
     if (is_replica) return refuse(std::string(err::kStoreOnReplica));
     // EXEC gets such an error from the command itself, as it does WRONGTYPE.
-    if (&spec == q_.request.spec) refuse(refusal_by_store(*store, spec, args, access, keys_));
+    if (&spec == q_.request.spec)
+      refuse(refusal_by_store(server_.stores, *store, spec, args, access, keys_));
     if (!is_inner_ && error_.empty()) look_at_write(*store, access);
   }
   if (!error_.empty() || !access.needs_row || keyspace.peek(0, key)) return;
   if (is_inner_) {
-    const bool is_declared =
-        q_.script == nullptr || std::ranges::count(q_.script->keys, key.bytes) > 0;
-    if (!is_declared) refuse(std::string(err::kStoreUndeclaredKey));
+    look_at_absent_inside(*store, key);
   } else if (is_replica) {
     refuse(server_.cluster.enabled() ? redirect_to_owner(q_, slot_of(key.position))
                                      : std::string(err::kStoreOnReplica));
   } else {
     look_at_absent(*store, key);
   }
+}
+
+// It needs no database, so the timeout of the store begins after it.
+void StoreGate::wait_for_takeover() {
+  int64_t until_ms = now_ms_ + kTakeoverMostMs;
+  if (wait_ != nullptr) {
+    if (wait_->takeover_until_ms == 0) wait_->takeover_until_ms = until_ms;
+    until_ms = wait_->takeover_until_ms;
+    wait_->began_ms = 0;
+  }
+  if (is_inner_ || now_ms_ >= until_ms) return refuse(std::string(err::kStoreTakesOver));
+  waits_until_ms_ = until_ms;
+  awaits_takeover_ = true;
 }
 
 void StoreGate::look_at_write(Store& store, const KeyAccess& access) {
@@ -123,8 +148,10 @@ void StoreGate::refuse_load(const Store& store, const std::string& cause) {
 }
 
 void StoreGate::look_at_absent(Store& store, const Key& key) {
-  if (const OutboxEntry* entry = server_.shards.of(key.position).outbox.find(key.bytes)) {  // O2
-    if (entry->change != nullptr) answers_.push_back({key, &entry->change->row, nullptr});
+  const RowChange* const unsent = unsent_change(server_.shards.of(key.position), key);  // O2
+  if (unsent != nullptr && !lacks_expiry(*unsent, keys_.now_ms())) {
+    if (unsent->row.makes_key(keys_.now_ms()))
+      answers_.push_back({key, &unsent->row, unsent->row.expiry_ms, nullptr});
     return;
   }
   LoadPointer load = load_of(store, key);
@@ -134,11 +161,42 @@ void StoreGate::look_at_absent(Store& store, const Key& key) {
     const bool is_late = wait_ != nullptr && wait_->began_ms != 0 &&
                          now_ms_ >= wait_->began_ms + store.timeout_ms.load();
     is_late ? refuse_load(store, "timeout") : wait_or_refuse(store, {});
+    awaits_loads_ |= !is_late;
   } else if (!load->error.empty()) {
     refuse_load(store, load->error);
   } else {
-    answers_.push_back({key, &load->row, std::move(load)});
+    take_answer(key, std::move(load), unsent != nullptr ? &unsent->row : nullptr);
   }
+}
+
+// A row that has expired while the request waited for it still serves that request.
+void StoreGate::take_answer(const Key& key, LoadPointer load, const Row* unsent) {
+  const bool has_waited =
+      wait_ != nullptr && wait_->began_ms != 0 && wait_->began_ms <= load->answered_ms;
+  const int64_t waited_ms = has_waited ? now_ms_ - std::max(load->began_ms, wait_->began_ms) : 0;
+  const Row& stored = load->row;
+  const Row* const row = unsent != nullptr ? unsent : &stored;
+  const bool expires = stored.expiry_ms != kNoExpiry;
+  const bool makes_key = stored.kind != Row::Kind::kAbsent && !row->texts.empty() &&
+                         (!expires || keys_.now_ms() - waited_ms <= stored.expiry_ms);
+  const int64_t expiry_ms = expires ? std::max(stored.expiry_ms, keys_.now_ms()) : kNoExpiry;
+  answers_.push_back({key, makes_key ? row : nullptr, expiry_ms, std::move(load)});
+}
+
+// Nothing can be loaded any more. The key may have left memory since EXEC or the script began, and
+// a write must not take that for "no such row".
+void StoreGate::look_at_absent_inside(const Store& store, const Key& key) {
+  const Shard& shard = server_.shards.of(key.position);
+  const RowChange* const unsent = unsent_change(shard, key);
+  const LoadPointer load = shard.loads.find(key.bytes);
+  if (load != nullptr && load->absent_for > 0) return;
+  if (unsent != nullptr && !unsent->row.makes_key(keys_.now_ms()) &&
+      !lacks_expiry(*unsent, keys_.now_ms()))
+    return;
+  if (q_.script != nullptr && std::ranges::count(q_.script->keys, key.bytes) == 0)
+    return refuse(std::string(err::kStoreUndeclaredKey));
+  if (store.writes())
+    refuse_load(store, "this key is not in memory, and a transaction or script cannot load it now");
 }
 
 // Joins the load of the key, or begins one. nullptr: that is refused.
@@ -163,9 +221,13 @@ LoadPointer StoreGate::load_of(Store& store, const Key& key) {
 // False: the request is refused.
 bool StoreGate::insert_answers() {
   for (const Answer& answer : answers_) {
-    if (answer.load != nullptr) server_.shards.of(answer.key.position).loads.note_use(answer.load);
+    if (answer.load == nullptr) continue;
+    server_.shards.of(answer.key.position).loads.note_use(answer.load);
+    if (answer.row != nullptr) continue;
+    answer.load->absent_for++;
+    absent_.push_back(answer.load);
   }
-  std::erase_if(answers_, [&](const Answer& each) { return !each.row->makes_key(keys_.now_ms()); });
+  std::erase_if(answers_, [](const Answer& each) { return each.row == nullptr; });
   if (answers_.empty()) return true;
   const bool is_paused = only_reads() && server_.holds_writes(now_ms_);
   const Bytes error = is_paused ? Bytes() : admit_rows(server_, q_.request.session, keys_, named_);
@@ -173,7 +235,7 @@ bool StoreGate::insert_answers() {
   const bool lends = is_paused || !error.empty();
   for (const Answer& answer : answers_) {
     if (keys_.at(answer.key).peek(0, answer.key)) continue;  // the request names it twice
-    if (!(lends ? lend_row : keep_row)(server_, keys_, answer.key, *answer.row))
+    if (!(lends ? lend_row : keep_row)(server_, keys_, answer.key, *answer.row, answer.expiry_ms))
       return refuse(std::string(err::kOutOfMemory)), false;
     if (lends) lent_.push_back(answer.key);
   }

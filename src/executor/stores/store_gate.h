@@ -47,13 +47,17 @@ class StoreGate {
  private:
   struct Answer {
     Key key;
-    const Row* row;
-    LoadPointer load;  // nullptr: the row is that of the outbox
+    const Row* row;     // nullptr: there is none
+    int64_t expiry_ms;  // in place of the row's
+    LoadPointer load;   // nullptr: the outbox has said all
   };
 
   void look_at(const CommandSpec& spec, const Args& args, const KeyAccess& access);
   void look_at_write(Store& store, const KeyAccess& access);
+  void wait_for_takeover();
   void look_at_absent(Store& store, const Key& key);
+  void look_at_absent_inside(const Store& store, const Key& key);
+  void take_answer(const Key& key, LoadPointer load, const Row* unsent);
   LoadPointer load_of(Store& store, const Key& key);
   void wait_or_refuse(const Store& store, Bytes error);
   void refuse_load(const Store& store, const std::string& cause);
@@ -72,7 +76,9 @@ class StoreGate {
   std::vector<Key> named_;  // the keys of stores
   std::vector<Answer> answers_;
   std::vector<LoadPointer> loads_;
+  std::vector<LoadPointer> absent_;  // see Load::absent_for
   std::vector<Key> lent_;
+  bool awaits_loads_ = false, awaits_takeover_ = false;
   int64_t waits_until_ms_ = 0;  // 0: it does not wait
   std::string error_;
 };

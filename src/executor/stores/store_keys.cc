@@ -52,11 +52,12 @@ std::string unknown_field(const Store& store, const CommandSpec& spec, const Arg
 }
 
 // COPY and RESTORE count as SET.
-bool brings_string(const CommandSpec& spec, const Args& args, Keys& keys) {
+bool brings_string(const Stores& stores, const CommandSpec& spec, const Args& args, Keys& keys) {
   if (spec.name == "restore")
     return args[3].empty() || static_cast<rdb::ValueType>(args[3][0]) == rdb::ValueType::kString;
-  const Found source = keys.peek(Key(args[1]));
-  return !source || source->type() == Type::kString;
+  if (const Found source = keys.peek(Key(args[1]))) return source->type() == Type::kString;
+  const Store* const of_source = stores.of_key(keys.db(), args[1]);
+  return of_source == nullptr || !of_source->source.has_hashes();
 }
 
 }  // namespace
@@ -69,6 +70,10 @@ bool speaks_for_client(const CommandSpec& spec) {
 
 bool deletes_rows(const CommandSpec& spec) {
   return is_one_of(spec.name, {"del", "unlink", "getdel", "delex", "delifeq"});
+}
+
+bool replaces_rows(const CommandSpec& spec, const Args& args) {
+  return is_one_of(spec.name, {"del", "unlink", "set", "msetex"}) && !needs_row(spec, args, {});
 }
 
 void for_each_access(const CommandSpec& spec, const Args& args, int db,
@@ -91,8 +96,8 @@ void for_each_access(const CommandSpec& spec, const Args& args, int db,
   if (spec.name == "move") f({database_after(args, 2, db), Key(args[1]), true, true});
 }
 
-std::string refusal_by_store(const Store& store, const CommandSpec& spec, const Args& args,
-                             const KeyAccess& access, Keys& keys) {
+std::string refusal_by_store(const Stores& stores, const Store& store, const CommandSpec& spec,
+                             const Args& args, const KeyAccess& access, Keys& keys) {
   if (!access.writes || (spec.flags & kRests)) return {};
   if (is_one_of(spec.name, {"rename", "renamenx", "move"}))
     return "ERR " + to_upper(spec.name) +
@@ -101,7 +106,7 @@ std::string refusal_by_store(const Store& store, const CommandSpec& spec, const 
   bool fits = has_hashes ? spec.group == "hash"
                          : is_one_of(spec.group, {"string", "bitmap", "hyperloglog"});
   if (is_one_of(spec.name, {"copy", "restore"})) {
-    fits = !has_hashes && brings_string(spec, args, keys);
+    fits = !has_hashes && brings_string(stores, spec, args, keys);
   } else if (spec.group == "generic") {
     fits = spec.name != "sort";
   }

@@ -20,13 +20,16 @@ struct KeyAccess {
 // Whether the command's changes are a client's, and so reach the store (rule O1).
 bool speaks_for_client(const CommandSpec& spec);
 bool deletes_rows(const CommandSpec& spec);
+// Whether it changes the rows of its keys also if it changes nothing in memory: DEL, and a SET
+// whose time has passed.
+bool replaces_rows(const CommandSpec& spec, const Args& args);
 
 // Calls f(const KeyAccess&) for each key that the command names, in database `db`.
 void for_each_access(const CommandSpec& spec, const Args& args, int db,
                      const std::function<void(const KeyAccess&)>& f);
 
 // Why a store that writes cannot follow this command, which writes to its key; empty: it can.
-std::string refusal_by_store(const Store& store, const CommandSpec& spec, const Args& args,
-                             const KeyAccess& access, Keys& keys);
+std::string refusal_by_store(const Stores& stores, const Store& store, const CommandSpec& spec,
+                             const Args& args, const KeyAccess& access, Keys& keys);
 
 }  // namespace cobnut

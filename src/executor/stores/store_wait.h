@@ -16,13 +16,15 @@ namespace cobnut {
 struct StoreWait {
   int64_t began_ms = 0;  // 0: the request has not waited yet
   int64_t until_ms = 0;  // when it is tried again at the latest
+  int64_t takeover_until_ms = 0;
 
-  std::vector<LoadPointer> loads;
-  uint64_t generation = 0;  // of Stores, for a wait without loads
+  std::vector<LoadPointer> loads;  // it keeps their answers
+  bool awaits_loads = false;
+  uint64_t generation = 0;  // of Stores, for all other waits
   bool goes_on(uint64_t generation_now, int64_t now_ms) const {
     const auto is_open = [](const LoadPointer& load) { return !load->has_answer.load(); };
     return now_ms < until_ms &&
-           (loads.empty() ? generation == generation_now : std::ranges::any_of(loads, is_open));
+           (awaits_loads ? std::ranges::any_of(loads, is_open) : generation == generation_now);
   }
 
   std::vector<TicketPointer> tickets;

@@ -134,7 +134,7 @@ void ReplyGate::look() {
       continue;
     }
     session->output_held = false;
-    if (session->state() == Session::State::kAwaitsDisk) session->disk_caught_up();
+    if (session->state() == Session::State::kAwaitsLog) session->disk_caught_up();
     // ready() comes first, since flush() closes a session whose peer is gone unless it has
     // something to run. That runs later, and its replies have to wait again.
     sessions_.ready(*session);

@@ -14,6 +14,7 @@
 #include "base/numbers.h"
 #include "config/option_table.h"
 #include "executor/held_shards.h"
+#include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
 #include "persist/dump/staged_dump.h"
 
@@ -117,6 +118,7 @@ Status DumpSaver::load_at_start(std::optional<Bookmark>* bookmark) {
   };
   rdb::Origin origin;
   auto loaded = load_dump(server_, path, {.progress = progress, .origin = &origin});
+  set_aside_at_start(server_, true);
   leave_shards(server_, server_.shards.all());
   if (!loaded.ok()) {
     return Error{loaded.error() +

@@ -68,8 +68,10 @@ Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& ne
   return linked;
 }
 
-bool take_snapshot_mark(const std::string& folder) {
-  return rmdir((folder + kSnapshotMark).c_str()) == 0;
+bool has_snapshot_mark(const std::string& folder) {
+  return access((folder + kSnapshotMark).c_str(), F_OK) == 0;
 }
+
+void remove_snapshot_mark(const std::string& folder) { rmdir((folder + kSnapshotMark).c_str()); }
 
 }  // namespace cobnut::data_log

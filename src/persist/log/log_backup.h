@@ -17,8 +17,9 @@ namespace cobnut::data_log {
 Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& newest,
                    const std::string& name, bool is_marked = false);
 
-// With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox aside,
-// which may be older than the rows. This says whether the folder had the mark, and removes it.
-bool take_snapshot_mark(const std::string& folder);
+// With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
+// aside, which may be older than the rows.
+bool has_snapshot_mark(const std::string& folder);
+void remove_snapshot_mark(const std::string& folder);
 
 }  // namespace cobnut::data_log

@@ -237,7 +237,8 @@ void LogCollector::append(size_t shard, Bytes records) {
   copied_ += records.size() + FrameHeader::kBytes;
 }
 
-// Returns the key with which it goes on; nothing: all entries are copied. REQUIRES: the shard is held.
+// Returns the key with which it goes on; nothing: all entries are copied. REQUIRES: the shard is
+// held.
 std::optional<std::string> LogCollector::copy_outbox_slice(size_t index, const std::string& from) {
   constexpr size_t kSliceBytes = 32 << 10;
   const Outbox::Entries& entries = server_.shards[index]->outbox.entries();

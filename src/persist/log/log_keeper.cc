@@ -11,6 +11,7 @@
 #include "command/effects.h"
 #include "config/config_command.h"
 #include "executor/held_shards.h"
+#include "executor/stores/outbox_records.h"
 #include "persist/dump/aof_import.h"
 #include "persist/dump/dump_file.h"
 #include "persist/log/log_backup.h"
@@ -98,8 +99,10 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
                            .marks = begun.marks,
                            .log_id = begun.log_id};
     Status writes = write_from(first, std::move(*folder), begun.has_damage);
-    if (!writes.ok() || !(had_unlogged || (lacks_keys && begun.bookmark))) return writes;
-    forget_unlogged_keys(server_.maps.in_force());
+    if (!writes.ok()) return writes;
+    if (had_unlogged || (lacks_keys && begun.bookmark))
+      forget_unlogged_keys(server_.maps.in_force());
+    judge_outbox(folder_of(options), begun.ends_cleanly);
     return writes;
   };
   const std::string newer = newer_redis_file(options, **folder);
@@ -107,10 +110,6 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
     if (!server_.data_log.lacks_keys.load()) bookmark_ = begun->bookmark;
-    using enum Stores::Origin;
-    server_.stores.origin = take_snapshot_mark(path()) ? kOldFile
-                            : begun->ends_cleanly      ? kCleanStop
-                                                       : kCrash;
     if (begun->has_damage) write_anew();
     if (begun->marks != 0) collector_.begin();  // this version makes no marks: one stream has all
     if (!newer.empty()) warn_of(newer);
@@ -125,6 +124,16 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
     if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
   }
   return begin_log(begun->next_number, std::move(*folder));
+}
+
+// The mark of a snapshot stays until the disk has what follows from it. REQUIRES: all shards are
+// held.
+void LogKeeper::judge_outbox(const std::string& folder, bool ends_cleanly) {
+  const bool is_snapshot = has_snapshot_mark(folder);
+  server_.stores.has_all_changes = ends_cleanly && !is_snapshot;
+  const std::string records = set_aside_at_start(server_, is_snapshot);
+  if (!records.empty()) feed_.write_for_log(records, kOutboxFormat);
+  if ((records.empty() || settle().ok()) && is_snapshot) remove_snapshot_mark(folder);
 }
 
 // The files of the old log stay until the new one holds all keys.
@@ -287,7 +296,7 @@ void LogKeeper::tick() {
 // Old values must not come back when the persistence of a map is turned on again. No reply about
 // such a map waits for the disk, so this waits instead. REQUIRES: all shards are held.
 void LogKeeper::forget_unlogged_keys(const MapTable& maps) {
-  feed_.write_for_log(clear_records(maps));
+  feed_.write_for_log(clear_records(maps), kSecondFormat);
   if (const Status settled = settle(); !settled.ok()) {
     log::warning("log", "the log may still hold keys of a map without persistence: %s",
                  settled.error().c_str());

@@ -68,6 +68,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
                            std::unique_ptr<LogFolder> folder);
   Status write_first_cycle();
   void write_anew();
+  void judge_outbox(const std::string& folder, bool ends_cleanly);
   void forget_unlogged_keys(const MapTable& maps);
   void end_refill();
   static std::string warn_of_unread(const Options& options);  // its folder, or nothing
