@@ -181,6 +181,7 @@ class InstallTest(Scene, unittest.TestCase):
         """Loading and saving may take long, and an address may come late."""
         self.assertEqual(values_of(unit, "TimeoutStartSec"), ["infinity"])
         self.assertEqual(values_of(unit, "TimeoutStopSec"), ["infinity"])
+        self.assertEqual(values_of(unit, "KillMode"), ["mixed"])  # the stop needs cobnut-store
         tries, pause = int(values_of(unit, "StartLimitBurst")[0]), int(values_of(unit, "RestartSec")[0])
         self.assertGreaterEqual(tries * pause, 60)
         self.assertGreater(int(values_of(unit, "StartLimitIntervalSec")[0]), tries * pause)  # it does end
