@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: dfb695fe10f6e7ff
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: a3c10bc227a30fdc
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -104,7 +104,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: 120  # a stop waits for the disk
+      terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       containers:
         - name: cobnut
           image: "cobnut:0.1.0"

@@ -36,6 +36,8 @@ users:
 tls:
   secret: ""  # has tls.crt, tls.key and ca.crt; empty: no TLS
   clientCertificates: false  # whether clients must show a certificate
+stores:
+  secret: ""  # each of its keys is a file in /run/secrets/stores, for store-password-file and store-ca-file
 
 # A cluster has masters * (1 + backupCount + asyncBackupCount) pods.
 cluster:

@@ -1,6 +1,9 @@
 """Scenarios with one server. Those that take conf/kubernetes.yaml need no helm."""
 import contextlib
+import http.server
+import os
 import pathlib
+import threading
 import urllib.request
 
 from tests.harness import Client
@@ -123,3 +126,28 @@ def encrypted(kube: Kubernetes) -> None:
     kube.create_certificate("certificate")
     kube.release(manifests.render({"tls": {"secret": "certificate"}}))
     assert kube.ask(0, "CONFIG", "GET", "port") == [b"port", b"0"]
+
+
+class EchoesToken(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        body = f"{self.path} for {self.headers['Authorization']}".encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def store(kube: Kubernetes) -> None:
+    """a map loads from its store with a password from a Secret, and needs no directory for temporary files"""
+    service = kube.endings.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), EchoesToken))
+    threading.Thread(target=service.serve_forever).start()
+    kube.endings.callback(service.shutdown)
+    kube.around.secrets["service"] = {"token": b"secret\n"}
+    kube.around.environment["TMPDIR"] = os.devnull  # as in a read-only root file system
+    fields = {"store": "http", "store-address": f"http://127.0.0.1:{service.server_port}/{{key}}", "strip-prefix": True,
+              "store-password-file": "/run/secrets/stores/token", "store-timeout": "1m"}
+    kube.release(manifests.render({"stores": {"secret": "service"}, "config": {"map": {"user:*": fields}}}))
+    assert kube.ask(0, "GET", "user:7") == b"/7 for Bearer secret"

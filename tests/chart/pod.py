@@ -94,6 +94,8 @@ class Pod(threading.Thread):
         if "configMap" in volume:
             data = self.around.config_maps[volume["configMap"]["name"]]
             return {name: self.localized(text).encode() for name, text in data.items()}
+        if "secret" in volume:
+            return self.around.secrets[volume["secret"]["secretName"]]
         if "projected" in volume:
             secrets = [source["secret"] for source in volume["projected"]["sources"]]
             return {item["path"]: self.around.secrets[secret["name"]][item["key"]]

@@ -11,13 +11,13 @@ from .manifests import CHART, ROOT, Manifest, Values, helm, of_kind, parse, rend
 EVERYTHING: Values = {
     "image": {"repository": "registry.example:5000/shop/cobnut", "tag": "1", "pullSecrets": ["registry"]},
     "cpu": 0.5, "persistence": {"storageClass": "fast"}, "users": {"secret": "users"},
-    "tls": {"secret": "certificate", "clientCertificates": True},
+    "tls": {"secret": "certificate", "clientCertificates": True}, "stores": {"secret": "database"},
     "cluster": {"enabled": True, "masters": 4, "backupCount": 2, "asyncBackupCount": 1, "antiAffinity": "preferred"},
     "service": {"annotations": {"a": "b"}}, "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
     "podAnnotations": {"a": "b"}, "podLabels": {"a": "b"}, "nodeSelector": {"disk": "ssd"},
     "tolerations": [{"key": "cache", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 1000000}]}
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
-                       {"cluster": {"enabled": True}}, EVERYTHING]
+                       {"cluster": {"enabled": True}, "stores": None}, EVERYTHING]
 # Values, and what the error must say.
 REFUSED: list[tuple[Values, str]] = [
     ({"replicas": 2}, "replicas"),
@@ -34,7 +34,8 @@ REFUSED: list[tuple[Values, str]] = [
     ({"config": {"memory": {"maxmemory": {"a": 1}}}}, "maxmemory"),
     ({"config": {"map": {"page:*": "ttl 5m"}}}, "page:*"),
     ({"memory": "1Gi}\n"}, "memory"),
-    ({"password": {"secret": "a\nb: c"}}, "secret")]
+    ({"password": {"secret": "a\nb: c"}}, "secret"),
+    ({"stores": {"secret": "a}\nb: c"}}, "secret")]
 TEXTS = ["", "yes", "null", "1e3", "a: b", "- a", "# a", "'\"\\", "\n---\nkind: Secret\n", "\n[log]\nlogfile = 'x'",
          "{{ fail 1 }}", "<no value>", "*a &b !c %d", "\0\a\t\r\x1b\x7f", "\x85\x9f\u2028\ufeff\uffff", "é\U0001f330"]
 NPM_FOLDER = ROOT / ".cache/chart"

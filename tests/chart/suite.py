@@ -16,8 +16,8 @@ from .kubernetes import Kubernetes
 
 WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_server.empty_password]
 QUICK: list[Scenario] = [*WITHOUT_HELM, one_server.upgraded, one_server.open_cache, one_server.users,
-                         one_server.encrypted, rendering.lint, rendering.refusals, rendering.tables, rendering.literals,
-                         rendering.maps]
+                         one_server.encrypted, one_server.store, rendering.lint, rendering.refusals, rendering.tables,
+                         rendering.literals, rendering.maps]
 LONG: list[Scenario] = [clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed,
                         clusters.cluster_encrypted, rendering.schemas]
 QUICK_PACE = 0.1

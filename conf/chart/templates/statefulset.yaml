@@ -1,5 +1,7 @@
 {{- $name := include "cobnut.name" . -}}
 {{- $cluster := .Values.cluster.enabled -}}
+{{- /* `helm upgrade --reuse-values` of an older release has no `stores`. */ -}}
+{{- $storesSecret := (.Values.stores).secret -}}
 {{- $annotations := dict "checksum/config" (include "cobnut.toml" . | sha256sum) -}}
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
@@ -30,7 +32,7 @@ spec:
         {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
-      terminationGracePeriodSeconds: 120  # a stop waits for the disk
+      terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       {{- if $cluster }}
       # The server does not know which pods share a machine, so a master must not share one with any.
       affinity:
@@ -100,10 +102,17 @@ spec:
             - {name: config, mountPath: /etc/cobnut, readOnly: true}
             - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
             - {name: data, mountPath: /var/lib/cobnut}
+            {{- if $storesSecret }}
+            - {name: stores, mountPath: /run/secrets/stores, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
         {{- include "cobnut.secretsVolume" . | nindent 8 }}
+        {{- if $storesSecret }}
+        - name: stores
+          secret: {secretName: {{ quote $storesSecret }}, defaultMode: 288}  # 0440
+        {{- end }}
   {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
