@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import os
 import random
+import sqlite3
 import threading
 from collections.abc import Iterator
 
@@ -59,6 +60,11 @@ def under_load(server: Observed) -> Iterator[None]:
 
 def text_of(tab: Chromium, selector: str) -> str:
     return str(tab.evaluate(f"document.querySelector('{selector}')?.textContent ?? ''"))
+
+
+def rows_of(tab: Chromium, selector: str) -> list[list[str]]:
+    return list(tab.evaluate(f"""[...document.querySelectorAll("{selector} tbody tr")]
+        .map((row) => [...row.cells].map((cell) => cell.textContent.replaceAll("\\xa0", " ")))"""))
 
 
 def shows_maps(tab: Chromium) -> bool:
@@ -157,8 +163,7 @@ def maps_panel(stage: Stage, tab: Chromium) -> None:
     server.ask("MGET", HTML_KEY, HTML_KEY + b"missing")
 
     def rows() -> list[list[str]]:
-        return list(tab.evaluate("""[...document.querySelectorAll("#maps tbody tr")]
-            .map((row) => [...row.cells].map((cell) => cell.textContent.replaceAll("\\xa0", " ")))"""))
+        return rows_of(tab, "#maps")
 
     with under_load(server):
         visit(tab, f"http://127.0.0.1:{server.http_port}/")
@@ -166,7 +171,7 @@ def maps_panel(stage: Stage, tab: Chromium) -> None:
         look_at(stage, tab, "maps", [])
     assert [row[0] for row in rows()] == [words[0] for words in maps] and rows()[0][1].endswith(" of 2 MB"), rows()
     assert rows()[3] == [HTML_MAP, "1 of 4 keys", "", "1", "50 %", "0", "0", "0"], rows()
-    assert tab.evaluate("document.querySelectorAll('main img, #maps .notice').length") == 0
+    assert tab.evaluate("document.querySelectorAll('main img, #maps .notice, #maps .stores').length") == 0
     check_events(tab, server)
 
     replica = stage.server("--replicaof", f"127.0.0.1 {server.port}")
@@ -179,9 +184,36 @@ def maps_panel(stage: Stage, tab: Chromium) -> None:
     check_events(tab, replica)
 
 
+def stores_panel(stage: Stage, tab: Chromium) -> None:
+    file = os.path.join(stage.folder, "app.db")
+    with contextlib.closing(sqlite3.connect(file)) as database:
+        database.execute("CREATE TABLE t (id TEXT PRIMARY KEY, body TEXT CHECK (body != 'bad'))")
+    store = ("store", "sqlite", "store-address", file, "table", "t", "columns", "id, body", "store-timeout", "1m")
+    server = stage.server("--enable-protected-configs", "yes", "--map", "page:* ttl 5m")
+    server.order("MAP.SET", "user:*", *store, "write", "behind")
+    server.order("MAP.SET", HTML_MAP, "store", f"unix:{stage.folder}/nobody.sock")
+    assert server.ask("GET", "user:1") is None
+    server.order("MSET", "user:2", "good", "user:3", "bad")
+
+    def rows() -> list[list[str]]:
+        return rows_of(tab, "#maps .stores")
+
+    visit(tab, f"http://127.0.0.1:{server.http_port}/")
+    until("a write is set aside", lambda: [(row[1], row[6]) for row in rows()] == [("up", "1"), ("away", "0")])
+    assert rows()[0][:5] == ["user:*", "up", "1", "1", "1"] and rows()[0][5].startswith("1 key, "), rows()
+    assert rows()[1] == [HTML_MAP, "away", "0", "0", "0", "empty", "0"], rows()
+    assert "MAP.STORE" in text_of(tab, "#maps .note") and tab.evaluate("!document.querySelector('main img')")
+    look_at(stage, tab, "stores", [])
+    assert server.ask("MAP.STORE", "user:*", "DROP", "user:3") == 1
+    assert server.ask("MAP.DEL", HTML_MAP) == 1
+    until("all is well", lambda: [row[5:] for row in rows()] == [["empty", "0"]] and not text_of(tab, "#maps .note"))
+    check_events(tab, server)
+
+
 def browser(stage: Stage) -> None:
     """the console in Chromium, light and dark, for a phone and a desk"""
     with contextlib.closing(Chromium(stage.folder)) as tab:
         one_server(stage, tab)
         cluster_node(stage, tab)
         maps_panel(stage, tab)
+        stores_panel(stage, tab)

@@ -1,10 +1,11 @@
 // The panel of maps. A map has the figures of metrics/map_figures.cc, under their names there.
 
-import {element, fill, meter, subtitle, table} from "./dom.js";
+import {element, fill, meter, note, subtitle, table} from "./dom.js";
 import * as format from "./format.js";
 
 const DIFFER = "The maps of this replica differ from its master's, so a failover would change how keys behave. " +
                "Compare MAP.LIST and MAP.GET on both.";
+const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are set aside.";
 
 // The size in the unit of the limit.
 function sizeOf({keys, bytes, max_keys, max_bytes}) {
@@ -19,7 +20,7 @@ function meterOf({keys, bytes, max_keys, max_bytes, refused}) {
 }
 
 const hitRatioOf = ({hits, misses}) => hits + misses > 0 ? format.percent(hits / (hits + misses)) : "–";
-const refusedOf = ({refused}) => element("span", refused > 0 ? "bad" : "", format.short(refused));
+const badIfAny = (count) => element("span", count > 0 ? "bad" : "", format.short(count));
 
 function subtitleOf({keys_to_sort}) {
   if (keys_to_sort > 0) return `${format.amount(keys_to_sort, "key")} still to be sorted into them`;
@@ -34,13 +35,38 @@ const COLUMNS = [
   {title: "hits", classes: "number", cell: hitRatioOf},
   {title: "evicted", classes: "number", cell: ({evicted}) => format.short(evicted)},
   {title: "expired", classes: "number extra", cell: ({expired}) => format.short(expired)},
-  {title: "refused", classes: "number extra", cell: refusedOf},
+  {title: "refused", classes: "number extra", cell: ({refused}) => badIfAny(refused)},
 ];
+
+function stateOf({store_up, store_fenced}) {
+  const state = store_fenced ? "fenced" : store_up ? "up" : "away";
+  return element("span", state === "up" ? "" : "bad", state);
+}
+
+const outboxOf = ({outbox_keys, outbox_bytes}) =>
+    outbox_keys > 0 ? `${format.amount(outbox_keys, "key")}, ${format.bytes(outbox_bytes)}` : "empty";
+
+const STORE_COLUMNS = [
+  {title: "store of", classes: "text", cell: ({name}) => name},
+  {title: "state", classes: "number", cell: stateOf},
+  {title: "loads", classes: "number extra", cell: ({store_loads}) => format.short(store_loads)},
+  {title: "written", classes: "number extra", cell: ({store_rows_written}) => format.short(store_rows_written)},
+  {title: "refused", classes: "number extra", cell: ({store_rows_refused}) => badIfAny(store_rows_refused)},
+  {title: "outbox", classes: "number", cell: outboxOf},
+  {title: "set aside", classes: "number", cell: ({outbox_set_aside}) => badIfAny(outbox_set_aside)},
+];
+
+function storesOf(maps) {
+  const stores = maps.filter((map) => "store_up" in map);
+  if (stores.length === 0) return [];
+  const needsHelp = stores.some((map) => !map.store_up || map.store_fenced || map.outbox_set_aside > 0);
+  return [element("div", "stores", table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : [])];
+}
 
 // A replica without maps shows the panel too, if its master has some.
 export function showMaps(section, {maps, mapsDiffer}) {
   section.hidden = maps.length === 0 && !mapsDiffer;
   subtitle(section, maps.length > 0 ? subtitleOf(maps[0]) : "");
   fill(section, ...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
-       ...maps.length > 0 ? [table(COLUMNS, maps)] : []);
+       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...storesOf(maps));
 }
