@@ -158,9 +158,9 @@ class Stage(Cluster):
 
     def server(self, maps: Maps, *flags: object, program: str = "", file: str = "") -> MapNode:
         own = [] if program else ["--threads", 2]
-        node = self.adopt(MapNode(program or self.binary,
-                                  [*own, "--repl-diskless-sync-delay", 0, "--shutdown-timeout", 0, *flags],
-                                  name=self.next_name(), parent=self.folder, file=file, environment=self.environment))
+        node = self.adopt(self.node_type(
+            program or self.binary, [*own, "--repl-diskless-sync-delay", 0, "--shutdown-timeout", 0, *flags],
+            name=self.next_name(), parent=self.folder, file=file, environment=self.environment))
         node.maps = maps
         node.start()
         node.connect().close()
