@@ -1,0 +1,122 @@
+"""Failovers, and slot migrations of both kinds."""
+from tests.cluster.failures import QUICK_FAILOVER
+from tests.cluster.moves import await_end
+from tests.harness import HOST, until, within
+from tests.maps.clusters import SLOT, TAG, Migration, atomically, begin_atomic, key_by_key, open_slot
+from tests.maps.stage import fill, names
+
+from .databases import Database, OwnStore
+from .stage import BEHIND, LATER, Stage, StoreNode, script, with_each
+
+
+def pair_with_entries(scene: Stage, store: OwnStore) -> tuple[StoreNode, StoreNode]:
+    """Of the source's 12 entries, two have no key in memory."""
+    store.put({f"{TAG}gone": 1, f"{TAG}row": 1})
+    source, target = scene.store_cluster(store, LATER, 2)
+    client = scene.connect(source)
+    client.expect(f"GET m:{TAG}row", "1")
+    fill(client, f"m:{TAG}", 11)
+    script(client, f"DEL m:{TAG}gone -> 0 \n MAP.EVICT m:{TAG}10 -> 1")
+    source.await_store(outbox_keys=12)
+    return source, target
+
+
+def check_moved(scene: Stage, store: OwnStore, source: StoreNode, target: StoreNode) -> None:
+    assert store.rows() == dict.fromkeys(names(TAG, 11), "0") | {f"{TAG}row": "1"}
+    assert source.store()["outbox-keys"] == 0 and store.loaded() == [f"{TAG}row"]
+    assert target.store().items() >= {"outbox-keys": 0, "rows-written": 0}.items()
+    script(scene.connect(target), f"MGET m:{TAG}0 m:{TAG}10 m:{TAG}gone -> [0 0 None] \n INCR m:{TAG}row -> 2")
+    target.tune("write-delay 1ms")
+    target.await_store(outbox_keys=0, rows_written=1)
+
+
+def check_migration(scene: Stage, migration: Migration) -> None:
+    store = scene.own_store()
+    source, target = pair_with_entries(scene, store)
+    migration(scene, source, target)
+    check_moved(scene, store, source, target)
+
+
+def test_atomic_migration(scene: Stage) -> None:
+    """the source sends its entries before the slot changes hands; the target neither loads nor writes what it gets"""
+    check_migration(scene, atomically)
+
+
+def test_migration_by_keys(scene: Stage) -> None:
+    """the same with MIGRATE"""
+    check_migration(scene, key_by_key)
+
+
+def test_atomic_migration_away(scene: Stage) -> None:
+    """the migration fails while the store is away, and the source goes on"""
+    store = scene.own_store()
+    source, target = pair_with_entries(scene, store)
+    with store.away():
+        begin_atomic(source, target)
+        await_end(scene, source, b"failed")
+        script(scene.connect(source), f"SET m:{TAG}0 0 -> OK \n GET m:{TAG}gone -> None")
+    source.tune("write-delay 1ms")
+    source.await_sent()
+    atomically(scene, source, target)
+    check_moved(scene, store, source, target)
+
+
+def test_migration_by_keys_away(scene: Stage) -> None:
+    """the source keeps the slot, and serves the keys with an entry, also those that are not in memory"""
+    store = scene.own_store()
+    source, target = pair_with_entries(scene, store)
+    with store.away():
+        open_slot(source, target)
+        script(scene.connect(source), f"""
+            CLUSTER COUNTKEYSINSLOT {SLOT} -> 13
+            MIGRATE {HOST} {target.port} m:{TAG}0 0 100 -> STORE the store still lacks*
+            GET m:{TAG}gone -> None
+            GET m:{TAG}10 -> 0
+            GET m:{TAG}other -> ASK *
+            FLUSHALL -> OK
+            CLUSTER SETSLOT {SLOT} NODE {target.id} -> ERR *""")
+    source.await_sent()
+    key_by_key(scene, source, target)
+    check_moved(scene, store, source, target)
+
+
+def group_with_backup(scene: Stage, database: Database) -> tuple[StoreNode, StoreNode]:
+    scene.flags += ["--backup-count", "1"]
+    master, _, _, backup = scene.store_cluster(database, BEHIND, 4, [0])
+    until("the master has its backup", lambda: master.info("cluster")["cluster_backups_missing"] == "0" and
+          master.info("cluster")["cluster_roster_settled"] == "1")
+    return master, backup
+
+
+@with_each("own", "postgres")
+def test_failover(scene: Stage, database: Database) -> None:
+    """the backup of a killed master sends every acknowledged write"""
+    scene.flags += QUICK_FAILOVER
+    master, backup = group_with_backup(scene, database)
+    with database.away():
+        fill(scene.connect(master), f"m:{TAG}", 100)
+        scene.kill(master)
+    until("the backup serves", lambda: backup.is_master() and backup.ask("INCR", f"m:{TAG}0") == 1)
+    backup.await_sent()
+    assert database.rows() == dict.fromkeys(names(TAG, 100), "0") | {f"{TAG}0": "1"}
+
+
+def test_store_waits_for_backup(scene: Stage) -> None:
+    """the store gets no change that the backup lacks; a load waits for no backup; a successor fences the same name"""
+    store = scene.own_store()
+    store.put({TAG: 1})
+    master, backup = group_with_backup(scene, store)
+    client = scene.connect(master)
+    client.expect(f"GET m:{TAG}none", "None")
+    with scene.paused(backup):
+        client.expect(f"GET m:{TAG}", "1")
+        writer = scene.begin(master, f"SET m:{TAG} 2")
+        assert not within(0.3, lambda: store.batches or writer.has_input())
+    assert writer.read() == b"OK"
+    master.await_sent()
+    fences = {words[1] for words in store.requests if words[0] == b"FENCE"}
+    store.requests.clear()
+    scene.fail_over(backup)
+    assert backup.ask("INCR", f"m:{TAG}") == 3
+    backup.await_sent()
+    assert len(fences) == 3 and {words[1] for words in store.requests if words[0] == b"FENCE"} & fences

@@ -1,0 +1,117 @@
+"""A load or a batch is held in the store while its key changes."""
+from tests.harness import within
+from tests.maps.stage import DISK_HANGS, DURABLE, lines, run
+
+from .databases import BAD
+from .stage import BEHIND, LATER, MAP, THROUGH, Stage, script
+
+
+def test_change_during_load(scene: Stage) -> None:
+    """the old answer of a load is not used after a change of its key, or a flush"""
+    store = scene.own_store()
+    node, client = scene.serve(store, THROUGH)
+    for number, (change, wanted) in enumerate((("SET {0} new", b"new"), ("DEL {0}", None),
+                                               ("SET {0} new; MAP.EVICT {0}", b"new"), ("SET {0} new; FLUSHALL", b"new"),
+                                               ("FLUSHALL", b"outside"), (f"MAP.CLEAR {MAP}", b"outside"),
+                                               ("MAP.EVICT {0}", b"outside"))):
+        store.put({str(number): "old"})
+        with store.holding("MGET") as hold:
+            reader = scene.begin(node, f"GET m:{number}")
+            hold.wait()
+            store.put({str(number): "outside"})
+            run(client, lines(change.format(f"m:{number}")))
+        assert (got := (reader.read(), client.call("GET", f"m:{number}"))) == (wanted, wanted), (change, got)
+
+
+def test_unused_answer(scene: Stage) -> None:
+    """an answer that waits for the other keys of its request is dropped when its key changes"""
+    store = scene.own_store()
+    store.put({"a": "old", "b": "old"})
+    node, client = scene.serve(store, THROUGH)
+    with store.holding("MGET") as hold:
+        scene.begin(node, "GET m:b")
+        hold.wait()
+        store.holds.clear()
+        reader = scene.begin(node, "MGET m:a m:b")
+        node.await_store(loads=1)
+        script(client, "SET m:a new -> OK \n MAP.EVICT m:a -> 1")
+    assert reader.read() == [b"new", b"old"]
+
+
+def test_change_during_batch(scene: Stage) -> None:
+    """a change behind a batch is sent after it; until then misses are answered by the outbox"""
+    store = scene.own_store()
+    store.put({"b": "old"})
+    node, client = scene.serve(store, BEHIND)
+    with store.holding("EXEC") as hold:
+        client.ok(f"MSET m:a first m:b first m:c {BAD}")
+        hold.wait()
+        script(client, f"""
+            MSET m:a second m:c mended -> OK
+            DEL m:b -> 1
+            FLUSHALL -> OK
+            MGET m:a m:b -> [second None]
+            MAP.STORE {MAP} DROP m:a -> ERR only a write that is set aside can be dropped""")
+        assert store.requests.count([b"EXEC"]) == 1
+    node.await_sent()
+    assert store.rows() == {"a": "second", "c": "mended"} and store.loaded() == []
+
+
+def test_replies_wait(scene: Stage) -> None:
+    """write-through answers when the row is written; clients that leave meanwhile lose nothing"""
+    store = scene.own_store()
+    store.put({"row": 1})
+    node, client = scene.serve(store, THROUGH)
+    with store.slow() as hold:
+        first = scene.begin(node, "SET m:a 1; ECHO after")
+        hold.wait()
+        second = scene.begin(node, "MULTI; INCR m:a; EXEC")
+        leaving = [scene.begin(node, line) for line in ("SET m:left 1", "GET m:row")]
+        node.await_waiting(4)
+        for each in leaving:
+            each.close()
+        script(client, "GET m:a -> 2 \n INCR plain -> 1")
+        assert not first.has_input()
+    assert [first.read(), first.read(), second.read(), second.read(), second.read()] == [
+        b"OK", b"after", b"OK", b"QUEUED", [2]]
+    assert store.rows()["a"] == "2"
+    node.await_store(outbox_keys=0, rows_written=3)
+
+
+def test_store_waits_for_disk(scene: Stage) -> None:
+    """with appendfsync always, the store gets no change that the disk lacks; a load waits for no disk"""
+    store, disk = scene.own_store(), scene.disk()
+    store.put({"row": 1})
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    client.expect("GET m:none", "None")
+    with disk.at(DISK_HANGS):
+        client.expect("GET m:row", "1")
+        writer = scene.begin(node, "SET m:a 1")
+        assert not within(0.3, lambda: store.batches or writer.has_input())
+    assert writer.read() == b"OK"
+    node.await_sent()
+    assert store.rows()["a"] == "1"
+
+
+def test_key_expires_before_batch(scene: Stage) -> None:
+    """the map's TTL ends a key, and not the change that the store still lacks"""
+    store = scene.own_store()
+    store.put({"n": 10})
+    node, client = scene.serve(store, f"{LATER} ttl 20ms")
+    for value in (11, 12):
+        assert client.call("INCR", "m:n") == value
+        node.await_keys(MAP, 0)
+    node.tune("write-delay 1ms")
+    node.await_sent()
+    assert (store.rows(), store.expiry("n")) == ({"n": "12"}, -1)
+
+
+def test_key_leaves_in_transaction(scene: Stage) -> None:
+    """a command inside EXEC or a script never takes a key that is only out of memory for an absent row"""
+    store = scene.own_store()
+    _, client = scene.serve(store, THROUGH)
+    for key, text in (("evicted", "MULTI; MAP.EVICT {0}; INCR {0}; EXEC"), ("flushed", "MULTI; FLUSHALL; INCR {0}; EXEC"),
+                      ("selected", "SELECT 1; EVAL redis.call('SELECT',0)redis.call('INCR',KEYS[1]) 1 {0}")):
+        store.put({key: 10})
+        replies = client.call_all(lines(text.format(f"m:{key}")))
+        assert store.rows()[key] == ("10" if "STORE" in str(replies) else "11"), (text, replies)

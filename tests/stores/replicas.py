@@ -1,0 +1,135 @@
+"""Replicas, promotions and fencing, outside of clusters."""
+from typing import cast
+
+from tests.harness import HOST, until
+from tests.harness.programs import debians_redis
+from tests.maps.replicas import check_equal, syncs_of
+from tests.maps.stage import DURABLE, lines, run
+
+from .databases import Database
+from .restarts import ROWS, change, check_arrival, check_entries
+from .stage import BEHIND, MAP, THROUGH, Stage, StoreNode, in_hours, script, with_each
+
+
+def follow(scene: Stage, master: StoreNode, *flags: object) -> StoreNode:
+    return cast(StoreNode, scene.replica(master, master.maps, "--save", "", *flags))
+
+
+def check_promotion(scene: Stage, database: Database, sync: str) -> None:
+    database.put(ROWS)
+    master, client = scene.serve(database, BEHIND)
+    client.expect("GET m:kept", "1")
+    with database.away():
+        if sync == "full":
+            change(client)
+        replica = follow(scene, master, *DURABLE)
+        if sync == "partial":
+            with scene.paused(replica):
+                client.expect("CLIENT KILL TYPE replica", "1")
+                change(client)
+        elif sync == "stream":
+            change(client)
+        replica.await_synced(master)
+        assert syncs_of(master) == (1, sync == "partial")
+        replica.await_store(outbox_keys=103)
+        master.kill()
+        replica.order("REPLICAOF", "NO", "ONE")
+        check_entries(replica)
+        assert "m:kept" not in replica.in_memory()
+    check_arrival(replica, database)
+
+
+@with_each("own", "postgres")
+def test_promotion(scene: Stage, database: Database) -> None:
+    """a promoted replica sends the entries that its master could not, and drops the keys without one"""
+    check_promotion(scene, database, "stream")
+
+
+def test_full_sync(scene: Stage) -> None:
+    """the same when a full sync has brought the entries"""
+    check_promotion(scene, scene.own_store(), "full")
+
+
+def test_partial_sync(scene: Stage) -> None:
+    """the same after a partial one"""
+    check_promotion(scene, scene.own_store(), "partial")
+
+
+def test_sync_replaces_entries(scene: Stage) -> None:
+    """a master that becomes a replica loses its own entries with its keys, and never sends them"""
+    store = scene.own_store()
+    with store.away():
+        (node, client), (master, _) = scene.serve(store, BEHIND), scene.serve(store, BEHIND)
+        change(client)
+        node.order("REPLICAOF", HOST, master.port)
+        node.await_synced(master)
+        node.await_sent()
+    client.ok("REPLICAOF NO ONE", "SET m:a 1")
+    node.await_sent()
+    assert store.rows() == {"a": "1"}
+
+
+def test_equal_replicas(scene: Stage) -> None:
+    """Cobnut and Redis as replicas get the loaded keys; a replica neither loads nor writes, and says so"""
+    store = scene.own_store()
+    store.put(ROWS | {"a": 1, "b": 1, "c": 1}, in_hours(9))
+    master, client = scene.serve(store, f"{BEHIND} ttl 20h")
+    replica, redis = follow(scene, master), scene.replica(master, {}, "--save", "", program=debians_redis())
+    with store.holding("EXEC"):
+        change(client)
+        run(client, lines("GET m:a; INCR m:b; MULTI; APPEND m:c x; GET m:n; EXEC"))
+        check_equal(master, replica, redis, scene.replica(master, {}, "--save", "", program=debians_redis()))
+    for node in (master, replica):
+        node.await_sent()
+    check_equal(master, replica, redis)
+    script(scene.connect(replica), f"""
+        GET m:b -> 2
+        GET m:kept -> STORE only the master*
+        EXISTS m:none -> STORE only the master*
+        MAP.LOAD {MAP} -> STORE only the master*
+        DEL m:a -> READONLY *""")
+    replica.await_store(loads=0, rows_written=0)
+    assert syncs_of(master) == (3, 0) and "CRITICAL" not in redis.log()
+
+
+@with_each("sqlite", "postgres")
+def test_fencing(scene: Stage, database: Database) -> None:
+    """of two servers with one name, the earlier stops sending and says so; RETRY turns that around"""
+    first, early = scene.serve(database, BEHIND)
+    early.ok("SET m:a first")
+    first.await_sent()
+    second, late = scene.serve(database, THROUGH)
+    late.ok("SET m:a second")
+    early.ok("SET m:a stale")
+    first.await_store(state="fenced", outbox_keys=1)
+    first.await_log("another server writes")
+    _, third = scene.serve(database, f"{THROUGH} store-writer third")
+    for client in (third, late):
+        client.ok("SET m:b 1")
+    early.expect("GET m:b", "1")
+    assert database.rows()["a"] == "second"
+    early.expect(f"MAP.STORE {MAP} RETRY", "0")
+    first.await_store(state="up", outbox_keys=0)
+    second.tune("store-timeout 50ms")
+    until("the second is refused", lambda: "another server writes" in str(late.call("SET", "m:a", "lost")))
+    assert database.rows()["a"] == "stale"
+    second.kill()
+
+
+def test_fence_comes_first(scene: Stage) -> None:
+    """no load and no batch reaches the store before FENCE has its answer"""
+    store = scene.own_store()
+    with store.holding("FENCE") as hold:
+        node, client = scene.serve(store, f"{BEHIND} store-writer shop")
+        client.ok("SET m:a 1")
+        hold.wait()
+        node.tune("store-timeout 100ms")
+        client.expect("GET m:b", "STORE timeout")
+        assert [words for words in store.requests if words != [b"PING"]] == [[b"FENCE", b"m:* shop"]]
+    node.await_sent()
+    with store.away():
+        client.ok("SET m:a 2")
+        node.await_store(state="away")
+        store.requests.clear()
+    node.await_sent()
+    assert [words[0] for words in store.requests if words != [b"PING"]][:2] == [b"FENCE", b"MULTI"]

@@ -1,0 +1,181 @@
+"""The outbox through kills, stops, compactions and old files."""
+import os
+import shutil
+from unittest import SkipTest
+
+from tests.harness import Client, Server
+from tests.maps.stage import DURABLE, fields_of, fill, lines, names, run
+
+from .databases import BAD, Database, OwnStore
+from .stage import BEHIND, LATER, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, in_hours, script, with_each
+
+ROWS = {"gone": 1, "kept": 1}
+LATE = in_hours(9)
+
+
+def change(client: Client) -> None:
+    """Makes 103 entries without a load. One of their keys leaves the memory."""
+    fill(client, "m:", 100)
+    run(client, lines(f"DEL m:gone; SET m:n 1; INCR m:n; MAP.EVICT m:n; SET m:timed 1 PXAT {LATE}"))
+
+
+def check_entries(node: StoreNode, set_aside: int = 0) -> None:
+    node.await_store(outbox_keys=103, set_aside=set_aside)
+    assert node.ask("MGET", "m:gone", "m:n", "m:0") == [None, b"2", b"0"]
+
+
+def check_arrival(node: StoreNode, database: Database) -> None:
+    node.await_sent()
+    assert database.rows() == dict.fromkeys(names("", 100), "0") | {"kept": "1", "n": "2", "timed": "1"}
+    assert database.expiry("timed") == LATE
+
+
+@with_each()
+def test_log(scene: Stage, database: Database) -> None:
+    """entries outlast kill -9, a compaction and a stop, also without persistence; those that were sent stay sent"""
+    database.put(ROWS)
+    node, client = scene.serve(database, BEHIND, *DURABLE)
+    with database.away():
+        change(client)
+        for end, compacts in ((node.kill, False), (node.kill, True), (node.terminate, False)):
+            if compacts:
+                node.compact()
+            node.restart(end).close()
+            check_entries(node)
+        node.restart(node.kill, {MAP: node.maps[MAP] + " persistence no"}).close()
+        node.compact()
+        node.restart(node.kill).close()
+        check_entries(node)
+    check_arrival(node, database)
+    node.terminate()
+    database.put({"0": "outside"})
+    with node.restart(node.kill) as client:
+        client.expect("GET m:0", "outside")
+    node.await_store(outbox_keys=0, rows_written=0)
+
+
+def test_kills_under_load(scene: Stage) -> None:
+    """after each kill between writes and compactions, cache and store agree and have every acknowledged write"""
+    store = scene.own_store()
+    node, client = scene.serve(store, f"{BEHIND} max-size 100 eviction lru", *DURABLE)
+    keys = names("m:", 300)
+    for round_number in range(1, 5):
+        client.call("BGREWRITEAOF")
+        assert set(run(client, [("INCR", key) for key in keys])) == {round_number}
+        client = scene.endings.enter_context(node.restart(node.kill))
+    node.await_sent()
+    assert store.rows() == dict.fromkeys(names("", 300), "4")
+
+
+def test_unanswered_write(scene: Stage) -> None:
+    """after a kill, a write-through that got no OK is not sent, and its key is loaded again"""
+    store = scene.own_store()
+    node, client = scene.serve(store, THROUGH, *DURABLE)
+    client.ok("SET m:a old")
+    node.tune("store-timeout 20ms")
+    with store.holding("EXEC") as hold:
+        client.expect(f"SET m:a {BAD}", MAY_HAPPEN)
+        hold.wait()
+        client.ok("SET plain 1")
+        node.kill()
+    with node.restart(node.kill) as client:
+        client.expect("MGET m:a plain", "[old 1]")
+    node.await_store(outbox_keys=0, rows_refused=0)
+
+
+def test_graceful_stop(scene: Stage) -> None:
+    """a stop sends all entries first; with the log the keys stay in memory, and after a crash they do not"""
+    store = scene.own_store()
+    for flags in ([], [*DURABLE, "--appendfsync", "everysec"]):
+        store.texts.clear()
+        store.put(ROWS)
+        node, client = scene.serve(store, LATER, *flags)
+        change(client)
+        node.restart(node.terminate).close()
+        check_arrival(node, store)
+    store.put({"0": "outside"})
+    assert node.ask("GET", "m:0") == b"0"
+    with node.restart(node.kill) as client:
+        client.expect("GET m:0", "outside")
+
+
+def test_refused_stop(scene: Stage) -> None:
+    """without a log, a stop is refused after the store has been away for 60 s, and the server goes on"""
+    store = scene.own_store()
+    store.put(ROWS)
+    node, client = scene.serve(store, BEHIND)
+    node.await_log("a crash loses the writes")
+    with store.away(), node.client() as stopper:
+        change(client)
+        stopper.expect("SHUTDOWN", "ERR *")
+        client.ok("SET m:0 0")
+    check_arrival(node, store)
+
+
+def check_set_aside(node: StoreNode, store: OwnStore) -> None:
+    check_entries(node, set_aside=103)
+    assert "may be newer" in str(fields_of(node.store()["set-aside-keys"]).popitem()) and store.batches == []
+    assert node.ask("MAP.STORE", MAP, "RETRY") == 103
+    check_arrival(node, store)
+
+
+def test_dump(scene: Stage) -> None:
+    """entries from a dump.rdb are set aside until RETRY"""
+    store = scene.own_store()
+    store.put(ROWS)
+    node, client = scene.serve(store, BEHIND)
+    with store.away():
+        change(client)
+        client.ok("SAVE")
+        node.kill()
+    node.restart(node.kill).close()
+    check_set_aside(node, store)
+
+
+def test_log_snapshot(scene: Stage) -> None:
+    """so are those from a log snapshot, also after a further restart"""
+    store = scene.own_store()
+    store.put(ROWS)
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    with store.away():
+        change(client)
+        run(client, lines("BACKUP monday"))
+        node.kill()
+    shutil.rmtree(log := os.path.join(node.folder, "log"))
+    shutil.copytree(os.path.join(node.folder, "backups", "monday"), log)
+    node.restart(node.kill).close()
+    check_entries(node, set_aside=103)
+    node.restart(node.terminate).close()
+    check_set_aside(node, store)
+
+
+def test_start_without_map(scene: Stage) -> None:
+    """entries that a start finds without their map are kept until it is back"""
+    store = scene.own_store()
+    store.put(ROWS)
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    maps = node.maps
+    with store.away():
+        change(client)
+        node.restart(node.kill, {}).close()
+    node.await_log("103 writes wait for a store that no map has")
+    node.compact()
+    with node.restart(node.terminate, maps) as client:
+        script(client, f"GET m:n -> 2 \n MAP.STORE {MAP} RETRY -> *")
+    check_arrival(node, store)
+
+
+def test_old_release(scene: Stage) -> None:
+    """the program of --old refuses a log with entries by its format"""
+    if not scene.old:
+        raise SkipTest("--old names no program")
+    store = scene.own_store()
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    with store.away():
+        change(client)
+        node.terminate()
+    old = scene.add(Server(scene.old, [*DURABLE, "--dir", node.folder], name="old", parent=scene.folder))
+    assert old.await_exit() != 0 and "start the newer version" in old.log(), old.log()
+    old.kill()
+    node.restart(node.kill).close()
+    node.await_store(outbox_keys=0, rows_written=103)
