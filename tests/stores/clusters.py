@@ -114,9 +114,10 @@ def test_store_waits_for_backup(scene: Stage) -> None:
         assert not within(0.3, lambda: store.batches or writer.has_input())
     assert writer.read() == b"OK"
     master.await_sent()
-    fences = {words[1] for words in store.requests if words[0] == b"FENCE"}
+    fence = [b"FENCE", b"m:* " + master.ask("CLUSTER", "MYSHARDID")]
+    assert fence in store.requests
     store.requests.clear()
     scene.fail_over(backup)
     assert backup.ask("INCR", f"m:{TAG}") == 3
     backup.await_sent()
-    assert len(fences) == 3 and {words[1] for words in store.requests if words[0] == b"FENCE"} & fences
+    assert fence in store.requests

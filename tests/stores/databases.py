@@ -114,7 +114,6 @@ def bulk(text: str | None) -> bytes:
 
 class Session(socketserver.StreamRequestHandler):
     server: "OwnStore"
-    wbufsize = 0
 
     def handle(self) -> None:
         self.queue: list[Words] | None = None

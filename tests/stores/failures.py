@@ -2,7 +2,7 @@
 import os
 import signal
 
-from tests.harness import until
+from tests.harness import until, within
 from tests.harness.postgres import has_ended
 from tests.harness.resp import is_error
 from tests.maps.stage import fields_of, fill, lines, names, run
@@ -74,7 +74,7 @@ def test_outbox_fills(scene: Stage, database: Database) -> None:
             SET plain 1 -> OK""")
         node.tune("store-timeout 1m")
         writer = scene.begin(node, "SET m:patient 1")
-        node.await_waiting(1)
+        assert not within(0.1, writer.has_input)
     assert writer.read() == b"OK"
     node.await_sent()
     assert database.rows() == dict.fromkeys(names("", 9), "0") | {"0": "1", "patient": "1"}
@@ -150,36 +150,32 @@ def test_refused_load(scene: Stage) -> None:
 def test_wrong_answers(scene: Stage) -> None:
     """a wrong reply or a cut connection fails a load, and makes no key; a batch is sent again"""
     def answer(words: Words) -> bytes | None:
-        if words[0] != name or not pending:
-            return None
-        return pending.pop() or b"*1\r\n$9\r\ncut".ljust(1 << 7, b"?")
-
-    def hang_up(words: Words) -> None:
-        if words[0] == b"EXEC" and pending and pending.pop():
+        if (reply := pending.pop(words[0], None)) == b"":
             raise ConnectionError
+        return reply
 
+    pending: dict[bytes, bytes] = {}  # the next reply to each command; an empty one hangs up
     store = scene.own_store()
     store.put({"a": 1})
-    name, pending, store.intercept = b"", [], answer
+    store.intercept = answer
     node, client = scene.serve(store, THROUGH)
     for name, wrong in ((b"MGET", b"nonsense\r\n"), (b"MGET", b"+OK\r\n"), (b"MGET", b"*0\r\n"), (b"MGET", b""),
                         (b"MGET", b"*1\r\n:1\r\n"), (b"MGET", b"$99999999999999\r\n"), (b"MGET", b"-TRYAGAIN x\r\n"),
                         (b"PEXPIRETIME", b"$1\r\nx\r\n"), (b"PEXPIRETIME", b":-7\r\n")):
-        pending.append(wrong)
+        pending[name] = wrong
         script(client, "GET m:a -> STORE * \n DBSIZE -> 0")
         until("the row is found", lambda: client.call("GET", "m:a") == b"1")
         client.expect("MAP.EVICT m:a", "1")
-    for name, wrong in ((b"EXEC", b"*-1\r\n"), (b"EXEC", b"+OK\r\n"), (b"EXEC", b"?\r\n")):
-        pending.append(wrong)
+    for wrong in (b"*-1\r\n", b"+OK\r\n", b"?\r\n", b""):
+        pending[b"EXEC"] = wrong
         assert client.call("INCR", "m:a") == int(store.rows()["a"]) and not pending
-    pending, store.intercept = [b"once"], hang_up
-    assert client.call("INCR", "m:a") == int(store.rows()["a"]) == 5 and node.store()["rows-refused"] == 0
+    assert store.rows() == {"a": "5"} and node.store()["rows-refused"] == 0
 
 
 def test_silent(scene: Stage) -> None:
     """the server gives up a connection that stays silent, and sends the batch on a new one (15 s)"""
     store = scene.own_store()
-    node, client = scene.serve(store, BEHIND)
+    node, client = scene.serve(store, f"{BEHIND} store-timeout 1s")
     with store.holding("EXEC") as hold:
         client.ok("SET m:a 1")
         hold.wait()

@@ -1,5 +1,5 @@
 """A load or a batch is held in the store while its key changes."""
-from tests.harness import within
+from tests.harness import until, within
 from tests.maps.stage import DISK_HANGS, DURABLE, lines, run
 
 from .databases import BAD
@@ -67,7 +67,7 @@ def test_replies_wait(scene: Stage) -> None:
         hold.wait()
         second = scene.begin(node, "MULTI; INCR m:a; EXEC")
         leaving = [scene.begin(node, line) for line in ("SET m:left 1", "GET m:row")]
-        node.await_waiting(4)
+        until("all have come", lambda: node.calls("set") == 2 and node.calls("incr") and "row" in store.loaded())
         for each in leaving:
             each.close()
         script(client, "GET m:a -> 2 \n INCR plain -> 1")

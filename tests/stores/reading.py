@@ -145,7 +145,7 @@ def test_reads_without_writes(scene: Stage) -> None:
     node, client = scene.serve(store, f"{THROUGH} max-size 1 eviction none", "--maxmemory-policy", "noeviction")
     script(client, "GET m:none -> None \n CLIENT PAUSE 600000 WRITE -> OK \n MGET m:a m:a -> [1 1] \n DBSIZE -> 0")
     writer = scene.begin(node, "INCR m:a")
-    node.await_waiting(1)
+    until("the writer waits", lambda: node.info("clients")["blocked_clients"] == "1")
     script(client, "GET m:a -> 1 \n CLIENT UNPAUSE -> OK")
     assert writer.read() == 2
     script(client, """

@@ -49,9 +49,6 @@ class StoreNode(maps.MapNode):
     def await_sent(self) -> None:
         self.await_store(outbox_keys=0)
 
-    def await_waiting(self, clients: int) -> None:
-        until(f"{clients} clients wait", lambda: self.info("clients")["blocked_clients"] == str(clients))
-
     def tune(self, fields: str) -> None:
         self.order("MAP.SET", MAP, *fields.split())
 

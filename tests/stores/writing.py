@@ -38,6 +38,8 @@ def test_expiry_column(scene: Stage, database: Database) -> None:
     assert has_map_ttl(client, "m:a")
     script(client, "PEXPIREAT m:a 1 -> 1 \n GET m:a -> None")
     assert database.rows() == {"a": "6"} and 0 < database.expiry("a") <= in_hours(0)
+    database.put({"unloaded": 1})
+    script(client, "SET m:unloaded 2 PXAT 1 -> OK \n GET m:unloaded -> None")
 
 
 @with_each("sqlite", "postgres")
@@ -91,8 +93,18 @@ def test_refused_commands(scene: Stage) -> None:
     client.expect("RESTORE m:b 0", "WRONGTYPE *", client.call("DUMP", "list"))
     script(client, "LLEN list -> 2 \n SWAPDB 1 2 -> OK \n SELECT 2 -> OK \n MOVE m:x 0 -> ERR MOVE is not allowed*")
     assert node.in_memory() == ["m:a"] and store.rows() == {"a": "1"} and len(store.batches) == 1
-    script(client, "COPY m:x m:y DB 0 -> 1")
+    client.expect("COPY m:x m:y DB 0", "1")
     assert store.rows() == {"a": "1", "y": "1"}
+
+
+def test_copy_of_absent_hash(scene: Stage) -> None:
+    """COPY brings no hash into a map of strings, also if the hash has to be loaded first"""
+    table = scene.database("sqlite")
+    table.sql("INSERT INTO people VALUES (1, 'Ann', NULL, NULL)")
+    node, client = scene.serve_maps(map_of(table.fields(), THROUGH) | {
+        "h:*": f"{table.fields('people', 'id,*')} strip-prefix yes store-timeout 15s"})
+    client.expect("COPY h:1 m:1", "WRONGTYPE *")
+    assert node.in_memory() == []
 
 
 def test_batches(scene: Stage) -> None:
