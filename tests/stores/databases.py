@@ -232,5 +232,6 @@ class OwnStore(socketserver.ThreadingUnixStreamServer):
         self.is_away = False
 
 
-Database = SqliteTable | PostgresTable | OwnStore
+AnyTable = SqliteTable | PostgresTable
+Database = AnyTable | OwnStore
 KINDS: dict[str, type[Database]] = {"own": OwnStore, "sqlite": SqliteTable, "postgres": PostgresTable}

@@ -10,10 +10,10 @@ def test_change_during_load(scene: Stage) -> None:
     """the old answer of a load is not used after a change of its key, or a flush"""
     store = scene.own_store()
     node, client = scene.serve(store, THROUGH)
-    for number, (change, wanted) in enumerate((("SET {0} new", b"new"), ("DEL {0}", None),
-                                               ("SET {0} new; MAP.EVICT {0}", b"new"), ("SET {0} new; FLUSHALL", b"new"),
-                                               ("FLUSHALL", b"outside"), (f"MAP.CLEAR {MAP}", b"outside"),
-                                               ("MAP.EVICT {0}", b"outside"))):
+    cases = {"SET {0} new": b"new", "DEL {0}": None, "SET {0} new; MAP.EVICT {0}": b"new",
+             "SET {0} new; FLUSHALL": b"new", "FLUSHALL": b"outside", "MAP.EVICT {0}": b"outside",
+             f"MAP.CLEAR {MAP}": b"outside"}
+    for number, (change, wanted) in enumerate(cases.items()):
         store.put({str(number): "old"})
         with store.holding("MGET") as hold:
             reader = scene.begin(node, f"GET m:{number}")
@@ -110,7 +110,8 @@ def test_key_leaves_in_transaction(scene: Stage) -> None:
     """a command inside EXEC or a script never takes a key that is only out of memory for an absent row"""
     store = scene.own_store()
     _, client = scene.serve(store, THROUGH)
-    for key, text in (("evicted", "MULTI; MAP.EVICT {0}; INCR {0}; EXEC"), ("flushed", "MULTI; FLUSHALL; INCR {0}; EXEC"),
+    for key, text in (("evicted", "MULTI; MAP.EVICT {0}; INCR {0}; EXEC"),
+                      ("flushed", "MULTI; FLUSHALL; INCR {0}; EXEC"),
                       ("selected", "SELECT 1; EVAL redis.call('SELECT',0)redis.call('INCR',KEYS[1]) 1 {0}")):
         store.put({key: 10})
         replies = client.call_all(lines(text.format(f"m:{key}")))

@@ -86,7 +86,7 @@ def test_unanswered_write(scene: Stage) -> None:
 def test_graceful_stop(scene: Stage) -> None:
     """a stop sends all entries first; with the log the keys stay in memory, and after a crash they do not"""
     store = scene.own_store()
-    for flags in ([], [*DURABLE, "--appendfsync", "everysec"]):
+    for flags in (["--appendonly", "no"], [*DURABLE, "--appendfsync", "everysec"]):
         store.texts.clear()
         store.put(ROWS)
         node, client = scene.serve(store, LATER, *flags)

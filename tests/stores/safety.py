@@ -7,7 +7,7 @@ from tests.harness.resp import is_error
 from tests.harness.slots import tag_of
 from tests.maps.stage import fill, lines, names, run
 
-from .databases import Database, PostgresTable, Table
+from .databases import AnyTable, Database, PostgresTable
 from .stage import BEHIND, MAP, THROUGH, Stage, StoreNode, map_of, script, with_each
 
 
@@ -65,7 +65,7 @@ def test_moved(scene: Stage) -> None:
 
 
 @with_each("sqlite", "postgres")
-def test_text_stays_text(scene: Stage, database: Table) -> None:
+def test_text_stays_text(scene: Stage, database: AnyTable) -> None:
     """keys and values that look like SQL, arrays or paths come back as they were written"""
     texts = ["'; DROP TABLE texts; --", "' OR ''='", '"a","b"', "{a,b}", "NULL", "\\", "\\x41", "$1", "%", "../../x",
              "a\r\nDEL b", " ", "ü€"]
@@ -101,7 +101,7 @@ def test_passwords(scene: Stage) -> None:
 
 
 @with_each("sqlite", "postgres")
-def test_check_config(scene: Stage, database: Table) -> None:
+def test_check_config(scene: Stage, database: AnyTable) -> None:
     """--check-config names a wrong address, password, table or column"""
     def check(fields: str) -> tuple[int, str]:
         done = subprocess.run([scene.binary, "--check-config", "--map", f"{MAP} {fields} {THROUGH}"], cwd=scene.folder,

@@ -68,9 +68,9 @@ def test_hashes(scene: Stage, database: Table) -> None:
         HSET m:001 name Cy -> STORE *
         EXISTS m:001 -> 0""")
     late = in_hours(9)
-    for line, row in (("PING", "1|Ann|Rome|"), ("HDEL m:1 name", "1||Rome|"), (f"PEXPIREAT m:1 {late}", f"1||Rome|{late}"),
-                      ("HSET m:1 city Oslo", f"1||Oslo|{late}"), ("HDEL m:1 city", f"1|||{late}"),
-                      ("HSET m:1 name Di; PERSIST m:1", "1|Di||")):
+    for line, row in (("PING", "1|Ann|Rome|"), ("HDEL m:1 name", "1||Rome|"),
+                      (f"PEXPIREAT m:1 {late}", f"1||Rome|{late}"), ("HSET m:1 city Oslo", f"1||Oslo|{late}"),
+                      ("HDEL m:1 city", f"1|||{late}"), ("HSET m:1 name Di; PERSIST m:1", "1|Di||")):
         run(client, lines(line))
         assert (rows := database.sql("SELECT * FROM people JOIN pets ON owner = id")) == [row + "|1"], (line, rows)
     client.expect("DEL m:1", "1")
@@ -81,15 +81,15 @@ def test_refused_commands(scene: Stage) -> None:
     """other types, RENAME, MOVE and SWAPDB are refused, also in EXEC and scripts, and change nothing"""
     store = scene.own_store()
     node, client = scene.serve(store, THROUGH)
-    run(client, lines("SET m:a 1; SET plain 1; RPUSH list 1 2; SADD set 1; ZADD zset 1 a; SELECT 1; SET m:x 1; SELECT 0"))
+    run(client, lines("SET m:a 1; SET plain 1; RPUSH list 1 2; SADD set 1; ZADD zset 1 a;"
+                      "SELECT 1; SET m:x 1; SELECT 0"))
     for line in ("RENAME m:a other", "RENAME plain m:b", "RENAMENX m:a m:b", "MOVE m:a 1", "SWAPDB 0 1", "RPUSH m:b 1",
                  "HSET m:b f 1", "XADD m:b * f 1", "LMOVE list m:b LEFT LEFT", "BLMOVE list m:b LEFT LEFT 1",
                  "SMOVE set m:b 1", "SUNIONSTORE m:a set", "SINTERSTORE m:a none", "ZRANGESTORE m:a zset 0 -1",
                  "SORT list STORE m:a", "COPY list m:a REPLACE"):
-        words = line.split()
-        for requests in ([words], [["MULTI"], words, ["EXEC"]], [["EVAL", "return redis.call(unpack(ARGV))", 0, *words]]):
-            replies = str(client.call_all(requests))
-            assert "not allowed" in replies or "WRONGTYPE the store" in replies, (requests, replies)
+        for text in (line, f"MULTI; {line}; EXEC", f"EVAL redis.call(unpack(ARGV)) 0 {line}"):
+            replies = str(client.call_all(lines(text)))
+            assert "not allowed" in replies or "WRONGTYPE the store" in replies, (text, replies)
     client.expect("RESTORE m:b 0", "WRONGTYPE *", client.call("DUMP", "list"))
     script(client, "LLEN list -> 2 \n SWAPDB 1 2 -> OK \n SELECT 2 -> OK \n MOVE m:x 0 -> ERR MOVE is not allowed*")
     assert node.in_memory() == ["m:a"] and store.rows() == {"a": "1"} and len(store.batches) == 1
