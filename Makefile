@@ -26,6 +26,7 @@ MAPS ?=
 MIXED ?=
 REPLICAS ?=
 SOAK ?=
+STORES ?=
 # Elements of each value of `make big`; strings have 512 MB from a million on.
 ELEMENTS ?= 1000000
 # What `make compat` runs of the suite's units and of the clients (everything when empty), and whether it writes
@@ -49,7 +50,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster maps tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  asan-build ubsan-build tsan-build backups chart cluster maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -168,6 +169,12 @@ maps:           ## maps beside every other feature, and Django and RQ during a f
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut clock_shift disk_faults)
 	@tests/run maps $(MAPS)
+
+stores:         ## maps with PostgreSQL, SQLite and other stores, through outages, kills and failovers; STORES=--help
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut disk_faults)
+	@tests/run stores $(STORES)
 
 chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 	@tools/setup run test npm

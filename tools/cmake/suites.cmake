@@ -82,6 +82,18 @@ set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME store_program COMMAND ${suite} store_program --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Maps with a store, through outages, restarts and migrations; all scenarios: `make stores`.
+add_test(NAME stores COMMAND ${suite} stores what_loads_postgres transactions_sqlite row_expiry_sqlite absent_rows
+         pipelines map_of_one_key reads_without_writes map_load_sqlite map_fcall writes_sqlite expiry_column_sqlite
+         hashes_postgres refused_commands copy_of_absent_hash batches http redis slow_own away_own outbox_fills_own
+         refused_through_sqlite set_aside_sqlite wrong_answers program_killed_sqlite change_during_load unused_answer
+         change_during_batch replies_wait store_waits_for_disk key_expires_before_batch key_leaves_in_transaction
+         only_clients_write permissions moved text_stays_text_sqlite passwords check_config_sqlite changing_the_map
+         log_own unanswered_write graceful_stop dump log_snapshot promotion_own full_sync equal_replicas fencing_sqlite
+         atomic_migration migration_by_keys store_waits_for_backup
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
+set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
+
 # The same random commands to valkey-server and to ours; longer runs by hand: python3 -m tools.differ --count 1000000.
 add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
