@@ -79,6 +79,21 @@ Finding check_replication(const Symptoms& now) {
   return std::nullopt;
 }
 
+Finding check_stores(const Symptoms& now) {
+  Finding finding;
+  for (const MapFacts& map : now.facts.maps) {
+    if (!map.store) continue;
+    if (map.store->is_fenced)
+      return bad("Another server has fenced a store.",
+                 "It gets no writes from here. See MAP.STORE.");
+    if (!map.store->is_up)
+      return bad("A store is away.", "Loads fail, and writes wait. MAP.STORE has the cause.");
+    if (map.store->set_aside > 0)
+      finding = warning("Writes for a store are set aside.", "MAP.STORE lists and retries them.");
+  }
+  return finding;
+}
+
 Finding check_limits(const Symptoms& now) {
   const MetricFacts& facts = now.facts;
   const uint64_t nearly_full = facts.maxmemory - facts.maxmemory / 50;
@@ -140,8 +155,8 @@ Finding check_cache_size(const Symptoms& now) {
 Verdict verdict_of(const Symptoms& symptoms) {
   if (Finding finding = check_process(symptoms)) return *finding;
   Finding worst;
-  for (const auto check : {check_cluster, check_disk, check_replication, check_backups,
-                           check_limits, check_nodes, check_cache_size}) {
+  for (const auto check : {check_cluster, check_disk, check_replication, check_stores,
+                           check_backups, check_limits, check_nodes, check_cache_size}) {
     Finding finding = check(symptoms);
     if (finding && (!worst || finding->level > worst->level)) worst = std::move(finding);
   }

@@ -1,5 +1,5 @@
-// What commands need of the stores behind maps. store/ implements Store, and store/README.md has
-// the rules.
+// What commands need of the stores behind maps. store/ implements Store, and src/store/README.md
+// has the rules.
 #pragma once
 
 #include <array>

@@ -7,6 +7,7 @@
 #include "command/table.h"
 #include "commands/families.h"
 #include "commands/server/command_reference.h"
+#include "config/config_command.h"
 #include "config/flags.h"
 #include "config/manual.h"
 #include "config/option_table.h"
@@ -54,6 +55,8 @@ void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
 int check_configuration(CommandLine& line) {
   for (const MapDefinition& map : line.options.maps) {
     if (map.store.kind.empty()) continue;
+    if (!line.options.dir.empty() && !enter_folder(line.options).ok())  // for relative paths
+      line.notes.push_back("dir cannot be entered, so stores are checked from here");
     const store::StoreCheck check = store::check_store(map.store);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {

@@ -2,8 +2,8 @@
 // a key begins a load, and later ones join it. An answer stays until its requests have run: if it
 // went into the keyspace at once, a small map could evict it first, again and again.
 //
-// A change of a key cancels its load, also one that has its answer (rule O3 of store/README.md).
-// That takes the load out of the table, so its requests ask again.
+// A change of a key cancels its load, also one that has its answer (rule O3 of
+// src/store/README.md). That takes the load out of the table, so its requests ask again.
 //
 // Owner: the thread that holds the shard. The store's thread writes the answer.
 #pragma once

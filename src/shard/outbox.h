@@ -1,6 +1,6 @@
 // The changes of one shard's keys that their stores lack: one entry for each such key. A later
 // change replaces the entry, so many changes make one write. An entry owns its value, so eviction,
-// expiry and FLUSHALL need not know of it. store/README.md has the rules.
+// expiry and FLUSHALL need not know of it. src/store/README.md has the rules.
 //
 // Cost: about 250 bytes for each entry, plus its key and value. Owner: the thread that holds the
 // shard.

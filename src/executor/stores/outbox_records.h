@@ -1,4 +1,4 @@
-// The outbox is data (rule O6 of store/README.md). Each change of an entry is a record, which
+// The outbox is data (rule O6 of src/store/README.md). Each change of an entry is a record, which
 // reaches the log, snapshots and Cobnut's replicas:
 //
 //   OUTBOX key PUT number kind expiry keeps text...   kind: string, hash, delete, expire or through

@@ -1,4 +1,4 @@
-// Puts what a client's command has changed into the outbox (rule O1 of store/README.md).
+// Puts what a client's command has changed into the outbox (rule O1 of src/store/README.md).
 #pragma once
 
 #include "command/command.h"
