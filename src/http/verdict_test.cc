@@ -47,6 +47,16 @@ TEST_CASE("verdict: the memory is not full while a map makes room") {
   CHECK(verdict_of({facts, History()}).finding == "The memory is full.");
 }
 
+TEST_CASE("verdict: a node tells of its stores") {
+  MetricFacts facts;
+  facts.maps = {{.name = "user:*", .store = StoreFacts{}}};
+  CHECK(verdict_of({facts, History()}).finding == "Healthy.");
+  facts.maps[0].store = StoreFacts{.set_aside = 1};
+  CHECK(verdict_of({facts, History()}).finding == "Writes for a store are set aside.");
+  facts.maps[0].store = StoreFacts{.is_up = false, .set_aside = 1};
+  CHECK(verdict_of({facts, History()}).finding == "A store is away.");
+}
+
 TEST_CASE("verdict: a node tells of its backups") {
   MetricFacts facts;
   ClusterView cluster;

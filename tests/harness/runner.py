@@ -121,6 +121,14 @@ def receive_outcome(pipe: Any, play: Play, child: BaseProcess) -> Outcome:
     return Outcome(FAILED)
 
 
+def with_seeds(plays: list[Play], scenario: Scenario, seeds: range) -> list[Play]:
+    """The play of this scenario is repeated, and gets each seed as its argument."""
+    def rounds(play: Play) -> list[Play]:
+        return [play._replace(title=f"{play.title} --seed {seed}", arguments=[seed]) for seed in seeds]
+
+    return [each for play in plays for each in (rounds(play) if play.scenario is scenario else [play])]
+
+
 class Runner(argparse.ArgumentParser):
     """A suite adds its own options, calls `parse()`, and hands its plays to `run()`."""
 

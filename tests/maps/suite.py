@@ -5,8 +5,8 @@ tests/maps/README.md says which scenarios cover what.
 import functools
 import os
 
-from tests.harness import Play, Runner
-from tests.harness.runner import named, positive, tests_in
+from tests.harness import Runner
+from tests.harness.runner import named, positive, tests_in, with_seeds
 
 from . import application, clusters, lifetimes, options, replicas, restarts, rights, switches, waiting, walks, ways
 from .stage import Stage
@@ -23,11 +23,5 @@ def main() -> int:
                         help="has libdisk_faults.so and libclock_shift.so; default: that of the binary")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
-    plays: list[Play] = []
-    for play in runner.plays(functools.partial(Stage, libraries=libraries)):
-        if play.scenario is switches.random_switches:
-            plays += [play._replace(title=f"{play.title} --seed {seed}", arguments=[seed])
-                      for seed in range(given.seed, given.seed + given.rounds)]
-        else:
-            plays.append(play)
-    return runner.run(plays)
+    plays = runner.plays(functools.partial(Stage, libraries=libraries))
+    return runner.run(with_seeds(plays, switches.random_switches, range(given.seed, given.seed + given.rounds)))

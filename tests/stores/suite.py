@@ -6,18 +6,22 @@ import functools
 import os
 
 from tests.harness import Runner
-from tests.harness.runner import tests_in
+from tests.harness.runner import positive, tests_in, with_seeds
 
-from . import clusters, failures, races, reading, replicas, restarts, safety, writing
+from . import clusters, failures, races, reading, replicas, restarts, safety, walks, writing
 from .stage import Stage, by_kind
 
 SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters))
+SCENARIOS["random_walk"] = walks.random_walk
 
 
 def main() -> int:
     runner = Runner(__doc__, SCENARIOS, jobs=3)
     runner.add_argument("--libraries", metavar="FOLDER", help="has libdisk_faults.so; default: that of the binary")
     runner.add_argument("--old", metavar="PROGRAM", default="", help="a release without stores, for old_release")
+    runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
+    runner.add_argument("--seed", type=int, default=1, help="of its first round; default: %(default)s")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
-    return runner.run(runner.plays(functools.partial(Stage, libraries=libraries, old=given.old)))
+    plays = runner.plays(functools.partial(Stage, libraries=libraries, old=given.old))
+    return runner.run(with_seeds(plays, walks.random_walk, range(given.seed, given.seed + given.rounds)))
