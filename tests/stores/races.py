@@ -67,7 +67,8 @@ def test_replies_wait(scene: Stage) -> None:
         hold.wait()
         second = scene.begin(node, "MULTI; INCR m:a; EXEC")
         leaving = [scene.begin(node, line) for line in ("SET m:left 1", "GET m:row")]
-        until("all have come", lambda: node.calls("set") == 2 and node.calls("incr") and "row" in store.loaded())
+        node.await_store(outbox_keys=2)
+        until("all requests have come", lambda: node.calls("incr") and "row" in store.loaded())
         for each in leaving:
             each.close()
         script(client, "GET m:a -> 2 \n INCR plain -> 1")

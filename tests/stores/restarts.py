@@ -7,7 +7,7 @@ from tests.harness import Client, Server
 from tests.maps.stage import DURABLE, fields_of, fill, lines, names, run
 
 from .databases import BAD, Database, OwnStore
-from .stage import BEHIND, LATER, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, in_hours, script, with_each
+from .stage import BEHIND, LATER, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, in_hours, with_each
 
 ROWS = {"gone": 1, "kept": 1}
 LATE = in_hours(9)
@@ -150,7 +150,7 @@ def test_log_snapshot(scene: Stage) -> None:
 
 
 def test_start_without_map(scene: Stage) -> None:
-    """entries that a start finds without their map are kept until it is back"""
+    """entries that a start finds without their map are set aside until it is back and RETRY comes"""
     store = scene.own_store()
     store.put(ROWS)
     node, client = scene.serve(store, BEHIND, *DURABLE)
@@ -158,10 +158,11 @@ def test_start_without_map(scene: Stage) -> None:
     with store.away():
         change(client)
         node.restart(node.kill, {}).close()
-    node.await_log("103 writes wait for a store that no map has")
+    node.await_log("103 writes are set aside")
     node.compact()
-    with node.restart(node.terminate, maps) as client:
-        script(client, f"GET m:n -> 2 \n MAP.STORE {MAP} RETRY -> *")
+    node.restart(node.terminate, maps).close()
+    check_entries(node, set_aside=103)
+    assert node.ask("MAP.STORE", MAP, "RETRY") == 103
     check_arrival(node, store)
 
 
