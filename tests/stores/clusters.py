@@ -6,13 +6,14 @@ from tests.maps.clusters import SLOT, TAG, Migration, atomically, begin_atomic, 
 from tests.maps.stage import fill, names
 
 from .databases import Database, OwnStore
-from .stage import BEHIND, LATER, Stage, StoreNode, script, with_each
+from .stage import BEHIND, Stage, StoreNode, script, with_each
 
 
 def pair_with_entries(scene: Stage, store: OwnStore) -> tuple[StoreNode, StoreNode]:
     """Of the source's 12 entries, two have no key in memory."""
     store.put({f"{TAG}gone": 1, f"{TAG}row": 1})
-    source, target = scene.store_cluster(store, LATER, 2)
+    source, target = scene.store_cluster(store, BEHIND, 2)
+    source.delay_writes(f"m:{TAG}none")
     client = scene.connect(source)
     client.expect(f"GET m:{TAG}row", "1")
     fill(client, f"m:{TAG}", 11)
@@ -26,7 +27,6 @@ def check_moved(scene: Stage, store: OwnStore, source: StoreNode, target: StoreN
     assert source.store()["outbox-keys"] == 0 and store.loaded() == [f"{TAG}row"]
     assert target.store().items() >= {"outbox-keys": 0, "rows-written": 0}.items()
     script(scene.connect(target), f"MGET m:{TAG}0 m:{TAG}10 m:{TAG}gone -> [0 0 None] \n INCR m:{TAG}row -> 2")
-    target.tune("write-delay 1ms")
     target.await_store(outbox_keys=0, rows_written=1)
 
 
@@ -78,6 +78,23 @@ def test_migration_by_keys_away(scene: Stage) -> None:
     source.await_sent()
     key_by_key(scene, source, target)
     check_moved(scene, store, source, target)
+
+
+def test_slot_taken_by_force(scene: Stage) -> None:
+    """the entries of a slot that has left without a migration are set aside, also when it comes back"""
+    store = scene.own_store()
+    source, target = pair_with_entries(scene, store)
+    with store.away():
+        for owner, other in ((target, source), (source, target)):
+            owner.order("CLUSTER", "SETSLOT", SLOT, "NODE", owner.id)
+            until(f"{owner.name} has the slot", lambda: owner.ask("CLUSTER", "BUMPEPOCH") and
+                  str(other.ask("MAP.EVICT", f"m:{TAG}")).startswith("MOVED"))
+            scene.settle()
+            source.await_store(outbox_keys=12, set_aside=12)
+    source.tune("write-delay 1ms")
+    source.order("SET", f"m:{TAG}new", 1)
+    source.await_store(outbox_keys=12)
+    assert store.rows().keys() == {f"{TAG}{name}" for name in ("gone", "row", "new")}
 
 
 def group_with_backup(scene: Stage, database: Database) -> tuple[StoreNode, StoreNode]:

@@ -56,6 +56,24 @@ def test_away(scene: Stage, database: Database) -> None:
     assert database.rows().items() - {("early", "1")} == {("a", "1"), ("b", "2")}
 
 
+def test_revoked_grant(scene: Stage) -> None:
+    """a revoked grant and a read-only database count as away: no key is set aside, and the error names the cause"""
+    table = scene.database("postgres")
+    table.sql(f"CREATE ROLE app LOGIN PASSWORD '{table.server.password}'; GRANT ALL ON texts TO app")
+    node, client = scene.serve_maps(map_of(table.fields().replace("user=postgres", "user=app"), BEHIND))
+    read_only = "ALTER ROLE app SET default_transaction_read_only = "
+    log_out = "; SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'"
+    for cause, change, undo in (("permission denied", "REVOKE INSERT ON texts FROM app", "GRANT ALL ON texts TO app"),
+                                ("read-only", f"{read_only} on {log_out}", f"{read_only} off")):
+        table.sql(change)
+        client.expect("SET m:a", "OK", cause)
+        until(f"MAP.STORE says {cause}", lambda: cause in str(node.store()["last-error"]))
+        node.await_store(state="away", outbox_keys=1, set_aside=0)
+        table.sql(undo)
+        node.await_store(state="up", outbox_keys=0)
+        assert table.rows() == {"a": cause}
+
+
 @with_each()
 def test_outbox_fills(scene: Stage, database: Database) -> None:
     """write-behind goes on while the store is away, until store-queue is full; then writers wait"""

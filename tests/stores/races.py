@@ -3,7 +3,7 @@ from tests.harness import until, within
 from tests.maps.stage import DISK_HANGS, DURABLE, lines, run
 
 from .databases import BAD
-from .stage import BEHIND, LATER, MAP, THROUGH, Stage, script
+from .stage import BEHIND, MAP, THROUGH, Stage, script
 
 
 def test_change_during_load(scene: Stage) -> None:
@@ -98,7 +98,8 @@ def test_key_expires_before_batch(scene: Stage) -> None:
     """the map's TTL ends a key, and not the change that the store still lacks"""
     store = scene.own_store()
     store.put({"n": 10})
-    node, client = scene.serve(store, f"{LATER} ttl 20ms")
+    node, client = scene.serve(store, f"{BEHIND} ttl 20ms")
+    node.delay_writes()
     for value in (11, 12):
         assert client.call("INCR", "m:n") == value
         node.await_keys(MAP, 0)

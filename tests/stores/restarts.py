@@ -7,7 +7,7 @@ from tests.harness import Client, Server
 from tests.maps.stage import DURABLE, fields_of, fill, lines, names, run
 
 from .databases import BAD, Database, OwnStore
-from .stage import BEHIND, LATER, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, in_hours, with_each
+from .stage import BEHIND, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, in_hours, script, with_each
 
 ROWS = {"gone": 1, "kept": 1}
 LATE = in_hours(9)
@@ -83,13 +83,27 @@ def test_unanswered_write(scene: Stage) -> None:
     node.await_store(outbox_keys=0, rows_refused=0)
 
 
+def test_reload(scene: Stage) -> None:
+    """after DEBUG RELOAD, no entry of a write-through stays for ever, and the cache has what the store has"""
+    store = scene.own_store()
+    node, client = scene.serve(store, THROUGH, "--enable-debug-command", "yes")
+    client.ok("SET m:a old")
+    node.tune("store-timeout 20ms")
+    with store.holding("EXEC"):
+        script(client, f"SET m:a {BAD} -> {MAY_HAPPEN} \n DEBUG RELOAD -> OK")
+    node.tune("store-timeout 15s")
+    node.await_sent()
+    client.expect("GET m:a", "old")
+
+
 def test_graceful_stop(scene: Stage) -> None:
     """a stop sends all entries first; with the log the keys stay in memory, and after a crash they do not"""
     store = scene.own_store()
     for flags in (["--appendonly", "no"], [*DURABLE, "--appendfsync", "everysec"]):
         store.texts.clear()
         store.put(ROWS)
-        node, client = scene.serve(store, LATER, *flags)
+        node, client = scene.serve(store, BEHIND, *flags)
+        node.delay_writes()
         change(client)
         node.restart(node.terminate).close()
         check_arrival(node, store)

@@ -14,7 +14,6 @@ from .databases import KINDS, Database, OwnStore
 
 MAP = "m:*"
 THROUGH, BEHIND = "write through", "write behind write-delay 1ms"
-LATER = "write behind write-delay 1h"
 MAY_HAPPEN = "STORE timeout: the write may still happen"
 
 
@@ -51,6 +50,12 @@ class StoreNode(maps.MapNode):
 
     def tune(self, fields: str) -> None:
         self.order("MAP.SET", MAP, *fields.split())
+
+    def delay_writes(self, absent_key: str = "m:none") -> None:
+        """Write-behind sends nothing for an hour. A first batch goes ahead, since a new writer may not wait."""
+        assert self.ask("DEL", absent_key) == 0
+        self.await_sent()
+        self.tune("write-delay 1h")
 
     def in_memory(self) -> list[str]:
         return sorted(key.decode() for key in self.ask("KEYS", MAP))

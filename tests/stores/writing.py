@@ -5,7 +5,7 @@ from tests.harness.programs import debians_redis
 from tests.maps.stage import fill, has_map_ttl, lines, run
 
 from .databases import Database, Table
-from .stage import BEHIND, LATER, MAP, THROUGH, Stage, in_hours, map_of, script, with_each
+from .stage import BEHIND, MAP, THROUGH, Stage, in_hours, map_of, script, with_each
 
 
 @with_each()
@@ -77,6 +77,24 @@ def test_hashes(scene: Stage, database: Table) -> None:
     assert database.sql("SELECT id FROM people UNION SELECT owner FROM pets") == []
 
 
+@with_each("sqlite", "postgres")
+def test_own_sql(scene: Stage, database: Table) -> None:
+    """a statement of the operator replaces the store's own"""
+    database.put({"a": 1})
+    own = "delete \"UPDATE texts SET body = 'deleted' WHERE id = $1\""
+    _, client = scene.serve_maps(map_of(database.fields(), f"{THROUGH} {own}"))
+    script(client, "GETDEL m:a -> 1 \n GET m:a -> deleted")
+
+
+def test_conditional_deletes(scene: Stage) -> None:
+    """they compare with the row, and delete it only if the condition holds"""
+    store = scene.own_store()
+    store.put(dict.fromkeys("abcd", 1))
+    _, client = scene.serve(store, THROUGH)
+    script(client, "DELEX m:a IFEQ 1 -> 1 \n DELEX m:b IFEQ 2 -> 0 \n DELIFEQ m:c 1 -> 1 \n DELIFEQ m:d 2 -> 0")
+    assert store.rows().keys() == {"b", "d"}
+
+
 def test_refused_commands(scene: Stage) -> None:
     """other types, RENAME, MOVE and SWAPDB are refused, also in EXEC and scripts, and change nothing"""
     store = scene.own_store()
@@ -110,17 +128,17 @@ def test_copy_of_absent_hash(scene: Stage) -> None:
 def test_batches(scene: Stage) -> None:
     """many changes of a key make one write; a batch has at most 1,000 keys, and ends at 1 MB"""
     store = scene.own_store()
-    node, client = scene.serve(store, LATER)
-    node.await_store(state="up")
+    node, client = scene.serve(store, BEHIND)
+    node.delay_writes()
     run(client, [("INCR", "m:n")] * 100)
     fill(client, "m:", 2500)
     fill(client, "m:large", 40, "x" * 100_000)
     figures = node.store()
     assert figures["outbox-keys"] == 2541 and figures["outbox-bytes"] > 4_000_000 and figures["oldest-key"], figures
     node.tune("write-delay 1ms")
-    node.await_store(outbox_keys=0, outbox_bytes=0, rows_written=2541)
+    node.await_store(outbox_keys=0, outbox_bytes=0, rows_written=1 + 2541)
     assert store.rows()["n"] == "100" and max(map(len, store.batches)) <= 1000
-    assert max(sum(len(words[2]) for words in batch) for batch in store.batches) < (1 << 20) + 100_000
+    assert max(sum(len(words[-1]) for words in batch) for batch in store.batches) < (1 << 20) + 100_000
 
 
 def test_http(scene: Stage) -> None:
