@@ -85,7 +85,7 @@ set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
 # Maps with a store, through outages, restarts and migrations; all scenarios: `make stores`.
 add_test(NAME stores COMMAND ${suite} stores what_loads_postgres transactions_sqlite row_expiry_sqlite absent_rows
          pipelines map_of_one_key reads_without_writes map_load_sqlite map_fcall writes_sqlite expiry_column_sqlite
-         hashes_postgres refused_commands copy_of_absent_hash batches http redis slow_own away_own outbox_fills_own
+         hashes_sqlite refused_commands copy_of_absent_hash batches http redis slow_own away_own outbox_fills_own
          refused_through_sqlite set_aside_sqlite wrong_answers program_killed_sqlite change_during_load unused_answer
          change_during_batch replies_wait store_waits_for_disk key_expires_before_batch key_leaves_in_transaction
          only_clients_write permissions moved text_stays_text_sqlite passwords check_config_sqlite changing_the_map
