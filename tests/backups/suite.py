@@ -4,7 +4,8 @@
 graceful restarts, an empty node at a dead one's address, SIGSTOP, cut links, partitions, CLUSTER FAILOVER. Meanwhile
 slots migrate, atomically or key by key, and nodes join and leave. No acknowledged write may be missing, and the
 histories of single keys must be linearizable. Each cluster has a seed of its own, which chooses its shape and its
-faults, but cannot repeat their timing. Clusters with an odd seed have maps. The other scenarios show one promise each.
+faults, but cannot repeat their timing. Clusters with an odd seed have maps. `stores` plays the same rounds with maps
+before PostgreSQL. The other scenarios show one promise each.
 
     tests/run backups crash --rounds 500 --seed 7
     tests/run backups crash --backup-count 0 --expect-losses        # shows that the test can fail
@@ -16,6 +17,7 @@ import functools
 import os
 import random
 from collections.abc import Callable
+from unittest import SkipTest
 
 from tests.harness import Play, Runner, maps
 from tests.harness.runner import Scenario, named, positive
@@ -23,6 +25,7 @@ from tests.harness.runner import Scenario, named, positive
 from . import history, history_test, membership, restarts, scenarios, slot_migrations, upgrades
 from .grid import Grid
 from .rounds import EVENTS, Plan, Rounds
+from .store_rounds import StoreRounds
 
 CALM: list[Scenario] = [
     scenarios.config_set, scenarios.no_witnesses, scenarios.answers_anyway, scenarios.replica_dies,
@@ -56,6 +59,13 @@ def crash(grid: Grid, plan: Plan) -> Counts:
     return Counts(Rounds(grid, plan).play())
 
 
+def stores(grid: Grid, plan: Plan) -> Counts:
+    """the same with maps before PostgreSQL; it and cobnut-store are killed too"""
+    if not plan.shape.backups:
+        raise SkipTest("without backups a failover may lose what write-behind has acknowledged")
+    return Counts(StoreRounds(grid, plan).play())
+
+
 def expecting_losses(scenario: Scenario, grid: Grid, *arguments: object) -> object:
     try:
         return scenario(grid, *arguments)
@@ -68,9 +78,9 @@ def expecting_losses(scenario: Scenario, grid: Grid, *arguments: object) -> obje
 def parse(runner: Runner) -> argparse.Namespace:
     add = runner.add_argument
     add("--old-binary", default="", metavar="PATH", help="an earlier release, for the upgrades")
-    add("--rounds", type=positive, default=100, help=f"of crash; a cluster gets {ROUNDS_OF_CLUSTER}")
+    add("--rounds", type=positive, default=100, help=f"of crash and of stores; a cluster gets {ROUNDS_OF_CLUSTER}")
     add("--seed", type=int, default=random.randrange(1_000_000), help="of the first cluster")
-    add("--timeout", type=positive, default=500, metavar="MS", help="cluster-node-timeout of crash")
+    add("--timeout", type=positive, default=500, metavar="MS", help="cluster-node-timeout of crash and stores")
     add("--backup-count", type=int, choices=range(3), help="in place of that of each shape; by default only crash runs")
     add("--expect-losses", action="store_true", help="passes only if acknowledged writes are lost")
     add("--moves", action="store_true", help="CLUSTER MIGRATESLOTS in every round; by default only crash runs")
@@ -92,16 +102,17 @@ def plays_of(name: str, scenario: Scenario, options: argparse.Namespace) -> list
     played = scenario
     if options.expect_losses:
         played = functools.partial(expecting_losses, scenario)
-    if scenario is not crash:
+    if scenario not in (crash, stores):
         return [Play(name, played, grid(BRISK_TIMEOUT_MS if scenario in BRISK else CALM_TIMEOUT_MS))]
     plans = [Plan(seed, min(ROUNDS_OF_CLUSTER, options.rounds - first), options.backup_count, options.moves,
-                  frozenset(options.without), maps.are_in_turn(options, seed))
+                  frozenset(options.without), scenario is crash and maps.are_in_turn(options, seed))
              for seed, first in enumerate(range(0, options.rounds, ROUNDS_OF_CLUSTER), options.seed)]
     return [Play(f"{name} with {plan}", played, grid(options.timeout), [plan]) for plan in plans]
 
 
 def main() -> int:
-    runner = Runner(__doc__, named([crash, *CALM, *BRISK, upgrades.upgrade, upgrades.upgrade_no_log]), jobs=4)
+    runner = Runner(__doc__, named([crash, stores, *CALM, *BRISK, upgrades.upgrade, upgrades.upgrade_no_log]),
+                    jobs=4)
     options = parse(runner)
     status = runner.run([play for name, scenario in runner.chosen().items()
                          for play in plays_of(name, scenario, options)])
@@ -109,7 +120,7 @@ def main() -> int:
     for outcome in runner.outcomes:
         total.update(outcome.note if isinstance(outcome.note, Counts) else ())
     if total:
-        print(f"in all clusters of crash: {total}")
+        print(f"in all clusters of crash and stores: {total}")
     if options.expect_losses and not total[LOSSES]:
         print("FAILED: losses were expected, and none was found")
         return 1

@@ -16,6 +16,8 @@ Clients also move amounts between accounts that all of them share.
 Half of the rounds have maps, and the steps mix keys of several maps and of none. A key must come back with the same
 absolute TTL. A key of a map with a limit is absent or right. A map without persistence is empty after a start from the
 log, and its old values do not return in a later round without maps.
+
+All of that is the scenario `keys`. The scenario `stores` has a load of its own, and a quarter as many rounds.
 """
 import argparse
 import functools
@@ -28,6 +30,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, maps, resp
+
+from . import with_stores
 
 Words = list[str]
 REPLY_SECONDS = 30.0
@@ -405,6 +409,7 @@ class Test:
 
 
 def rounds(scene: Scene, options: argparse.Namespace) -> str:
+    """keys of all types, transactions, scripts and functions"""
     tests = [Test(scene, options.seed, has_log) for has_log in (True, False)]
     for form in options.forms:
         for done in range(-(-options.rounds // FORMS[form])):
@@ -423,11 +428,12 @@ def rounds(scene: Scene, options: argparse.Namespace) -> str:
 
 
 def main() -> int:
-    runner = Runner(__doc__)
+    runner = Runner(__doc__, {"keys": rounds, "stores": with_stores.rounds})
     runner.add_argument("--rounds", type=int, default=200)
     runner.add_argument("--forms", nargs="+", choices=FORMS, default=FORMS)
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     maps.add_option(runner)
     options = runner.parse()
-    title = f"crash with {options.rounds} rounds of seed {options.seed}"
-    return runner.run([Play(title, rounds, functools.partial(Scene, options.binary), [options])])
+    return runner.run([Play(f"{name} with {options.rounds} rounds of seed {options.seed}", scenario,
+                            functools.partial(Scene, options.binary), [options])
+                       for name, scenario in runner.chosen().items()])
