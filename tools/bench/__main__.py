@@ -1,6 +1,6 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS and maps. The peer is Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or
-the program that `--peer` names.
+on disk, replicas, clusters, TLS, maps and stores. The peer is Debian's redis-server 7.0.15, for TLS valkey-server
+8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures the figures of the front page instead, beside several peers at once.
@@ -24,7 +24,7 @@ from typing import Any
 from tests.harness import ROOT, resp
 
 from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rows, maps, memory, observe, pages,
-               replicas, report, snapshot, tls, upkeep)
+               replicas, report, snapshot, stores, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 
@@ -67,7 +67,8 @@ def row_names() -> list[str]:
     return ([row[0] for row in CPU_ROWS] + [name for name, _ in TWO_LOOP_ROWS + ONE_LOOP_ROWS] + memory.ROW_NAMES +
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             [row.name for row in log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] + replicas.ROW_NAMES +
-            cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES)
+            cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
+            stores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -203,6 +204,7 @@ class Bench:
         observe.run(self.wanted, self.ours, self.options.rounds, self.keys, self.amount)
         maps.run(self.wanted, self.options.client, self.options.steady_writes, self.ours, self.options.rounds,
                  self.keys, self.amount)
+        stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -240,8 +242,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--exchanges", default="build/exchanges",
                         help="the client of transactions and messages (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
-                        help="the client of the rows snapshot, replica and maps, beside those of backup and maps_fcall "
-                             "(default %(default)s)")
+                        help="the client of the rows snapshot, replica, maps and stores, beside those of backup, "
+                             "maps_fcall and stores_misses (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
     parser.add_argument("--rounds", type=int, default=ROUNDS)

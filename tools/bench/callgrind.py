@@ -4,7 +4,7 @@ The server runs under valgrind's callgrind once with N operations and once with 
 difference over N is what one operation costs, without start, load and end. Repeatable to about 2
 %, whatever else the machine does: use it to judge a change to the hot path. `--profile get`
 keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind. `--maps` puts the keys of
-the rows get and set into the 31 maps of the row maps_cpu.
+the rows get and set into the 31 maps of the row maps_cpu, and `--store` into one map with a store.
 """
 import argparse
 import contextlib
@@ -13,11 +13,12 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator, Sequence
 
 from tests.harness import ROOT
 
-from . import cluster, maps
+from . import cluster, maps, stores
 from .exchanges import LIMITER
 from .kinds import Kind, Metered, cobnut
 
@@ -83,12 +84,13 @@ def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool) -> Iterator[Metered]:
+def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool, has_store: bool) -> Iterator[Metered]:
     if in_cluster:
         with cluster.started(kind, 1, wrapper=wrapper) as (node,):
             yield node
     else:
-        with kind.server(wrapper=wrapper) as server:
+        with (tempfile.TemporaryDirectory() as folder,
+              kind.server(wrapper=wrapper, options=stores.sqlite_flags(folder) if has_store else []) as server):
             yield server
 
 
@@ -96,7 +98,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
                  profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with started(kind, wrapper, options.cluster) as server:
+    with started(kind, wrapper, options.cluster, options.store and kind.is_cobnut) as server:
         if options.maps and kind.is_cobnut:
             maps.define_31(server, KEYS)
         if not row.startswith("x"):  # those of streams have no key:...
@@ -124,9 +126,12 @@ def main() -> int:
     parser.add_argument("--peer", default="redis", help="the other server (default: Debian's redis-server)")
     parser.add_argument("--cluster", action="store_true", help="each server is a cluster of one node with all slots")
     parser.add_argument("--maps", action="store_true", help="our server has 31 maps below their limits")
+    parser.add_argument("--store", action="store_true", help="our server has a map with a store, in which all GETs hit")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
+    if options.store and (options.cluster or options.maps):
+        parser.error("--store takes neither --cluster nor --maps")
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
     print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))

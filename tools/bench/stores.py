@@ -1,0 +1,153 @@
+"""What a store costs and saves: rows of `make bench`. PostgreSQL runs on this machine, and syncs its commits.
+
+stores_hit      CPU of a GET that hits, 16 at a time, in a map with a store; beside a map without one
+stores_misses   keys a second that 50 clients get through the store; beside clients that do GET, SELECT and SET
+                themselves, each with its own connections and a prepared statement (store_misses.cc)
+stores_behind   rows a second that write-behind brings into the table, until the outbox is empty; beside pgbench with
+                one client and one prepared upsert in each transaction
+stores_latency  the 99.9th percentile of steady GETs while 50 other clients miss in a store that takes 200 ms; beside
+                no misses
+
+Only stores_hit pins the server to a core, since store programs inherit that.
+`python3 -m tools.bench.callgrind --store` counts the instructions of a hit. With `--peer` and an earlier Cobnut in
+place of `--store` it shows what a server without stores pays for them.
+"""
+import contextlib
+import os
+import re
+import sqlite3
+import subprocess
+import time
+from collections.abc import Callable
+
+from tests.harness import postgres, programs, stores, until
+from tests.harness.postgres import Postgres
+
+from . import load, maps, report, snapshot
+from .kinds import Kind, Metered
+from .load import CLIENTS, R
+from .maps import NEW_KEYS, READ_KEYS, READS_A_SECOND, VALUE
+
+HIT, MISSES, BEHIND, LATENCY = ROW_NAMES = ["stores_hit", "stores_misses", "stores_behind", "stores_latency"]
+HIT_MUST, MISSES_MUST, BEHIND_MUST = 1.02, 2, 10  # ratios
+LATENCY_MUST = 1.25  # it must not change; this ratio allows for the noise of a percentile
+TABLES = """
+CREATE TABLE cached (id text PRIMARY KEY, body text);
+CREATE TABLE written (id text PRIMARY KEY, body text);
+CREATE VIEW slow AS SELECT id, body FROM cached WHERE (SELECT pg_sleep(0.2)) IS NOT NULL;
+INSERT INTO cached SELECT 'key:' || lpad(n::text, 12, '0'), '{value}' FROM generate_series(0, {rows} - 1) n;
+ANALYZE;
+"""
+UPSERT = f"""\\set n random(0, {NEW_KEYS})
+INSERT INTO written VALUES ('key' || chr(58) || lpad(:n, 12, '0'), '{VALUE}')
+    ON CONFLICT (id) DO UPDATE SET body = excluded.body;
+"""
+
+
+def map_flags(database: Postgres, name: str, table: str, more: str = "") -> list[str]:
+    return ["--map", f"{name} {stores.fields_of(database, table)} store-timeout 60s {more}"]
+
+
+def sqlite_flags(folder: str) -> list[str]:
+    """A map of all keys before an empty table."""
+    path = os.path.join(folder, "store.db")
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        database.execute("CREATE TABLE cached (id text PRIMARY KEY, body text)")
+    return ["--map", f"key:* store sqlite store-address {path} table cached columns id,body"]
+
+
+def rate_row(label: str, ours: float, other: float, must: float) -> None:
+    report.row(label, f"{ours:.0f} ({ours / other:.1f}x)", f"{other:.0f}", f"{must}x", "",
+               report.verdict(other / ours, 1 / must, None))
+
+
+def hit_row(ours: Kind, database: Postgres, turns: int, keys: int, operations: int) -> None:
+    with (ours.server(core=load.SERVER_CORE, options=map_flags(database, "key:*", "cached")) as stored,
+          ours.server(core=load.SERVER_CORE, options=["--map", "key:*"]) as plain):
+        for server in (stored, plain):
+            server.load_strings(keys, len(VALUE))
+        mine, its = load.medians([stored, plain], turns,
+                                 lambda server: maps.cpu_us(server, ["GET", f"key:{R}"], operations, keys))
+        assert not stores.facts(stored, "key:*")["loads"], "a GET has missed"
+    maps.cost_row(f"{HIT}, GET in a map with a store; without: µs/op", mine, its, HIT_MUST)
+
+
+def misses_row(ours: Kind, database: Postgres, client: str, rounds: int, rows: int) -> None:
+    def measure(has_store: bool) -> float:
+        with ours.server(options=map_flags(database, "key:*", "cached") if has_store else []) as server:
+            server.load([("GET", "key:none")])  # by then the store is connected
+            own = [] if has_store else [f"{database.address()} password={database.password}"]
+            rate = float(load.run(server, [client, str(server.port), str(CLIENTS), str(rows), *own], core=None))
+            assert server.ask("DBSIZE") == rows, "not all rows are in the cache"
+        return rate
+
+    mine, its = load.medians([True, False], rounds, measure)
+    rate_row(f"{MISSES}, GET through the store; GET, SELECT and SET: keys a second", mine, its, MISSES_MUST)
+
+
+def behind_rate(ours: Kind, database: Postgres, writes: int) -> float:
+    with ours.server(options=map_flags(database, "key:*", "written", "write behind")) as server:
+        server.load([("GET", "key:none")])
+        began = time.perf_counter()
+        load.run(server, load.benchmark(server, ["SET", f"key:{R}", VALUE], 16, writes, NEW_KEYS), core=None)
+        until("the outbox is empty", lambda: not stores.facts(server, "key:*")["outbox-keys"])
+        seconds, keys = time.perf_counter() - began, server.ask("DBSIZE")
+    assert database.sql("SELECT count(*) FROM written") == [str(keys)], f"the table has not {keys} rows"
+    return float(keys / seconds)
+
+
+def upsert_rate(database: Postgres, writes: int) -> float:
+    done = subprocess.run([postgres.program("pgbench"), "--no-vacuum", "--protocol=prepared", "--file=-",
+                           f"--transactions={writes}", database.address()], env={"PGPASSWORD": database.password},
+                          input=UPSERT, capture_output=True, text=True, check=False)
+    found = re.search(r"tps = ([\d.]+)", done.stdout)
+    assert found and done.returncode == 0, f"pgbench: {done.stderr}"
+    return float(found[1])
+
+
+def behind_row(ours: Kind, database: Postgres, rounds: int, writes: int) -> None:
+    def measure(has_store: bool) -> float:
+        database.sql("TRUNCATE written; CHECKPOINT")
+        return behind_rate(ours, database, writes) if has_store else upsert_rate(database, max(1, writes // 200))
+
+    mine, its = load.medians([True, False], rounds, measure)
+    rate_row(f"{BEHIND}, write-behind; single upserts: rows a second", mine, its, BEHIND_MUST)
+
+
+def latency_row(ours: Kind, database: Postgres, client: str, rounds: int, seconds: float) -> None:
+    def miss(server: Metered) -> None:
+        before = stores.facts(server, "slow:*")["loads"]
+        words = load.benchmark(server, ["GET", f"slow:{R}"], 1, 1_000_000, NEW_KEYS)
+        with subprocess.Popen(words, stdout=subprocess.DEVNULL, preexec_fn=programs.die_with_parent) as misses:
+            time.sleep(seconds)
+            misses.kill()
+        loads = stores.facts(server, "slow:*")["loads"] - before
+        assert 0 < loads <= CLIENTS * (seconds / 0.2 + 3), f"{loads} loads in {seconds} s do not take 200 ms each"
+
+    with ours.server(options=map_flags(database, "slow:*", "slow")) as server:
+        server.load_strings(READ_KEYS, len(VALUE))
+        waits: list[Callable[[], None]] = [lambda: miss(server), lambda: time.sleep(seconds)]
+        mine, its = load.medians(waits, rounds, lambda wait: snapshot.times_while(
+            server, client, READ_KEYS, wait, READS_A_SECOND, reads=True).p999_us / 1000)
+    maps.cost_row(f"{LATENCY}, GET beside a slow store; alone: ms of the 99.9th percentile", mine, its, LATENCY_MUST)
+
+
+def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: int, keys: int,
+        amount: Callable[[int], int]) -> None:
+    if not any(map(wanted, ROW_NAMES)):
+        return
+    report.header(f"stores, {keys} keys", "the second case")
+    if not stores.are_known_to(ours.program):
+        report.row("stores", "not there yet", "", "", "", "")
+        return
+    rows, operations = amount(200_000), load.whole_rounds(amount(400_000), 16)
+    with Postgres("fsync=on", "shared_buffers=128MB") as database:
+        database.sql(TABLES.format(value=VALUE, rows=rows))
+        if wanted(HIT):
+            hit_row(ours, database, load.turns_of(rounds, 16), keys, operations)
+        if wanted(MISSES):
+            misses_row(ours, database, os.path.join(os.path.dirname(steady_writes), "store_misses"), rounds, rows)
+        if wanted(BEHIND):
+            behind_row(ours, database, rounds, operations)
+        if wanted(LATENCY):
+            latency_row(ours, database, steady_writes, rounds, max(1, amount(100_000) / READS_A_SECOND))
