@@ -134,7 +134,7 @@ peer-files:     ## files with every type from another server, and back; PEER=/pa
 	@COBNUT_TEST_PEER="$(PEER)" build/integration_test --source-file='*/peer_files_test.cc'
 
 crash:          ## kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
-	@tools/setup run
+	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/run crash $(CRASH)
 

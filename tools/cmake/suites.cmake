@@ -2,7 +2,7 @@
 set(suite ${CMAKE_SOURCE_DIR}/tests/run)
 
 # Kills and stops the server under load, and looks what comes back; longer: `make crash`.
-add_test(NAME crash COMMAND ${suite} crash --binary $<TARGET_FILE:cobnut> --rounds 10)
+add_test(NAME crash COMMAND ${suite} crash keys --binary $<TARGET_FILE:cobnut> --rounds 10)
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
 # All features at once, by clients that get in each other's way; longer: `make mixed`.
@@ -54,6 +54,12 @@ set_tests_properties(maps PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME backups_with_maps COMMAND ${suite} backups crash --binary $<TARGET_FILE:cobnut> --maps all
          --rounds 2 --seed 0 --timeout 1000)
 set_tests_properties(backups_with_maps PROPERTIES TIMEOUT 600 LABELS integration)
+
+# Maps before PostgreSQL through kills and stops: of one server, and in a cluster with slot migrations.
+add_test(NAME crash_with_stores COMMAND ${suite} crash stores --binary $<TARGET_FILE:cobnut> --rounds 8)
+add_test(NAME backups_with_stores COMMAND ${suite} backups stores --binary $<TARGET_FILE:cobnut>
+         --rounds 2 --seed 7 --timeout 1000 --without joins --without leaves --without partitions)
+set_tests_properties(crash_with_stores backups_with_stores PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Users and their rights: in files, between servers, and taken away under load.
 add_test(NAME users COMMAND ${suite} users --binary $<TARGET_FILE:cobnut>)
