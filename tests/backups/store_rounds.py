@@ -15,13 +15,20 @@ from .writers import Caller
 class StoreRounds(Rounds):
     def __init__(self, grid: Grid, plan: Plan) -> None:
         self.database = stores.Database(grid)
-        grid.own_flags += self.database.flags()
+        grid.own_flags += self.database.flags(stores.TTLS[plan.seed % len(stores.TTLS)])
         super().__init__(grid, plan)
         self.load = stores.Load(self.database, functools.partial(Caller, grid), list(map(tag_of, self.writers.slots)))
         grid.endings.callback(self.load.stopped.set)
 
     def play(self) -> collections.Counter[str]:
         return super().play() + self.load.counts
+
+    def choose(self) -> Round:
+        """Only masters talk to the store, so they are hit more often here."""
+        chosen = super().choose()
+        if chosen.change is None and chosen.group[0] not in chosen.victims:
+            chosen.victims[0] = chosen.group[0]
+        return chosen
 
     @contextlib.contextmanager
     def migrating(self, kind: str) -> Iterator[None]:

@@ -24,11 +24,11 @@ class Rounds:
     def start(self, has_log: bool) -> None:
         """Write-through keeps its promise with any durability. The other two maps need `always`."""
         chance = self.chance
-        through = chance.choice(["", "appendfsync everysec", "appendfsync no", "persistence no"])
+        through = chance.choice(["", "appendfsync everysec", "appendfsync no", "persistence no"]) if has_log else ""
         logged = ["--appendonly", "yes", "--appendfsync", "always", "--save", "",
-                  "--auto-aof-rewrite-min-size", chance.choice(["64mb", "20kb"]), *self.database.flags(through=through)]
-        self.server.flags = ["--threads", str(chance.randint(1, 3)),
-                             *(logged if has_log else ["--save", "1000 1", *self.database.flags()])]
+                  "--auto-aof-rewrite-min-size", chance.choice(["64mb", "20kb"])]
+        self.server.flags = ["--threads", str(chance.randint(1, 3)), *(logged if has_log else ["--save", "1000 1"]),
+                             *self.database.flags(chance.choice(stores.TTLS), through=through)]
         self.server.start()
         self.server.connect().close()
 

@@ -28,7 +28,8 @@ from .waiting import WAIT_SECONDS, until
 
 NONE, THROUGH, BEHIND = MODES = ("none", "through", "behind")  # each names a map and its table
 KEYS, WRITERS = 24, 2  # of each map
-LIMITS = "max-size 4 eviction lru ttl 300ms write-delay 100ms store-absent-ttl 200ms"
+LIMITS = "max-size 4 eviction lru write-delay 100ms store-absent-ttl 200ms"
+TTLS = ["300ms", "1m"]  # with the short one a stale key would expire before a restart or failover is over
 PAUSE_SECONDS = 0.01  # between two requests of a client, on average
 READ_SECONDS = 1.0  # for which a reader waits. A writer must not give up, or its next write could overtake
 OUTAGE_SECONDS = 1.5  # at most; longer than store-timeout
@@ -69,10 +70,10 @@ class Database(Postgres):
         scene.endings.enter_context(self)
         self.sql(CHANGES + "".join(map(TABLE.format, MODES)))
 
-    def flags(self, **fields: str) -> list[str]:
+    def flags(self, ttl: str, **fields: str) -> list[str]:
         """Defines the maps. `fields` has more fields for some of the modes."""
         return [word for mode in MODES for word in (
-            "--map", f"{mode}:* {fields_of(self, mode)} write {mode} {LIMITS} {fields.get(mode, '')}")]
+            "--map", f"{mode}:* {fields_of(self, mode)} write {mode} ttl {ttl} {LIMITS} {fields.get(mode, '')}")]
 
     def rows(self, query: str) -> list[tuple[str, str]]:
         return [(key, value) for key, _, value in (row.partition("|") for row in self.sql(query))]
