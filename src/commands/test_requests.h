@@ -146,6 +146,7 @@ inline constexpr const char* kRequests[] = {
     "sunionstore $set $set $set",
     "swapdb $db $db",
     "unlink $any $any",
+    "map.evict $any $any",
     "xack $stream $group $ids",
     "xack $stream $group $ids",
     "xackdel $stream $group delref ids $n_ids",
