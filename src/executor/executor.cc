@@ -377,15 +377,13 @@ void Executor::run_scripts() {
 
 // ---- output
 
-// Out of line, so that each command inlines the first test of open_output().
 [[gnu::noinline]] static void open_with_limit(Session& session, const Options& options,
                                               Arena& arena) {
   session.output.set_limit(output_bytes_max(session, options));
   session.output.open(&arena);
 }
 
-void Executor::open_output(Session& session) {
-  if (writing_ == &session) return;
+void Executor::switch_output(Session& session) {
   close_output();
   open_with_limit(session, server_.options.current(), home_.arena);
   writing_ = &session;

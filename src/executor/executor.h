@@ -137,7 +137,10 @@ class Executor final : private LoopWaker {
   void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
   void send_to_wait(const Request& request);
   void gate_replies();  // makes the batch's replies wait for the changes that they show
-  void open_output(Session& session);
+  void open_output(Session& session) {
+    if (writing_ != &session) switch_output(session);
+  }
+  void switch_output(Session& session);
   void close_output();
 
   // -- between batches

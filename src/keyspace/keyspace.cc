@@ -32,7 +32,9 @@ void Keyspace::change_time(const Moment& now) {
 // As Redis: a key lives through the millisecond of its deadline.
 bool Keyspace::due(int db, const Entry& entry) const {
   if (entry.has_expiry() && now_ms_ > entry.expiry_ms()) return true;
-  return entry.map() != kNoMap && now_ms_ > parts_->maps.idle_deadline_ms(db, entry);
+  const ShardMaps& maps = parts_->maps;
+  return (maps.table().sets().idling & map_bit(entry.map())) != 0 &&
+         now_ms_ > maps.idle_deadline_ms(db, entry);
 }
 
 // -- reads
@@ -236,6 +238,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
     deadline_ms = std::min(deadline_ms, content.collection->next_expiry_ms());
   if (deadline_ms != INT64_MAX && !t.arm(key.position, deadline_ms)) return Written::kNoMemory;
   const bool had_expiry = found->has_expiry();
+  const bool has_timer = deadline_ms != INT64_MAX || found->may_be_due();  // before or afterwards
   t.charge();
   const Handle old = t.handle_of(found);
   Handle now = old;
@@ -245,7 +248,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
     if (now == kNoHandle) return Written::kNoMemory;
     t.replace(&found, now);
   }
-  t.note_expiry(found, had_expiry);
+  if (has_timer) t.note_expiry(found, had_expiry);
   publish_counts(db);
   emit(Mutation::Kind::kPut, event, db, key);
   if (now != old) parts_->entries.destroy(old);
@@ -255,12 +258,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
 Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
                       Event event) {
   if (has_maps_) [[unlikely]]
-    return put_with_maps(db, key, found, value, expiry_ms, event);
-  return store(db, key, found, value, expiry_ms, event);
-}
-
-Written Keyspace::store(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-                        Event event) {
+    expiry_ms = expiry_with_maps(db, found.entry, expiry_ms);
   if (expiry_ms == kKeepExpiry) expiry_ms = found ? found->expiry_ms() : kNoExpiry;
   const char* integer = reinterpret_cast<const char*>(&value.integer);
   const Bytes bytes =
@@ -273,9 +271,14 @@ Written Keyspace::store(int db, const Key& key, Found found, const Value& value,
                              .expiry_ms = expiry_ms,
                              .collection = value.collection,
                              .block_bytes = value.block_bytes};
-  if (found) return overwrite(db, key, found, content, event);
-  const Written written = insert(db, key, &found, content);
-  if (written == Written::kOk) emit(Mutation::Kind::kPut, event, db, key);
+  Written written = Written::kOk;
+  if (found) {
+    written = overwrite(db, key, found, content, event);
+  } else if (written = insert(db, key, &found, content); written == Written::kOk) {
+    emit(Mutation::Kind::kPut, event, db, key);
+  }
+  map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
+  sets_expiry_ = false;
   return written;
 }
 

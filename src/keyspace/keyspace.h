@@ -327,8 +327,6 @@ class Keyspace {
   Written insert(int db, const Key& key, Found* found, const struct EntryContent& content);
   Written insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
                        MapNumber map);
-  Written store(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-                Event event);
   Written overwrite(int db, const Key& key, Found found, const EntryContent& content, Event event);
   void note_use(Found found, bool write);
   [[gnu::cold, gnu::noinline]] void tell_miss(int db, const Key& key);
@@ -356,8 +354,7 @@ class Keyspace {
 
   // -- keyspace_maps.cc
   void follow_maps();
-  Written put_with_maps(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-                        Event event);
+  int64_t expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms);
   Written insert_with_maps(int db, const Key& key, Found* found, EntryContent content);
   void commit_with_maps(int db, const Key& key, bool is_write);
   MapWeight weight_of(const Found& found) const;

@@ -44,20 +44,15 @@ void Keyspace::follow_maps() {
 
 // ---- writes
 
-Written Keyspace::put_with_maps(int db, const Key& key, Found found, const Value& value,
-                                int64_t expiry_ms, Event event) {
+// The expiry with which put() goes on. `entry`: nullptr for a new key.
+int64_t Keyspace::expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms) {
   sets_expiry_ = expiry_ms != kKeepExpiry;
-  if (found && applies_map_ttl_ && (expiry_ms == kNoExpiry || expiry_ms == kKeepExpiry)) {
-    const MapPolicy& policy = map_table()[parts_->maps.of(db, *found.entry)];
-    if (policy.ttl_ms > 0 && (expiry_ms == kNoExpiry || policy.ttl_on_write)) {
-      expiry_ms = now_ms_ + policy.ttl_ms;
-      map_ttl_ = Mutation::MapTtl::kApplied;
-    }
-  }
-  const Written written = store(db, key, found, value, expiry_ms, event);
-  map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
-  sets_expiry_ = false;
-  return written;
+  const bool is_given = expiry_ms != kNoExpiry && expiry_ms != kKeepExpiry;
+  if (entry == nullptr || is_given || !applies_map_ttl_) return expiry_ms;
+  const MapPolicy& policy = map_table()[parts_->maps.of(db, *entry)];
+  if (policy.ttl_ms == 0 || (expiry_ms == kKeepExpiry && !policy.ttl_on_write)) return expiry_ms;
+  map_ttl_ = Mutation::MapTtl::kApplied;
+  return now_ms_ + policy.ttl_ms;
 }
 
 Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryContent content) {

@@ -1,6 +1,9 @@
 #include "keyspace/map_table.h"
 
+#include <endian.h>
+
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace cobnut {
@@ -26,7 +29,9 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
     if (const std::optional<int> db = database_of_map(policy.name)) {
       databases_.emplace_back(*db, map);
     } else {
-      prefixes_.push_back({prefix_of_map(policy.name), map, -1});
+      const Bytes text = prefix_of_map(policy.name);
+      prefixes_.push_back(
+          {head_of(text), head_of(std::string(text.size(), '\xff')), text, map, -1});
     }
   }
   std::ranges::sort(prefixes_, {}, &Prefix::text);
@@ -38,12 +43,28 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
   }
 }
 
+MapTable::Head MapTable::head_of(Bytes text) {
+  uint64_t words[2] = {};
+  if (text.size() >= sizeof words) {
+    memcpy(words, text.data(), sizeof words);
+  } else if (!text.empty()) {
+    memcpy(words, text.data(), text.size());
+  }
+  return Head{be64toh(words[0])} << 64 | be64toh(words[1]);
+}
+
 // Every prefix of the key is also a prefix of the last entry that does not sort after the key.
 MapNumber MapTable::match(int db, Bytes key) const {
-  const auto after = std::ranges::upper_bound(prefixes_, key, {}, &Prefix::text);
+  const Head head = head_of(key);
+  const auto after = std::ranges::partition_point(prefixes_, [&](const Prefix& prefix) {
+    return prefix.head != head ? prefix.head < head : prefix.text <= key;
+  });
   for (int at = static_cast<int>(after - prefixes_.begin()) - 1; at >= 0;) {
     const Prefix& prefix = prefixes_[static_cast<size_t>(at)];
-    if (key.starts_with(prefix.text)) return prefix.map;
+    const size_t size = prefix.text.size();
+    if ((head & prefix.mask) == prefix.head && key.size() >= size &&
+        (size <= sizeof head || key.starts_with(prefix.text)))
+      return prefix.map;
     at = prefix.shorter;
   }
   return of_database(db);

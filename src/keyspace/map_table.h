@@ -84,7 +84,12 @@ class MapTable {
   Load& load(MapNumber map) const { return loads_[map]; }
 
  private:
+  // The first 16 bytes of a text, as a number that sorts as they do. Missing bytes are zero.
+  using Head = unsigned __int128;
+  static Head head_of(Bytes text);
+
   struct Prefix {
+    Head head, mask;  // the bytes of a key's head that count
     Bytes text;
     MapNumber map;
     int shorter;  // the place of the longest other prefix with which this one begins; -1: none

@@ -35,9 +35,10 @@ MapNumber match_one_by_one(const MapTable& table, int db, Bytes key) {
 TEST_CASE("map table: the longest prefix wins, then the map of the database") {
   std::mt19937_64 random(1);
   for (int round = 0; round < 200; round++) {
+    const std::string stem(round % 3 == 0 ? 14 : 0, 's');  // match() treats 16 bytes apart
     std::set<std::string> names = {"db:1"};
     for (uint64_t left = random() % kMapsMax; left > 0; left--)
-      names.insert(text_of_few_letters(random, 4) + "*");
+      names.insert(stem + text_of_few_letters(random, 4) + "*");
     if (round % 2 == 0) names.erase("*");
     std::vector<MapPolicy> maps;
     for (const std::string& name : names) maps.push_back({.name = name});
@@ -45,7 +46,7 @@ TEST_CASE("map table: the longest prefix wins, then the map of the database") {
     std::ranges::shuffle(maps, random);
     const MapTablePointer table = map_table_of(maps);
     for (int i = 0; i < 100; i++) {
-      const std::string key = text_of_few_letters(random, 6);
+      const std::string key = stem + text_of_few_letters(random, 6);
       REQUIRE(table->match(i % 2, key) == match_one_by_one(*table, i % 2, key));
     }
   }

@@ -56,7 +56,7 @@ int check_configuration(CommandLine& line) {
   for (const MapDefinition& map : line.options.maps) {
     if (map.store.kind.empty()) continue;
     if (!line.options.dir.empty() && !enter_folder(line.options).ok())  // for relative paths
-      line.notes.push_back("dir cannot be entered, so stores are checked from here");
+      line.notes.emplace_back("dir cannot be entered, so stores are checked from here");
     const store::StoreCheck check = store::check_store(map.store);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {
