@@ -7,7 +7,7 @@ import contextlib
 import random
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from tests.harness import HOST, Client, until, within
@@ -243,9 +243,10 @@ class Walk:
             until("the store is up", lambda: self.node.store()["state"] == "up")
 
     def run(self) -> None:
-        weights = {self.set: 50, self.append: 40, self.delete: 15, self.expire: 10, self.set_refused: 8,
-                   self.forget: 70, self.rename: 2, self.read: 60, self.begin_read: 60, self.end_reads: 8,
-                   self.release: 60, self.cut: 2, self.hang_disk: 2, self.crash: 4, self.stop: 1, self.fail_over: 3}
+        weights: dict[Callable[[str], None], int] = {
+            self.set: 50, self.append: 40, self.delete: 15, self.expire: 10, self.set_refused: 8,
+            self.forget: 70, self.rename: 2, self.read: 60, self.begin_read: 60, self.end_reads: 8,
+            self.release: 60, self.cut: 2, self.hang_disk: 2, self.crash: 4, self.stop: 1, self.fail_over: 3}
         for number in range(STEPS):
             step = self.dice.choices(list(weights), list(weights.values()))[0]
             step(self.dice.choice(KEYS))
