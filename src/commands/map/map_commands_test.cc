@@ -132,6 +132,10 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
       {"map.get b*",
        R"(["ttl", "5m", "ttl-on", "create", "max-idle", "none", "max-size", "100", "eviction", )"
        R"("lfu", "persistence", "yes", "appendfsync", "server", "backup-count", "server", )"
+       R"("store", "none", "store-address", "", "store-password-file", "", "store-ca-file", "", )"
+       R"("table", "", "columns", "", "strip-prefix", "no", "load", "", "save", "", "delete", "", )"
+       R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"
+       R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
        R"("keys-to-sort", :0])"},
       {"map.del b*", ":1"},
       {"map.del b*", ":0"},
