@@ -278,6 +278,8 @@ class Round(Scene):
             assert not isinstance(reply, resp.Error), f"{change}: {reply}"
         found = self.differences(self.replica)
         wanted = {(0, b"probe:%d" % at) for at in range(len(probes))}
+        if not self.replica.is_cobnut:  # it lacks the deadlines of members, which go on expiring at its old master
+            found = {key: what for key, what in found.items() if key in wanted}
         assert found.keys() == wanted, f"changed at the replica: {sorted(wanted)}; found: {found}"
 
 
