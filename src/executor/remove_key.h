@@ -6,6 +6,7 @@
 
 namespace cobnut {
 
+struct CommandSpec;
 class Effects;
 struct Server;
 
