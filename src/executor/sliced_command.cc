@@ -160,15 +160,15 @@ void SlicedCommand::leave_shard(const Keyspace& keyspace) {
   is_over_ = ++shard_ == server().shards.size();
 }
 
-std::optional<Bytes> SlicedCommand::run(const CommandSpec& spec, std::span<const Bytes> words,
-                                        const Key& key, const Client& client) {
+std::optional<Bytes> SlicedCommand::call(const CommandSpec& spec, std::span<const Bytes> words,
+                                         const Key& key, const Client& client) {
   Request one{&session_, &spec, Args(words)};
   if (spec.route == Route::kKeys) one.args.set_keys(&key.position, 1, 1, 1);
   scratch_.clear();
   scratch_.set_limit(reply_bytes_max(session_, server().options.current()));
   scratch_.open(nullptr);
-  Call call(server(), one, client, held_, scratch_);
-  waits_for_store_ = call.run(Way::kRun, nullptr, &store_wait_) == Outcome::kWaits;
+  Call running(server(), one, client, held_, scratch_);
+  waits_for_store_ = running.run(Way::kRun, nullptr, &store_wait_) == Outcome::kWaits;
   scratch_.close();
   if (waits_for_store_) return std::nullopt;
   store_wait_.began_ms = 0;

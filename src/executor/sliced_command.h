@@ -52,8 +52,8 @@ class SlicedCommand : private MultiShardJob {
   int64_t now_ms() const { return held_.now_ms; }
   // Runs a request that names this key, and returns its reply. Nothing: the reply was an error,
   // which ends the command; or the request waits for a store, and the key is visited again.
-  std::optional<Bytes> run(const CommandSpec& spec, std::span<const Bytes> words, const Key& key,
-                           const Client& client);
+  std::optional<Bytes> call(const CommandSpec& spec, std::span<const Bytes> words, const Key& key,
+                            const Client& client);
   void fail(Bytes error);
   void end_early() { is_over_ = true; }
 

@@ -22,7 +22,7 @@ struct Row {
   }
   size_t bytes() const {
     size_t bytes = 0;
-    for (const std::string& text : texts) bytes += sizeof(text) + text.size();
+    for (const std::string& text : texts) bytes += sizeof(std::string) + text.size();
     return bytes;
   }
 };

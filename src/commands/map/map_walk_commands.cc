@@ -45,7 +45,7 @@ class MapClearing final : public SlicedCommand {
   void visit(int db, const Key& key, const Entry&) override {
     const Bytes words[] = {"del", key.bytes};
     client_.db = db;
-    run(removal_row(), words, key, client_);
+    call(removal_row(), words, key, client_);
   }
   void write_reply(Reply& reply) override { reply.integer(static_cast<int64_t>(keys_done())); }
 
@@ -98,7 +98,7 @@ class EntryProcessor final : public SlicedCommand {
     words_[kKeyAt] = key.bytes;
     Client client = session_.client;
     client.has_one_key = true;
-    const std::optional<Bytes> result = run(fcall_, words_, key, client);
+    const std::optional<Bytes> result = call(fcall_, words_, key, client);
     if (result && query_.has_results && *result != "$-1\r\n" && *result != "_\r\n")
       add_result(key, *result);
     if (keys_done() == query_.calls_max) end_early();
