@@ -41,7 +41,7 @@ std::string own_load(const Settings& settings) {
 
 std::string expiry_in_ms(const Settings& settings, const Table& table) {
   if (!table.expiry) return "NULL";
-  const std::string name = sql_name(table.expiry->name);
+  std::string name = sql_name(table.expiry->name);
   if (settings.kind == Kind::kSqlite) {  // any column can hold numbers and text
     return "CASE typeof(" + name + ") WHEN 'text' THEN round((julianday(" + name +
            ") - 2440587.5) * 86400000) ELSE " + name + " END";
