@@ -13,7 +13,9 @@ namespace {
 constexpr size_t kUnit = 8;         // bytes: records are multiples of it
 constexpr size_t kHeaderBytes = 8;  // size, kind and flags, key word, database
 constexpr unsigned kFlagsShift = 4;
-constexpr uint16_t kUnloggedBit = 1 << 15;  // of the database
+// These two stand in the field of the database, whose number takes at most 12 bits.
+constexpr uint16_t kUnloggedBit = 1 << 15;
+constexpr uint16_t kLogOnlyBit = 1 << 14;
 
 using record_bytes::append_fixed;
 using record_bytes::append_length;
@@ -55,6 +57,8 @@ bool read_other(Rest& rest, Record* record) {
       return store_in(*record).has_value();
     case Record::Kind::kClear:
       return clear_in(*record).has_value();
+    case Record::Kind::kRename:
+      return rename_in(*record).has_value();
     default:
       return false;
   }
@@ -69,8 +73,8 @@ void append_record(std::string& to, const Record& record) {
                                  static_cast<unsigned>(record.flags) << kFlagsShift));
   const bool counted = record.last_use_s == Record::kNoLastUse;
   to.push_back(static_cast<char>(counted ? record.frequency : record.key_word));
-  append_fixed(to,
-               record.is_unlogged ? static_cast<uint16_t>(record.db | kUnloggedBit) : record.db);
+  append_fixed(to, static_cast<uint16_t>(record.db | (record.is_unlogged ? kUnloggedBit : 0) |
+                                         (record.is_log_only ? kLogOnlyBit : 0)));
   if (record.kind == Record::Kind::kWords) {
     append_length(to, record.words.size());
     for (const Bytes word : record.words) append_text(to, word);
@@ -94,7 +98,7 @@ void append_record(std::string& to, const Record& record) {
 
 // If the first record of a transaction is left out, the next one begins the transaction.
 void append_logged_records(std::string& to, Bytes records) {
-  constexpr size_t kFlagsAt = sizeof(uint32_t);
+  constexpr size_t kFlagsAt = sizeof(uint32_t), kDatabaseAt = kHeaderBytes - sizeof(uint16_t);
   std::vector<Bytes> words;
   Record record;
   bool has_begun = false;
@@ -105,6 +109,7 @@ void append_logged_records(std::string& to, Bytes records) {
     if (record.is_unlogged) continue;
     const size_t at = to.size();
     to += from.substr(0, from.size() - records.size());
+    memcpy(to.data() + at + kDatabaseAt, &record.db, sizeof record.db);  // without is_log_only
     if (!std::exchange(has_begun, true))
       to[at + kFlagsAt] &= static_cast<char>(~(Record::kJoined << kFlagsShift));
   }
@@ -121,9 +126,10 @@ bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   record->flags = static_cast<uint8_t>(kind >> kFlagsShift);
   record->key_word = rest.fixed<uint8_t>();
   record->db = rest.fixed<uint16_t>();
-  if ((record->db & kUnloggedBit) != 0 && record->has_key()) {
-    record->is_unlogged = true;
-    record->db &= ~kUnloggedBit;
+  if (record->db >= kLogOnlyBit && (record->has_key() || record->kind == Record::Kind::kRename)) {
+    record->is_unlogged = (record->db & kUnloggedBit) != 0;
+    record->is_log_only = (record->db & kLogOnlyBit) != 0;
+    record->db &= kLogOnlyBit - 1;
   }
   bytes->remove_prefix(size);
   if (record->kind == Record::Kind::kWords) return read_words(rest, words, record);

@@ -1,11 +1,11 @@
 // A record says what has happened to one key, or to whole databases, so that it can be repeated
-// elsewhere. The data log keeps records as they stand here.
+// elsewhere. Only kRename concerns two keys. The data log keeps records as they stand here.
 //
 //   u32  bytes of the record / 8
 //   u8   kind (low 4 bits) and flags (high 4 bits)
 //   u8   kWords: which word is the key; 0: the record concerns whole databases
 //        kValue: how often the key is used, where no last use is given
-//   u16  database. In memory, its highest bit is Record::is_unlogged
+//   u16  database. In memory, its two highest bits are Record::is_unlogged and is_log_only
 //   kWords: their count, then each as text
 //   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
 //           rdb::value_body()
@@ -15,7 +15,7 @@
 //
 // Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
 // Format 1 of the data log knows kWords, kValue and kCycle with the flags kMade, kGone and kJoined,
-// and format 2 the rest.
+// and format 2 the rest except kRename, which needs format 3.
 #pragma once
 
 #include <cstdint>
@@ -31,13 +31,14 @@ struct Record {
   enum class Kind : uint8_t {
     kWords = 1,
     kValue = 2,
-    // All that follow are of the log alone.
+    // Replicas get none of the kinds 3 to 8.
     kBookmark = 3,  // which history of changes this is, and how far it has come
     kCycle = 4,     // the file `from` and all after it hold everything, with what `marks` names
     kPart = 5,      // some members of a value
     kMarks = 6,     // which records of an older file count
     kStore = 7,     // what a store behind the server has
     kClear = 8,     // all keys with a prefix are gone
+    kRename = 9,    // a value has moved to another key, or to another database
   };
   enum Flag : uint8_t {
     kMade = 1,    // the key was absent before, or all of it was replaced
@@ -49,7 +50,8 @@ struct Record {
   uint8_t flags = 0;
   uint8_t key_word = 1;
   uint16_t db = 0;
-  bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key()
+  bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key(), or kRename
+  bool is_log_only = false;      // replicas get a kRename instead. REQUIRES: has_key()
   std::span<const Bytes> words;  // kWords: a request
   Bytes key;                     // kValue and kPart, as all that follow
   int64_t expiry_ms = -1;
@@ -63,7 +65,7 @@ struct Record {
   uint32_t from = 0;   // kCycle
   uint32_t marks = 0;  // kCycle: the file in which its marks begin; 0: it has none
 
-  bool has_key() const {  // else it concerns whole databases, or the log
+  bool has_key() const {  // else it concerns two keys, whole databases, or the log
     if (kind == Kind::kWords) return key_word != 0;
     return kind == Kind::kValue || kind == Kind::kPart;
   }
@@ -75,7 +77,8 @@ struct Record {
 
 void append_record(std::string& to, const Record& record);
 
-// Appends the records that are not marked as unlogged. REQUIRES: all are well formed.
+// Appends the records that are not marked as unlogged, as the log stores them. REQUIRES: all are
+// well formed.
 void append_logged_records(std::string& to, Bytes records);
 
 // Takes the first record off `bytes`; its words are kept in `words`, and all are views of `bytes`.

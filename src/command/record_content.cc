@@ -159,4 +159,37 @@ std::optional<ClearContent> clear_in(const Record& record) {
   return clear;
 }
 
+// ---- renames
+
+Bytes RenameContent::command_name() const {
+  if (command == Command::kMove) return "MOVE";
+  return command == Command::kRename ? "RENAME" : "RENAMENX";
+}
+
+std::string content_of(const RenameContent& rename) {
+  std::string content;
+  append_fixed(content, rename.command);
+  append_fixed(content, rename.to_db);
+  append_text(content, rename.from);
+  append_text(content, rename.to);
+  return content;
+}
+
+std::optional<RenameContent> rename_in(const Record& record) {
+  using Command = RenameContent::Command;
+  if (record.kind != Record::Kind::kRename) return std::nullopt;
+  Rest rest{record.value};
+  RenameContent rename;
+  rename.command = rest.fixed<Command>();
+  rename.to_db = rest.fixed<uint16_t>();
+  rename.from = rest.text();
+  rename.to = rest.text();
+  if (rest.failed || rename.command < Command::kRename || rename.command > Command::kMove)
+    return std::nullopt;
+  const bool is_move = rename.command == Command::kMove;
+  if (is_move != (rename.from == rename.to) || is_move == (rename.to_db == record.db))
+    return std::nullopt;
+  return rename;
+}
+
 }  // namespace cobnut

@@ -1,5 +1,5 @@
-// What the rarer kinds of records hold (record.h), which only the data log has. Each struct lists
-// its fields in the order in which they stand. Texts are views of the record.
+// What the rarer kinds of records hold (record.h). Each struct lists its fields in the order in
+// which they stand. Texts are views of the record.
 //
 // A bookmark says: the data are now those of this history at this offset, and this database is
 // selected there. Replication goes on from it after a restart.
@@ -71,12 +71,25 @@ struct ClearContent {
   std::vector<Bytes> longer;
 };
 
+// The value of `from` in the record's database is now that of `to` in `to_db`, with its expiry.
+// RENAME and RENAMENX change only the name, and MOVE only the database.
+struct RenameContent {
+  enum class Command : uint8_t { kRename = 1, kRenamenx = 2, kMove = 3 };
+  Command command = Command::kRename;
+  uint16_t to_db = 0;
+  Bytes from, to;
+
+  Bytes command_name() const;
+};
+std::string content_of(const RenameContent& rename);  // as Record::value
+
 // Nothing: the record is of another kind, or malformed.
 std::optional<Bookmark> bookmark_in(const Record& record);
 std::optional<PartContent> part_in(const Record& record);
 std::optional<MarksContent> marks_in(const Record& record);
 std::optional<StoreContent> store_in(const Record& record);
 std::optional<ClearContent> clear_in(const Record& record);
+std::optional<RenameContent> rename_in(const Record& record);
 
 // The server writes only the last of these so far. The others are for tests.
 void append_part(std::string& to, const Record& record, const PartContent& part);

@@ -12,6 +12,12 @@ Record read(Bytes bytes, std::vector<Bytes>* words) {
   return record;
 }
 
+std::string rename_record(uint16_t db, const RenameContent& rename) {
+  std::string bytes;
+  append_record(bytes, {.kind = Record::Kind::kRename, .db = db, .value = content_of(rename)});
+  return bytes;
+}
+
 struct Samples {
   Samples() {
     append_part(part,
@@ -28,10 +34,11 @@ struct Samples {
                   .used = Bytes("\0\1", 2)});
     append_store(store, {.what = 2, .number = 99, .map = "map", .key = "key"});
     append_clear(clear, 4, {.prefix = "a:", .longer = {"a:b:", ""}});
+    rename = rename_record(5, {RenameContent::Command::kRenamenx, 5, "old", ""});
   }
   std::string bookmark =
       record_of({.id = "0123456789abcdef0123456789abcdef01234567", .offset = -5, .db = 1});
-  std::string part, marks, store, clear;
+  std::string part, marks, store, clear, rename;
 };
 
 TEST_CASE("record content: each kind comes back as it was written") {
@@ -68,16 +75,41 @@ TEST_CASE("record content: each kind comes back as it was written") {
   CHECK(clear.db == 4);
   CHECK(clear_in(clear)->prefix == "a:");
   CHECK(clear_in(clear)->longer == std::vector<Bytes>{"a:b:", ""});
+  const Record rename = read(samples.rename, &words);
+  CHECK_FALSE(rename.has_key());
+  CHECK(rename.db == 5);
+  CHECK(rename_in(rename)->command_name() == "RENAMENX");
+  CHECK(rename_in(rename)->to_db == 5);
+  CHECK(rename_in(rename)->from == "old");
+  CHECK(rename_in(rename)->to.empty());
   CHECK_FALSE(bookmark_in(clear));
   CHECK_FALSE(clear_in(store));
+}
+
+TEST_CASE("record content: a rename that no command can make is refused") {
+  using enum RenameContent::Command;
+  const auto is_read = [](const RenameContent& rename) {
+    const std::string bytes = rename_record(1, rename);
+    Bytes rest = bytes;
+    std::vector<Bytes> words;
+    Record record;
+    return read_record(&rest, &words, &record);
+  };
+  CHECK(is_read({kRename, 1, "a", "b"}));
+  CHECK(is_read({kMove, 2, "a", "a"}));
+  CHECK_FALSE(is_read({kRename, 1, "a", "a"}));
+  CHECK_FALSE(is_read({kRename, 2, "a", "b"}));
+  CHECK_FALSE(is_read({kMove, 1, "a", "a"}));
+  CHECK_FALSE(is_read({kMove, 2, "a", "b"}));
+  CHECK_FALSE(is_read({RenameContent::Command{4}, 1, "a", "b"}));
 }
 
 TEST_CASE("record content: one that is damaged anywhere is refused, or read within its bytes") {
   const Samples samples;
   std::vector<Bytes> words;
   Record record;
-  for (const std::string& whole :
-       {samples.bookmark, samples.part, samples.marks, samples.store, samples.clear}) {
+  for (const std::string& whole : {samples.bookmark, samples.part, samples.marks, samples.store,
+                                   samples.clear, samples.rename}) {
     for (size_t at = 0; at < whole.size() * 8; at++) {
       std::string damaged = whole;
       damaged[at / 8] = static_cast<char>(damaged[at / 8] ^ (1 << at % 8));

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "command/record.h"
+#include "command/record_content.h"
 #include "persist/log/log_reader.h"
 
 using namespace cobnut;
@@ -45,6 +46,19 @@ void read_records(const Frame& frame) {
     static_cast<void>(record.key_name());
 }
 
+// Random bytes seldom have the header of a rename, so the input also gets one. Its content starts
+// with small numbers.
+void read_as_rename(std::string content) {
+  for (size_t i = 0; i < std::min<size_t>(content.size(), 8); i++) content[i] &= 3;
+  const auto rename = rename_in({.kind = Record::Kind::kRename, .value = content});
+  if (!rename) return;
+  ASSERT(rename->to_db != 0 || rename->from != rename->to);
+  const std::string again = content_of(*rename);
+  const auto same = rename_in({.kind = Record::Kind::kRename, .value = again});
+  ASSERT(same && same->command == rename->command && same->to_db == rename->to_db);
+  ASSERT(same->from == rename->from && same->to == rename->to);
+}
+
 void check_file(const std::string& file, const std::vector<std::string>& written) {
   FrameReader reader(kHeader, file);
   size_t next = 0;  // of written
@@ -80,5 +94,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   check_file(file, pieces);
   check_file(encode(kHeader) + input, {});
   static_cast<void>(decode_file_header(input));
+  read_as_rename(input);
   return 0;
 }
