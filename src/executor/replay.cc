@@ -9,8 +9,10 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "command/effects.h"
+#include "command/record_content.h"
 #include "command/table.h"
 #include "executor/call.h"
+#include "executor/move_value.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/without_map_ttl.h"
 #include "rdb/codec.h"
@@ -168,6 +170,27 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   else
     use.idle_seconds = now_s_ - int64_t{record.last_use_s};
   keyspace.set_past_use(keyspace.peek(record.db, key), use);
+  return Ok{};
+}
+
+Status Replay::rename(const Record& record) {
+  const RenameContent rename = *rename_in(record);
+  const Key from(rename.from), to(rename.to);
+  Keyspace& source = server_.shards.of(from.position).keyspace;
+  Keyspace& target = server_.shards.of(to.position).keyspace;
+  const int highest_db = std::max(record.db, rename.to_db);
+  if (Status known = check_database(highest_db, source.databases()); !known.ok()) return known;
+  for (Keyspace* each : {&source, &target})
+    each->set_time({each->clock_ms(), 0});  // nothing is due
+  if (!source.peek(record.db, from)) {
+    if (const Found old = target.peek(rename.to_db, to))
+      target.remove(rename.to_db, to, old, Event::kNone);
+    return Ok{};
+  }
+  const WithoutMapTtl as_recorded(target);
+  if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
+      Written::kOk)
+    return Error{"no memory for the value of " + printable(to.bytes, kNameShown)};
   return Ok{};
 }
 

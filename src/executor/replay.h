@@ -38,8 +38,13 @@ class Replay {
   explicit Replay(Server& server) : Replay(server, 0, server.shards.size()) {}
 
   // The error says what a command replied, or why the record can mean nothing here. REQUIRES: the
-  // shards are held, and not a record of Kind::kCycle.
+  // shards are held, and a record of Kind::kWords or Kind::kValue.
   Status apply(const Record& record, int64_t now_ms);
+
+  // A record of Kind::kRename, wherever its keys live. If the source is absent, the target goes
+  // too: a compaction copies it later. REQUIRES: the shards of both keys are held, or their holder
+  // waits for this call.
+  Status rename(const Record& record);
 
   // A request that another server has written: it may name several keys, and runs when nothing is
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
