@@ -1,0 +1,34 @@
+// Where two threads of a start meet: at a rename whose keys are in shards of both. The thread that
+// comes first waits. The second one moves the value, and uses the first one's shard meanwhile, as
+// an exception to I1.
+//
+// All threads read the same records in the same order, and a thread waits at one record at a time.
+// So the partner of the earliest meeting waits nowhere, and comes. A thread that stops reading
+// records breaks this, so it has to call cancel().
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <set>
+
+#include "base/mutex.h"
+#include "base/result.h"
+
+namespace cobnut::data_log {
+
+class Meetings {
+ public:
+  // Two threads call it with the same `place`: the address of the record, whose file they share.
+  // The second one runs `work` and gets its result. The first one gets Ok, after the work.
+  Status meet(const void* place, const std::function<Status()>& work);
+  // For good: from now on no thread waits, and no work runs.
+  void cancel();
+
+ private:
+  Mutex mutex_;
+  std::condition_variable_any changed_;
+  std::set<const void*> waiting_ GUARDED_BY(mutex_);  // at most one place for each thread
+  bool is_cancelled_ GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace cobnut::data_log
