@@ -8,15 +8,17 @@
 #include "base/log.h"
 #include "keyspace/without_map_ttl.h"
 #include "persist/log/marked_records.h"
+#include "persist/log/meetings.h"
 #include "persist/log/unlogged_maps.h"
 
 namespace cobnut::data_log {
 
 LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size_t first,
-                       size_t count)
+                       size_t count, Meetings* meetings)
     : reader_(reader),
       skips_(skips),
       shards_(server.shards.all().subspan(first, count)),
+      meetings_(meetings),
       replay_(server, first, count),
       options_(server.options.current()),
       is_first_(first == 0),
@@ -169,7 +171,8 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   if (may_fail || applied.ok()) return Ok{};
   // The log is sound, so `log-corrupt` does not apply here: leaving the record out would lose its
   // key.
-  const Status has_database = check_database(record.db, shards_[0]->keyspace.databases());
+  const int db = std::max(record.db, rename_in(record).value_or(RenameContent{}).to_db);
+  const Status has_database = check_database(db, shards_[0]->keyspace.databases());
   if (!has_database.ok()) return Error{file.path + ": " + has_database.error()};
   return judge(file, *item.frame, applied);
 }
@@ -202,6 +205,7 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
     Status known = check_database(record.db, item.home->databases());
     return known.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : known;
   }
+  if (record.kind == Record::Kind::kRename) return apply_rename(record);
   if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
   if (record.kind == Record::Kind::kStore && is_first_ && !std::exchange(has_store_, true)) {
     log::warning("log",
@@ -209,6 +213,14 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
                  "not know: they are passed over");
   }
   return Ok{};
+}
+
+Status LogApplier::apply_rename(const Record& record) {
+  const RenameContent rename = *rename_in(record);
+  const bool has_source = replay_.home_of(Key(rename.from)) != nullptr;
+  const bool has_target = replay_.home_of(Key(rename.to)) != nullptr;
+  if (has_source == has_target) return has_source ? replay_.rename(record) : Ok{};
+  return meetings_->meet(record.value.data(), [&] { return replay_.rename(record); });
 }
 
 // What it means that a record of this frame could not be applied.

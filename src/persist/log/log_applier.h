@@ -20,12 +20,15 @@
 namespace cobnut::data_log {
 
 class MarkedRecords;
+class Meetings;
 
 class LogApplier {
  public:
   // For `count` shards of the server from `first` on; records of other keys are passed over.
   // `skips`: records that cannot be applied are counted, instead of being an error.
-  LogApplier(Server& server, const LogReader& reader, bool skips, size_t first, size_t count);
+  // `meetings`: with the appliers of the other shards; nullptr: this one has all shards.
+  LogApplier(Server& server, const LogReader& reader, bool skips, size_t first, size_t count,
+             Meetings* meetings = nullptr);
 
   std::span<Shard* const> shards() const { return shards_; }
 
@@ -54,6 +57,7 @@ class LogApplier {
   static void note_use(const Item& item);
   Status take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked);
   Status apply_other(const Item& item, uint64_t hash_seed);
+  Status apply_rename(const Record& record);
   Status apply_batch(const CheckedFile& file);
   Status apply(const CheckedFile& file, const Item& item);
   Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
@@ -62,6 +66,7 @@ class LogApplier {
   const LogReader& reader_;
   const bool skips_;
   const std::span<Shard* const> shards_;
+  Meetings* const meetings_;
   Replay replay_;
   PartMerger parts_;
   const Options& options_;

@@ -42,8 +42,12 @@ std::string and_marks(uint32_t marks) {
   return ", with the older records that marks from " + file_name(marks) + " on name";
 }
 
-// Of the kinds that concern no key. read_record() has refused malformed ones.
+// Of the kinds that concern no single key. read_record() has refused malformed ones.
 std::string other_line_of(const Record& record) {
+  if (const auto rename = rename_in(record)) {
+    return std::string(rename->command_name()) + ": the value of " + quoted(rename->from) +
+           " goes to " + quoted(rename->to) + " in database " + std::to_string(rename->to_db);
+  }
   if (const auto bookmark = bookmark_in(record))
     return "bookmark: offset " + std::to_string(bookmark->offset) + " of " + bookmark->id;
   if (const auto marks = marks_in(record)) {
