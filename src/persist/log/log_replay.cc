@@ -27,7 +27,7 @@ LogReplay::LogReplay(Server& server, const LogReader& reader, bool skips)
   for (size_t i = 0; i < threads; i++) {
     const size_t first = shards * i / threads;
     const size_t count = shards * (i + 1) / threads - first;
-    parts_.emplace_back(new Part{LogApplier(server, reader, skips, first, count)});
+    parts_.emplace_back(new Part{LogApplier(server, reader, skips, first, count, &meetings_)});
   }
   for (const std::unique_ptr<Part>& part : parts_) {
     Result<Thread> started = start_thread("log-start", [this, &part] { run(*part); });
@@ -43,6 +43,7 @@ LogReplay::LogReplay(Server& server, const LogReader& reader, bool skips)
 
 LogReplay::~LogReplay() {
   failed_.store(true);  // what is not applied yet will not be
+  meetings_.cancel();
   {
     const MutexLock lock(mutex_);
     ended_ = leaves_ = true;
@@ -93,6 +94,7 @@ std::shared_ptr<const CheckedFile> LogReplay::next_for(Part& part) {
 }
 
 void LogReplay::fail(const std::string& why) {
+  meetings_.cancel();  // from now on threads pass over records
   const MutexLock lock(mutex_);
   if (!failed_.exchange(true)) error_ = why;
 }

@@ -1,7 +1,8 @@
 // Applies the files of the data log to the shards. Each thread has some shards, which it holds from
 // the first record to the last: else loops would remove keys that are due by now, and whose later
 // records prolong their lives. Every thread goes through all records and applies those of its
-// shards, so each key gets its records in their order.
+// shards, so each key gets its records in their order. Two threads meet at a rename between their
+// shards (meetings.h).
 //
 // Memory: at most kFilesAtOnce files. Owner: the thread that reads the log.
 #pragma once
@@ -18,6 +19,7 @@
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "persist/log/log_reader.h"
+#include "persist/log/meetings.h"
 #include "process/server.h"
 
 namespace cobnut::data_log {
@@ -53,6 +55,7 @@ class LogReplay {
   void fail(const std::string& why);
 
   Server& server_;
+  Meetings meetings_;
   std::vector<std::unique_ptr<Part>> parts_;
   std::atomic<bool> failed_{false};
   std::barrier<> all_tried_;             // in each round of enter()
