@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "command/record_content.h"
 #include "command/table.h"
 #include "executor/stores/outbox_records.h"
 #include "process/group_records.h"
@@ -87,7 +88,10 @@ bool Converter::read(Bytes* records, Parsed* parsed) {
   while (!records->empty()) {
     ASSERT(read_record(records, &parsed->words, &parsed->record));
     const Record::Kind kind = parsed->record.kind;
-    if (kind == Record::Kind::kWords || kind == Record::Kind::kValue) return true;
+    if (parsed->record.is_log_only) continue;
+    if (kind == Record::Kind::kWords || kind == Record::Kind::kValue ||
+        kind == Record::Kind::kRename)
+      return true;
   }
   return false;
 }
@@ -113,6 +117,8 @@ void Converter::convert(const Record& record, bool more) {
   if (!ignores_database(record) || db_ == kNone) select(record.db);
   if (has_deadlines) {
     write_timed_value(record);
+  } else if (record.kind == Record::Kind::kRename) {
+    write_rename(record);
   } else {
     is_value ? write_value(record, record.value) : write_words(record.words);
   }
@@ -140,6 +146,13 @@ void Converter::write_with_scores(std::span<const Bytes> words) {
     const std::string other = scores.has(i) ? respelled(words[i]) : std::string();
     word(other.empty() ? words[i] : other);
   }
+}
+
+void Converter::write_rename(const Record& record) {
+  const RenameContent rename = *rename_in(record);
+  const std::string db = to_text(rename.to_db);
+  const bool is_move = rename.command == RenameContent::Command::kMove;
+  command({rename.command_name(), rename.from, is_move ? db : rename.to});
 }
 
 // A payload is the value, its version, and the sum of both.

@@ -4,6 +4,8 @@
 //   a value                    RESTORE key ms payload REPLACE ABSTTL, as every server since Redis
 //                              7.0 reads it. Members lose their deadlines there, so a command for
 //                              each deadline follows.
+//   a rename                   RENAME, RENAMENX or MOVE, and none of the records that the log gets
+//                              instead
 //   what takes effect at once  between MULTI and EXEC, unless it is one command
 //   another database           SELECT before it, inside MULTI
 //   what only Cobnut knows     ECHO, whose word is kHiddenMark and the command in RESP. Cobnut runs
@@ -77,6 +79,7 @@ class Converter {
   void convert(const Record& record, bool more);
   void write_words(std::span<const Bytes> words);
   void write_with_scores(std::span<const Bytes> words);
+  void write_rename(const Record& record);
   void write_value(const Record& record, Bytes body);
   void write_timed_value(const Record& record);
   void select(int db);

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "command/record_content.h"
 #include "rdb/format.h"
 #include "rdb/writer.h"
 #include "replication/test_stream.h"
@@ -98,6 +99,24 @@ TEST_CASE("converter: what takes effect at once is a transaction, and one comman
   to.add({"set", "b", "1"}, 1);
   to.add({"set", "c", "1"}, 1, kJoined);
   CHECK(to.run() == "MULTI; SELECT 1; set b 1; set c 1; EXEC");
+}
+
+TEST_CASE("converter: a rename is its command, without the records that only the log gets") {
+  using enum RenameContent::Command;
+  Conversion to;
+  const auto add = [&](uint16_t db, const RenameContent& rename) {
+    append_record(to.records,
+                  {.kind = Record::Kind::kRename, .db = db, .value = content_of(rename)});
+    const Bytes del[] = {"DEL", rename.from};
+    append_record(to.records, {.flags = kJoined, .db = db, .is_log_only = true, .words = del});
+  };
+  add(2, {kRename, 2, "a", "b"});
+  add(2, {kRenamenx, 2, "b", "c"});
+  add(1, {kMove, 12, "k", "k"});
+  to.add({"PEXPIREAT", "k", "5"}, 12, kJoined);
+  CHECK(to.run() ==
+        "SELECT 2; RENAME a b; RENAMENX b c; MULTI; SELECT 1; MOVE k 12; SELECT 12; PEXPIREAT k 5; "
+        "EXEC");
 }
 
 TEST_CASE("converter: commands on whole databases need no other one") {
