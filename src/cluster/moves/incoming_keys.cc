@@ -160,8 +160,11 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
         found != gone_.end() && (found->second != Gone::kMembers || !replaces_members(spec, words));
   }
   if (!misses) return true;
+  // After a rename, neither name stands for the value that was evicted here.
+  const bool renames = spec.name == "rename" || spec.name == "renamenx";
   for (const Key& key : keys_) {
     Gone& how = gone_.try_emplace(key.position, Gone::kExpired).first->second;
+    if (renames) how = Gone::kExpired;
     if (how != Gone::kEvicted) stale_.emplace(key.bytes);
   }
   return false;

@@ -2,7 +2,8 @@
 //
 // The target expires and evicts these keys like all others. So a change may find that its key, or a
 // member of it, is gone here and not at the source. Such a change is left out. An evicted key then
-// stays away. An expired one is stale, until the source removes it or sends all of it.
+// stays away. An expired one is stale, until the source removes it or sends all of it. So are both
+// keys of a rename that is left out.
 //
 // Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.
 #pragma once

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "command/record_content.h"
 #include "executor/held_shards.h"
 #include "executor/stores/outbox_records.h"
+#include "keyspace/nothing_due.h"
 #include "persist/dump/dump_file.h"
 
 namespace cobnut::cluster {
@@ -22,6 +24,16 @@ void append_key(std::string& to, const Keyspace& home, Bytes name, const Entry& 
   std::string value;
   append_record(to, record_of_value(home, home.now_ms(), 0, name, entry, &value));
   if (entry.stays()) append_words(to, {"stick", name});
+}
+
+void append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
+  const Found found = home.peek(0, key);
+  found ? append_key(to, home, key.bytes, *found.entry) : append_words(to, {"del", key.bytes});
+}
+
+bool is_change_of_key(const Record& record) {
+  return record.has_key() && !record.is_log_only &&
+         !(record.kind == Record::Kind::kWords && is_outbox_record(record.words));
 }
 
 }  // namespace
@@ -76,9 +88,8 @@ void OutgoingKeys::add_key(Bytes name) {
   const Key key(name);
   if (!slots_[slot_of(key.position)]) return;
   Keyspace& keyspace = server_.shards.of(key.position).keyspace;
-  const Found found = keyspace.peek(0, key);
   std::string records;
-  found ? append_key(records, keyspace, name, *found.entry) : append_words(records, {"del", name});
+  append_key_or_del(records, keyspace, key);
   add(records);
 }
 
@@ -104,25 +115,47 @@ bool OutgoingKeys::drain() {
   return false;
 }
 
+// Whether the key moves, and the walk will not come to it any more. REQUIRES: its shard is held.
+bool OutgoingKeys::has_passed(Bytes name) const {
+  const Position position = key_position(name);
+  if (!slots_[slot_of(position)]) return false;
+  const Walk& walk = walks_[server_.shards.index_of(position)];
+  return walk.is_over || walk.progress.has_passed(position);
+}
+
 // The target hides the keys until it has all, so a transaction need not stay one.
 void OutgoingKeys::hear(const Effects& effects) {
   if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) {
     const MutexLock lock(mutex_);
     problem_ = "Data was flushed";
   }
+  // These keys are sent as they are after all records, so the target gets none of their changes.
+  std::set<Bytes> sent_last;
+  const auto gets_changes = [&](Bytes name) {
+    return has_passed(name) && !sent_last.contains(name);
+  };
   std::string records;
   std::vector<Bytes> words;
   Record record;
   for (Bytes left = effects.records(); hears_ && read_record(&left, &words, &record);) {
-    if (!record.has_key() ||
-        (record.kind == Record::Kind::kWords && is_outbox_record(record.words)))
+    if (const std::optional<RenameContent> rename = rename_in(record)) {
+      if (!gets_changes(rename->from) || !gets_changes(rename->to)) {
+        for (const Bytes name : {rename->from, rename->to}) {
+          if (has_passed(name)) sent_last.insert(name);
+        }
+        continue;
+      }
+    } else if (!is_change_of_key(record) || !gets_changes(record.key_name())) {
       continue;
-    const Position position = key_position(record.key_name());
-    if (!slots_[slot_of(position)]) continue;
-    const Walk& walk = walks_[server_.shards.index_of(position)];
-    if (!walk.is_over && !walk.progress.has_passed(position)) continue;
+    }
     record.flags &= static_cast<uint8_t>(~Record::kJoined);
     append_record(records, record);
+  }
+  for (const Bytes name : sent_last) {
+    const Key key(name);
+    Keyspace& home = server_.shards.of(key.position).keyspace;
+    const NothingDue still(home);  // a listener may remove no key
+    append_key_or_del(records, home, key);
   }
   if (!records.empty()) add(records);
 }

@@ -1,10 +1,12 @@
 // What the source sends: the keys of some slots, and their changes. No snapshot is needed. A walk
 // goes over the slots in slices. A change is sent if the walk has passed its key. Otherwise the
-// walk finds the new value later.
+// walk finds the new value later. A rename is sent as such if the walk has passed both keys. If it
+// has passed only one, that key is sent whole, or its DEL.
 //
 // Owner: the mover's thread. Holders of shards add the changes.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,6 +49,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
 
   void hear(const Effects& effects) override;
   bool wants_records() const override { return true; }
+  bool has_passed(Bytes name) const;
   bool skip_to_own_slots(const Keyspace& keyspace);
   void add(const std::string& records);
 
