@@ -94,6 +94,7 @@ void Effects::clear() {
   nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
   has_outbox_records_ = false;
   outbox_puts_.clear();
+  moved_in_.clear();
   readers_ = nullptr;
   attached_.clear();
   changes_.clear();
@@ -152,7 +153,9 @@ void Effects::note_whole(Change::Whole whole, int db, int other_db) {
   const auto is_same = [&](const Change& other) {
     return other.whole == whole && other.db == change.db && other.other_db == change.other_db;
   };
-  if (std::ranges::none_of(changes_of_command(), is_same)) changes_.push_back(change);
+  if (std::ranges::any_of(changes_of_command(), is_same)) return;
+  changes_.push_back(change);
+  if (whole == Change::Whole::kSwapped) swap_moved_in(change.db, change.other_db);
 }
 
 void Effects::reloaded() {
@@ -345,6 +348,7 @@ void Effects::append(Record record) {
     record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
     has_unlogged_ |= record.is_unlogged;
   }
+  record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
   append_record(records_, record);

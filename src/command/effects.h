@@ -19,6 +19,8 @@
 //      has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
 //   6. All others: the whole value of each changed key.
 //
+// RENAME, RENAMENX and MOVE have a record of their own, with other rules (effects_renames.cc).
+//
 // Maps add to these. A key that has got the TTL of its map is recorded with its expiry time. The
 // records of a map without persistence are marked, and the log leaves them out. While the log may
 // lack a key (MapTable::refilled()), it gets the whole value instead of the words.
@@ -62,6 +64,7 @@ class ChangeListeners;
 class LoopPort;
 class Message;
 class MapTable;
+struct RenameContent;
 struct Request;
 struct Shard;
 struct WriteTicket;
@@ -96,6 +99,13 @@ class Effects final : public MutationListener {
     uint64_t client;
     Key key;
   };
+  // A key that the log has got by a Record::Kind::kRename, and not whole. A compaction that runs
+  // has to copy it again. `db` is the database that has the key now, after any SWAPDB.
+  struct Moved {
+    uint16_t db;
+    Key key;
+  };
+  std::span<const Moved> moved_in() const { return moved_in_; }
   // Both in the order in which they happened.
   std::span<const Change> changes() const { return changes_; }
   std::span<const Change> changes_of_command() const {  // that has not ended yet
@@ -163,6 +173,8 @@ class Effects final : public MutationListener {
   void write_whole(Keys& keys, const Key& key, Words words);
   // The whole value of a key that is there.
   void write_value(Keys& keys, const Key& key, Found found);
+  // A key of the selected database has given its value to another key. Called after the change.
+  void write_rename(Keys& keys, const RenameContent& rename);
   // FUNCTION has changed the libraries. REQUIRES: I20, so that the records have the order of the
   // changes.
   void write_function(std::span<const Bytes> words);
@@ -214,6 +226,9 @@ class Effects final : public MutationListener {
   void restart_ttls(Keys& keys);
   void write_for_maps(Keyspace& home, const Change& change);
   bool log_may_lack(int db, const Key& key) const;
+  // -- effects_renames.cc
+  bool log_holds(int db, const Key& key) const;
+  void swap_moved_in(uint16_t db_a, uint16_t db_b);
 
   uint8_t made_flag(const Key& key);
   void clear();
@@ -233,6 +248,7 @@ class Effects final : public MutationListener {
   bool has_unlogged_ = false;
   bool has_outbox_records_ = false;
   std::vector<Key> outbox_puts_;
+  std::vector<Moved> moved_in_;
   Tickets tickets_;
   using WeakerReply = std::pair<const Request*, Awaits>;
   std::vector<WeakerReply> weaker_replies_;
@@ -247,6 +263,7 @@ class Effects final : public MutationListener {
   int transactions_ = 0;           // that have begun, one inside the other
   bool joins_ = false;             // the next record belongs to the one before
   bool in_command_ = false;
+  bool is_log_only_ = false;  // the next record is
   bool has_map_ttl_ = false;  // some change of it has
   Awaits touched_ = kAwaitsNothing;
   std::vector<Bytes> words_;

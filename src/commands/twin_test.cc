@@ -71,9 +71,10 @@ class Twin {
     std::string logged;
     if (only_logged_) append_logged_records(logged, batch.records);
     for_each_record(only_logged_ ? logged : batch.records, [&](const Record& record) {
+      if (record.is_log_only) return;
       server.now_ms = batch.now_ms;
       const Status applied = reads_ == Reads::kAsStart || record.kind == Record::Kind::kValue
-                                 ? replay_.apply(record, batch.now_ms)
+                                 ? apply(record)
                                  : run(record);
       REQUIRE_MESSAGE(applied.ok(), applied.error());
     });
@@ -84,17 +85,22 @@ class Twin {
   TestServer server;
 
  private:
+  Status apply(const Record& record) {
+    if (record.kind == Record::Kind::kRename) return replay_.rename(record);
+    return replay_.apply(record, server.now_ms);
+  }
   Status run(const Record& record) {
-    if (reads_ == Reads::kAsReplica) return run_when_nothing_is_due(record);
+    const Words words = words_in(record);
+    if (reads_ == Reads::kAsReplica) return run_when_nothing_is_due(words, record.db);
     server.client.db = record.db;
-    const Words words(record.words.begin(), record.words.end());
     if (removes_members(words[0])) server.now_ms = 0;  // as effects.h says
     const std::string reply = server.run(words);
     if (reply[0] != '-') return Ok{};
     return Error{as_text_of(words) + "replied " + reply};
   }
-  Status run_when_nothing_is_due(const Record& record) {
-    Result<std::string> error = replay_.run_request(record.words, record.db);
+  Status run_when_nothing_is_due(const Words& words, int db) {
+    Result<std::string> error =
+        replay_.run_request(std::vector<Bytes>(words.begin(), words.end()), db);
     if (!error.ok()) return Error{error.error()};
     return error->empty() ? Status(Ok{}) : Error{*error};
   }
@@ -146,6 +152,8 @@ class TwinTest {
         pass_time();
       } else if (has_maps_ && asker_.one_in(50)) {
         change_maps();
+      } else if (asker_.one_in(200)) {
+        rename_large_value();
       } else if (asker_.one_in(10)) {
         run_transaction();
       } else {
@@ -172,6 +180,13 @@ class TwinTest {
     server_.now_ms += asker_.between(1, 1500);
     asked_ += " time passes";
     if (asker_.one_in(2)) server_.run_background();
+  }
+  // The log gets a rename as such only for a large value.
+  void rename_large_value() {
+    const auto name = [&] { return "string" + std::to_string(asker_.below(4)); };
+    const std::string from = name();
+    ask({"setrange", from, "20000", "x"});
+    ask(asker_.one_in(4) ? Words{"move", from, "2"} : Words{"rename", from, name()});
   }
   void change_maps() {
     const auto one_of = [&](std::span<const char* const> texts) {

@@ -2,10 +2,13 @@
 // in expire_commands.cc, walks over all keys in scan_commands.cc.
 #include "base/text.h"
 #include "command/arguments.h"
+#include "command/effects.h"
+#include "command/record_content.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/values.h"
+#include "executor/move_value.h"
 #include "keyspace/collection.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
@@ -58,14 +61,6 @@ void touch(Context& cx, const Place& place) {
   static_cast<void>(cx.keys.at(place.key).edit(place.db, place.key));
 }
 
-Value value_of(Found found) {
-  if (found->encoding() == Encoding::kInt) return integer_value(found->integer());
-  if (Collection* collection = found->collection()) {
-    return {.type = found->type(), .encoding = found->encoding(), .collection = collection};
-  }
-  return {.type = found->type(), .encoding = found->encoding(), .bytes = found->bytes()};
-}
-
 // REQUIRES: `from` was found. False: no memory, the error is replied.
 bool copy_value(Context& cx, Found from, const Place& to, Found overwritten, Event event) {
   Keyspace& keyspace = cx.keys.at(to.key);
@@ -79,49 +74,42 @@ bool copy_value(Context& cx, Found from, const Place& to, Found overwritten, Eve
   return written(cx, result);
 }
 
-// The value goes, with its time to live. Both keys are announced when all is done, the old one
-// first, as on Redis.
-bool move_value(Context& cx, const Place& from, Found found, const Place& to, Found overwritten,
-                Event from_event, Event to_event) {
-  Keyspace& source = cx.keys.at(from.key);
+using Renaming = RenameContent::Command;
+
+// Both keys are announced when all is done, the old one first, as on Redis. False: no memory, the
+// error is replied.
+bool rename_value(Context& cx, Renaming command, const Place& from, const Place& to,
+                  bool overwrites) {
+  const bool is_move = command == Renaming::kMove;
   Keyspace& target = cx.keys.at(to.key);
-  Value value = value_of(found);
-  value.block_bytes = found->block_bytes();
-  if (value.collection != nullptr) value.collection->move_to(target.heap());
   const Written result =
-      target.put(to.db, to.key, overwritten, value, found->expiry_ms(), Event::kNone);
-  if (result != Written::kOk) {
-    if (value.collection != nullptr) value.collection->move_to(source.heap());
-    return written(cx, result);
-  }
-  const Found moved = peek(cx, from);  // put() voided the entry
-  if (value.collection != nullptr || value.block_bytes > 0) source.forget_value(from.db, moved);
-  source.remove(from.db, from.key, moved, from_event);
-  if (overwritten) begin_use_anew(target, to.db, to.key);
-  cx.keys.at(to.key).announce(to.db, to.key, to_event);
+      move_value({cx.keys.at(from.key), from.db, from.key}, {target, to.db, to.key},
+                 is_move ? Event::kMoveFrom : Event::kRenameFrom);
+  if (!written(cx, result)) return false;
+  if (overwrites) begin_use_anew(target, to.db, to.key);
+  target.announce(to.db, to.key, is_move ? Event::kMoveTo : Event::kRenameTo);
+  if (Effects* const effects = cx.keys.effects())
+    effects->write_rename(cx.keys,
+                          {command, static_cast<uint16_t>(to.db), from.key.bytes, to.key.bytes});
   return true;
 }
 
-enum class IfTargetExists : uint8_t { kReplace, kKeep };
-
-void rename_key(Context& cx, Args args, IfTargetExists if_exists) {
-  const bool replies_number = if_exists == IfTargetExists::kKeep;
+void rename_key(Context& cx, Args args, Renaming command) {
+  const bool keeps_target = command == Renaming::kRenamenx;
   const Place from{cx.keys.db(), args.key(0)}, to{cx.keys.db(), args.key(1)};
-  const Found target =
-      peek(cx, to);  // first: a due key is removed, which would void the source's entry
-  const Found source = cx.keys.edit(from.key);
-  if (!source) return cx.reply.error(err::kNoSuchKey);
+  const bool has_target = static_cast<bool>(peek(cx, to));
+  if (!cx.keys.edit(from.key)) return cx.reply.error(err::kNoSuchKey);
   const bool same = from.key.bytes == to.key.bytes;
-  if (same || (target && if_exists == IfTargetExists::kKeep)) {
+  if (same || (has_target && keeps_target)) {
     if (!same) touch(cx, to);
-    return replies_number ? cx.reply.integer(0) : cx.reply.ok();
+    return keeps_target ? cx.reply.integer(0) : cx.reply.ok();
   }
-  if (!move_value(cx, from, source, to, target, Event::kRenameFrom, Event::kRenameTo)) return;
-  replies_number ? cx.reply.integer(1) : cx.reply.ok();
+  if (!rename_value(cx, command, from, to, has_target)) return;
+  keeps_target ? cx.reply.integer(1) : cx.reply.ok();
 }
 
-void cmd_rename(Context& cx, Args args) { rename_key(cx, args, IfTargetExists::kReplace); }
-void cmd_renamenx(Context& cx, Args args) { rename_key(cx, args, IfTargetExists::kKeep); }
+void cmd_rename(Context& cx, Args args) { rename_key(cx, args, Renaming::kRename); }
+void cmd_renamenx(Context& cx, Args args) { rename_key(cx, args, Renaming::kRenamenx); }
 
 void cmd_move(Context& cx, Args args) {
   if (cx.server.cluster.enabled()) return cx.reply.error(err::kMoveInCluster);
@@ -133,8 +121,7 @@ void cmd_move(Context& cx, Args args) {
   const Found source = cx.keys.edit(from.key);
   if (source && target) touch(cx, to);
   if (!source || target) return cx.reply.integer(0);
-  if (move_value(cx, from, source, to, target, Event::kMoveFrom, Event::kMoveTo))
-    cx.reply.integer(1);
+  if (rename_value(cx, Renaming::kMove, from, to, false)) cx.reply.integer(1);
 }
 
 void cmd_copy(Context& cx, Args args) {
