@@ -50,6 +50,8 @@ void ChangeFeed::hear(const Effects& effects) {
     stream_.need_format(kSecondFormat);
   if (effects.has_outbox_records()) [[unlikely]]
     stream_.need_format(kOutboxFormat);
+  if (!effects.moved_in().empty()) [[unlikely]]
+    stream_.need_format(kRenameFormat);
   const bool changes = records.size() != bookmark.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {

@@ -31,7 +31,7 @@
 // Format 2 has more kinds of records (record.h), the files N.kept, and marks. A log is written in
 // format 1 until it needs one of these. So whoever uses none of the features behind them can go
 // back to a server that knows format 1 alone. Format 3 adds the records of the outbox
-// (executor/stores/outbox_records.h).
+// (executor/stores/outbox_records.h), and Record::Kind::kRename.
 #pragma once
 
 #include <cstddef>
@@ -46,6 +46,7 @@ namespace cobnut::data_log {
 constexpr uint16_t kFirstFormat = 1;
 constexpr uint16_t kSecondFormat = 2;
 constexpr uint16_t kOutboxFormat = 3;
+constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kFormat = 3;  // the newest that this server knows
 constexpr size_t kUnit = 8;      // bytes
 
