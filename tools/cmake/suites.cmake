@@ -28,6 +28,10 @@ add_test(NAME links COMMAND ${suite} links --binary $<TARGET_FILE:cobnut>
          --disk-faults $<TARGET_FILE:disk_faults>)
 set_tests_properties(links PROPERTIES TIMEOUT 600 LABELS integration)
 
+# RENAME and MOVE of large values: through restarts and compactions, at replicas, and during slot migrations.
+add_test(NAME renames COMMAND ${suite} renames --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(renames PROPERTIES TIMEOUT 600 LABELS integration)
+
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
 add_test(NAME clusters COMMAND ${suite} cluster try_cluster lone_node grow pause replies messages
          descriptions move_slots move_granted full_target moved_functions balance --binary $<TARGET_FILE:cobnut>

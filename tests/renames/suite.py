@@ -1,0 +1,308 @@
+"""RENAME, RENAMENX and MOVE of small and large values: in the log, at replicas, and during slot migrations.
+
+--peers names the programs of the replicas: `cobnut`, `redis` (Debian's redis-server 7.0), `valkey`, or a path.
+"""
+import itertools
+import pathlib
+import random
+import subprocess
+from collections.abc import Sequence
+
+from tests.cluster import moves
+from tests.cluster.gate import Gate
+from tests.harness import HOST, Client, Runner, Scene, Server, programs, until
+from tests.harness.cluster import Cluster
+from tests.harness.resp import is_error
+from tests.harness.runner import named
+from tests.harness.slots import tag_of
+
+DEBUG = ["--enable-debug-command", "yes", "--save", ""]
+LOGGED = [*DEBUG, "--appendonly", "yes", "--appendfsync", "always"]
+LARGE = "x" * 20_000  # the log gets the rename of such a value, and a smaller value whole
+NAMES = [f"key:{number}" for number in range(24)]
+
+
+class Shuffler:
+    """Moves values of all sizes among some names, and changes them on the way."""
+
+    def __init__(self, client: Client, names: Sequence[str] = NAMES, databases: int = 3) -> None:
+        self.client, self.names, self.databases = client, names, databases
+        self.dice, self.numbers = random.Random(44), itertools.count()
+
+    def request(self) -> Sequence[object]:
+        name, other = self.dice.sample(self.names, 2)
+        number, database = next(self.numbers), self.dice.randrange(self.databases)
+        choices = [("RENAME", name, other), ("RENAMENX", name, other), ("RENAMENX", other, name),
+                   ("APPEND", name, number), ("RPUSH", name, number), ("HSET", name, number, LARGE),
+                   ("SETRANGE", name, len(LARGE), number), ("PEXPIREAT", name, 33_000_000_000_000 + number)]
+        if self.databases > 1:
+            choices += [("MOVE", name, database), ("SELECT", database), ("SWAPDB", 0, database)]
+        return self.dice.choice(choices)
+
+    def run(self, steps: int) -> None:
+        """Each step is a pipeline, and every other one a transaction."""
+        for step in range(steps):
+            requests = [self.request() for _ in range(8)]
+            self.client.call_all([("MULTI",), *requests, ("EXEC",)] if step % 2 else requests)
+
+
+def start(scene: Scene, flags: Sequence[object], program: str = "") -> Server:
+    return scene.add(Server(program or scene.binary, flags, name=scene.next_name(), parent=scene.folder))
+
+
+def restart(server: Server, threads: int) -> None:
+    server.kill()
+    server.flags += ["--threads", str(threads)]
+    server.start()
+
+
+def digest(server: Server) -> object:
+    value = server.ask("DEBUG", "DIGEST")
+    assert not is_error(value), value
+    return value
+
+
+def log_files(server: Server) -> list[pathlib.Path]:
+    return sorted(pathlib.Path(server.folder, "log").glob("*.log"), key=lambda path: int(path.stem))
+
+
+def formats(server: Server) -> set[int]:
+    """The lowest versions that can read the files of its log."""
+    return {int.from_bytes(path.read_bytes()[10:12], "little") for path in log_files(server)}
+
+
+def is_compacting(server: Server) -> bool:
+    info = server.info("persistence")
+    return "1" in (info["aof_rewrite_in_progress"], info["aof_rewrite_scheduled"])
+
+
+def catch_up(master: Server, replica: Server) -> None:
+    offset = int(master.info("replication")["master_repl_offset"])
+
+    def has_all() -> bool:
+        info = replica.info("replication")
+        return info["master_link_status"] == "up" and int(info["slave_repl_offset"]) >= offset
+
+    until(f"{replica.name} has all", has_all)
+
+
+def pair(scene: Scene, peer: str, flags: Sequence[object] = DEBUG) -> tuple[Server, Server]:
+    """A master and its replica, which has synced and gets each change at once."""
+    master = start(scene, [*DEBUG, "--threads", 4, "--repl-diskless-sync-delay", 0, "--repl-ping-replica-period", 3600])
+    replica = start(scene, flags, peer)
+    master.await_listening()
+    replica.order("REPLICAOF", HOST, master.port)
+    catch_up(master, replica)
+    return master, replica
+
+
+def await_replica(client: Client) -> None:
+    until("the replica has all", lambda: client.call("WAIT", 1, 1000) == 1)
+
+
+# -- the log
+
+def restarts(scene: Scene) -> None:
+    """a start brings the same keys back with any number of threads, and so does DEBUG LOADAOF"""
+    server = start(scene, [*LOGGED, "--threads", 4])
+    for threads in (1, 3, 2, 4):
+        Shuffler(scene.connect(server)).run(60)
+        before = digest(server)
+        restart(server, threads)
+        assert digest(server) == before, f"with {threads} threads"
+    server.order("DEBUG", "LOADAOF")
+    assert digest(server) == before
+
+
+def log_format(scene: Scene) -> None:
+    """only the rename of a large value needs format 3, and the tools read it"""
+    server = start(scene, LOGGED)
+    client = scene.connect(server)
+    client.ok("SET a small", "RENAME a b")
+    assert client.call("MOVE", "b", 1) == 1
+    assert formats(server) == {1}
+    assert client.call_all([("SET", "a", LARGE), ("RENAME", "a", "b")]) == [b"OK", b"OK"]
+    assert formats(server) == {1, 3}
+    server.terminate()
+    newest = log_files(server)[-1]
+    assert newest.stat().st_size < len(LARGE) * 3 / 2
+    dump = subprocess.run([scene.binary, "--dump-log", newest], stdout=subprocess.PIPE, text=True, check=True)
+    assert '\n  RENAME: the value of "a" goes to "b" in database 0\n' in dump.stdout, dump.stdout
+    subprocess.run([scene.binary, "--check-log", newest.parent], stdout=subprocess.DEVNULL, check=True)
+
+
+def failed_start(scene: Scene) -> None:
+    """a thread that fails leaves no other one waiting, and a MOVE to a missing database is never skipped"""
+    server = start(scene, [*LOGGED, "--threads", 4])
+    client = scene.connect(server)
+    assert client.call_all([("SET", "far", LARGE), ("MOVE", "far", 9), ("SET", NAMES[0], LARGE)])[1] == 1
+    client.ok(*(f"RENAME {name} {other}" for name, other in itertools.pairwise(NAMES)))
+    server.terminate()
+    server.flags += ["--databases", "4", "--log-corrupt", "skip"]
+    server.start()
+    assert server.await_exit() == 1
+    assert "it uses database 9, but there are only 4" in server.log()
+
+
+def compactions(scene: Scene) -> str:
+    """values that move during a compaction are there when the old files have gone"""
+    server = start(scene, [*LOGGED, "--threads", 4])
+    with server.connect() as client:
+        client.ok("SELECT 5", "DEBUG POPULATE 20000")  # so that a compaction outlasts many renames
+    steps = 0
+    for threads in (2, 3, 4):
+        shuffler = Shuffler(scene.connect(server))
+        shuffler.run(20)
+        oldest = log_files(server)[0]
+        assert not is_error(server.ask("BGREWRITEAOF"))
+        while oldest.exists() or is_compacting(server):
+            shuffler.run(2)
+            steps += 2
+        before = digest(server)
+        restart(server, threads)
+        assert digest(server) == before, f"with {threads} threads"
+    return f"{steps} pipelines during compactions"
+
+
+def maps(scene: Scene) -> None:
+    """a start and a replica have the TTLs of maps, and only the replica has keys without persistence"""
+    master, replica = pair(scene, scene.binary)
+    client = scene.connect(master)
+    client.ok("MAP.SET timed:* ttl 1000s", "MAP.SET cache:* persistence no", "CONFIG SET appendonly yes",
+              "CONFIG SET appendfsync always")
+    until("the log holds all keys", lambda: not is_compacting(master))
+    Shuffler(client, [f"{prefix}:{number}" for prefix in ("timed", "cache", "key") for number in range(6)], 1).run(100)
+    await_replica(client)
+    assert digest(replica) == digest(master)
+    assert replica.ask("KEYS", "cache:*")
+    replica.order("REPLICAOF", "NO", "ONE")
+    replica.ask("DEL", *replica.ask("KEYS", "cache:*"))
+    restart(master, 3)
+    assert digest(master) == digest(replica)
+    for key in master.ask("KEYS", "timed:*"):
+        assert master.ask("PEXPIRETIME", key) == replica.ask("PEXPIRETIME", key) > 0
+
+
+# -- replicas
+
+def log_of_replica(scene: Scene) -> None:
+    """a replica writes the renames to its own log, and goes on with a partial resync"""
+    master, replica = pair(scene, scene.binary, [*LOGGED, "--threads", 2])
+    until("the replica's log holds all keys", lambda: not is_compacting(replica))
+    client = scene.connect(master)
+    Shuffler(client).run(60)
+    await_replica(client)
+    replica.terminate()
+    assert 3 in formats(replica)
+    replica.flags += ["--threads", "3", "--replicaof", HOST, str(master.port)]
+    replica.start()
+    catch_up(master, replica)
+    assert digest(replica) == digest(master)
+    assert master.info("stats")["sync_full"] == "1"
+
+
+def replica_events(scene: Scene, peer: str) -> None:
+    """a replica runs the commands themselves, sends their events, and stays equal"""
+    master, replica = pair(scene, peer, [*DEBUG, "--notify-keyspace-events", "Eg"])
+    client, listener = scene.connect(master), scene.connect(replica)
+    listener.call("PSUBSCRIBE", "__keyevent@*")
+    for value in ("small", LARGE):
+        client.call_all([("SELECT", 2), ("SET", "a", value), ("RENAME", "a", "b"), ("RENAMENX", "b", "c"),
+                         ("MOVE", "c", 7), ("SELECT", 7), ("DEL", "c")])
+        events = [b" ".join(listener.read()[2:]).decode().removeprefix("__keyevent@") for _ in range(7)]
+        assert events == ["2__:rename_from a", "2__:rename_to b", "2__:rename_from b", "2__:rename_to c",
+                          "2__:move_from c", "7__:move_to c", "7__:del c"], events
+    assert "cmdstat_renamenx" in replica.info("commandstats")
+    listener.close()
+    Shuffler(client).run(60)
+    await_replica(client)
+    assert digest(replica) == digest(master)
+    assert "CRITICAL" not in replica.log()
+
+
+def million_members(scene: Scene) -> str:
+    """the rename of a sorted set with 1M members sends under 200 bytes to a replica of Redis"""
+    master, replica = pair(scene, programs.debians_redis())
+    client = scene.connect(master)
+    for first in range(0, 1_000_000, 5000):
+        assert client.call("ZADD", "building", *(number for number in range(first, first + 5000) for _ in "sm")) == 5000
+    await_replica(client)
+    before = int(replica.info("replication")["slave_repl_offset"])
+    client.ok("RENAME building ranking")
+    await_replica(client)
+    sent = int(replica.info("replication")["slave_repl_offset"]) - before
+    assert replica.ask("ZCARD", "ranking") == 1_000_000 and not replica.ask("EXISTS", "building")
+    assert sent < 200, sent
+    return f"{sent} bytes, with those of WAIT"
+
+
+# -- slot migrations
+
+def migrations(cluster: Cluster) -> None:
+    """values that move while the walk is between their names arrive once"""
+    source, target = cluster.form_groups([range(0, 8000), range(8000, 16384)], [])
+    names = [tag_of(5) + name for name in NAMES]
+    twin = start(cluster, DEBUG)  # it gets the same requests, and stays where it is
+    with source.connect() as client:
+        client.call_all([("SET", f"{tag_of(5)}filler:{number}", number) for number in range(10_000)])
+    gate = Gate(cluster, target)
+    gate.close_at("SNAPSHOT-EOF")
+    shufflers = [Shuffler(cluster.connect(server), names, 1) for server in (source, twin)]
+    steps = [20]
+    shufflers[0].run(20)
+    moves.begin(source, target)
+    while not gate.held:
+        shufflers[0].run(2)
+        steps.append(2)
+    shufflers[0].run(4)
+    gate.open()
+    moves.await_end(cluster, source, b"success")
+    shufflers[1].run(sum(steps) + 4)
+    assert target.ask("DEBUG", "DIGEST-VALUE", *names) == twin.ask("DEBUG", "DIGEST-VALUE", *names)
+
+
+def evicted_at_target(cluster: Cluster) -> None:
+    """both keys of a rename are sent again if the target has evicted the source"""
+    source, target = cluster.form_groups([range(0, 8000), range(8000, 16384)], [])
+    old, new = tag_of(5) + "old", tag_of(5) + "new"
+    source.order("SET", old, LARGE, "EX", 9000)
+    gate = Gate(cluster, target)
+    gate.close_at("SNAPSHOT-EOF")
+    moves.begin(source, target)
+    gate.wait()
+    until("the target has the key", lambda: moves.keys_in_slots(target) == 1)
+    target.order("MAP.SET", tag_of(5) + "old*", "max-size", "1kb", "eviction", "lru")
+    until("the target has evicted it", lambda: moves.keys_in_slots(target) == 0)
+    target.ask("MAP.DEL", tag_of(5) + "old*")
+    source.order("RENAME", old, new)
+    assert source.ask("RPUSH", old, "another value") == 1
+    gate.open()
+    moves.await_end(cluster, source, b"success")
+    assert target.ask("GET", new) == LARGE.encode()
+    assert target.ask("LRANGE", old, 0, -1) == [b"another value"]
+
+
+def cluster_of(binary: str, folder: str) -> Cluster:
+    cluster = Cluster([binary], folder)
+    cluster.flags += DEBUG
+    return cluster
+
+
+IN_CLUSTER = named([migrations, evicted_at_target])
+SCENARIOS = named([restarts, log_format, failed_start, compactions, maps, log_of_replica, replica_events,
+                   million_members]) | IN_CLUSTER
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS)
+    runner.add_argument("--peers", nargs="+", default=["cobnut", "redis"], metavar="PROGRAM")
+    options = runner.parse()
+    peers = [programs.program_of(name, options.binary) for name in options.peers]
+    plays = [play for play in runner.plays(cluster_of) if play.title in IN_CLUSTER]
+    for play in runner.plays():
+        if play.scenario is replica_events:
+            plays += [play._replace(title=f"{play.title} with {programs.version(peer)}", arguments=[peer])
+                      for peer in peers]
+        elif play.title not in IN_CLUSTER:
+            plays.append(play)
+    return runner.run(plays)
