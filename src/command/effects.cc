@@ -7,10 +7,9 @@
 #include "base/text.h"
 #include "command/change_listeners.h"
 #include "command/record_content.h"
+#include "command/value_record.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/map_table.h"
-#include "rdb/codec.h"
-#include "rdb/key_use.h"
 #include "shard/shard.h"
 
 namespace cobnut {
@@ -292,9 +291,8 @@ void Effects::write_value(Keys& keys, const Key& key, Found found) {
 }
 
 void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found found) {
-  std::string value;
   whole_ = key.position;
-  append(record_of_value(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry, &value));
+  append(record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry), found.entry);
   if (!found->stays()) return;
   const Bytes stick[] = {"STICK", key.bytes};
   append({.db = static_cast<uint16_t>(db), .words = stick});
@@ -343,7 +341,7 @@ void Effects::append_words(Record record) {
   append(record);
 }
 
-void Effects::append(Record record) {
+void Effects::append(Record record, const Entry* value) {
   if (log_lacks_keys_ && record.has_key()) [[unlikely]] {
     record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
     has_unlogged_ |= record.is_unlogged;
@@ -351,26 +349,11 @@ void Effects::append(Record record) {
   record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
+  if (value != nullptr) return append_value_record(records_, record, *value);
   append_record(records_, record);
 }
 
 // -- forms
-
-Record record_of_value(const Keyspace& home, int64_t now_ms, int db, Bytes key, const Entry& entry,
-                       std::string* value) {
-  *value = rdb::value_body(entry);
-  const PastUse use = rdb::use_of(home, entry);
-  const bool counted = use.frequency >= 0;
-  return {.kind = Record::Kind::kValue,
-          .flags = Record::kMade,
-          .db = static_cast<uint16_t>(db),
-          .key = key,
-          .expiry_ms = entry.expiry_ms(),
-          .last_use_s = counted ? Record::kNoLastUse
-                                : static_cast<uint32_t>(now_ms / 1000 - use.idle_seconds),
-          .frequency = static_cast<uint8_t>(counted ? use.frequency : 0),
-          .value = *value};
-}
 
 void record_value(Context& cx, Args, const Key& key, Found found) {
   cx.keys.effects()->write_value(cx.keys, key, found);

@@ -220,7 +220,7 @@ class Effects final : public MutationListener {
   void write_gone(uint16_t db, const Key& key, Bytes command);
   void write_expired(const Mutation& mutation);
   void write_removed();
-  void append(Record record);
+  void append(Record record, const Entry* value = nullptr);
   void append_words(Record record);
   // -- effects_maps.cc
   void restart_ttls(Keys& keys);
@@ -273,10 +273,6 @@ class Effects final : public MutationListener {
   char first_keys_[kKeyBytes];
   std::pmr::monotonic_buffer_resource keys_{first_keys_, sizeof first_keys_};
 };
-
-// The whole value of a key of `home` as it is now, in Unix time. `value` keeps its bytes.
-Record record_of_value(const Keyspace& home, int64_t now_ms, int db, Bytes key, const Entry& entry,
-                       std::string* value);
 
 // For rows, as CommandSpec::record: the whole value, SET with PXAT, PEXPIREAT or PERSIST.
 void record_value(Context& cx, Args args, const Key& key, Found found);

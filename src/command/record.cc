@@ -67,6 +67,10 @@ bool read_other(Rest& rest, Record* record) {
 }  // namespace
 
 void append_record(std::string& to, const Record& record) {
+  end_record(to, begin_record(to, record));
+}
+
+size_t begin_record(std::string& to, const Record& record) {
   const size_t begin = to.size();
   append_fixed(to, uint32_t{0});
   to.push_back(static_cast<char>(static_cast<unsigned>(record.kind) |
@@ -89,6 +93,10 @@ void append_record(std::string& to, const Record& record) {
     append_fixed(to, record.last_use_s);
     to.append(record.value);
   }
+  return begin;
+}
+
+void end_record(std::string& to, size_t begin) {
   to.append((kUnit - (to.size() - begin) % kUnit) % kUnit, '\0');
   const size_t units = (to.size() - begin) / kUnit;
   ASSERT_OP(units, <=, size_t{UINT32_MAX});

@@ -76,6 +76,10 @@ struct Record {
 };
 
 void append_record(std::string& to, const Record& record);
+// Its two halves, for a caller that appends more of the value in between. The first returns where
+// the record begins.
+size_t begin_record(std::string& to, const Record& record);
+void end_record(std::string& to, size_t begin);
 
 // Appends the records that are not marked as unlogged, as the log stores them. REQUIRES: all are
 // well formed.

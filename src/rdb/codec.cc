@@ -39,10 +39,16 @@ std::optional<std::string> dump(const Entry& entry, int64_t now_ms) {
   return out.finish();
 }
 
-std::string value_body(const Entry& entry) {
-  Writer out(LongTexts::kPlain);
+void append_value_body(std::string& to, const Entry& entry) {
+  Writer out(std::move(to), LongTexts::kPlain);
   ASSERT(codec_of(entry.type()).save(out, entry, INT64_MIN));
-  return out.take();
+  to = out.take();
+}
+
+std::string value_body(const Entry& entry) {
+  std::string body;
+  append_value_body(body, entry);
+  return body;
 }
 
 bool is_known_type(uint8_t type) { return codec_that_reads(type) != nullptr; }

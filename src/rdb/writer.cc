@@ -2,6 +2,7 @@
 
 #include <liblzf/lzf.h>
 
+#include <cstring>
 #include <memory>
 
 #include "base/numbers.h"
@@ -31,6 +32,17 @@ void Writer::length(uint64_t length) {
     fixed(kLength64);
     fixed(__builtin_bswap64(length));
   }
+}
+
+size_t Writer::open_length() {
+  fixed(kLength32);
+  fixed(uint32_t{0});
+  return out_.size() - sizeof(uint32_t);
+}
+
+void Writer::close_length(size_t at, uint32_t length) {
+  const uint32_t big_endian = __builtin_bswap32(length);
+  memcpy(out_.data() + at, &big_endian, sizeof big_endian);
 }
 
 void Writer::type(ValueType type) {

@@ -37,12 +37,19 @@ class Writer {
                   Deadlines deadlines = Deadlines::kAll)
       : long_texts_(long_texts), deadlines_(deadlines) {}
 
+  // Goes on at the end of `written`, which take() gives back.
+  Writer(std::string written, LongTexts long_texts)
+      : out_(std::move(written)), long_texts_(long_texts), deadlines_(Deadlines::kAll) {}
+
   Deadlines deadlines() const { return deadlines_; }
 
   // A record of a key has the key's name after the type of its value, which follows.
   void name_of_next(Bytes name) { name_ = name; }
   void type(ValueType type);
   void length(uint64_t length);
+  // For a length that is known only later: the first returns the place that the second fills in.
+  size_t open_length();
+  void close_length(size_t at, uint32_t length);
   // As short as it can be: an integer of 32 bits, LZF, or as it is.
   void text(Bytes text);
   void integer_text(int64_t value);  // its decimal text

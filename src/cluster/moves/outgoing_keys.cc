@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "command/record_content.h"
+#include "command/value_record.h"
 #include "executor/held_shards.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/nothing_due.h"
@@ -21,8 +22,7 @@ void append_words(std::string& to, std::initializer_list<Bytes> words) {
 }
 
 void append_key(std::string& to, const Keyspace& home, Bytes name, const Entry& entry) {
-  std::string value;
-  append_record(to, record_of_value(home, home.now_ms(), 0, name, entry, &value));
+  append_value_record(to, record_of_key(home, home.now_ms(), 0, name, entry), entry);
   if (entry.stays()) append_words(to, {"stick", name});
 }
 

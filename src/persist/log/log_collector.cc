@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "command/effects.h"
+#include "command/value_record.h"
 #include "executor/held_shards.h"
 #include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
@@ -257,11 +257,10 @@ bool LogCollector::copy_slice(size_t index) {
   const Moment now{.clock_ms = keyspace.clock_ms(), .unix_ms = keyspace.now_ms()};
   keyspace.set_time({.clock_ms = now.clock_ms, .unix_ms = 0});  // nothing is due: G4
   records_.clear();
-  std::string value;
   const MapTable& maps = keyspace.map_table();
   const auto copy = [&](int db, Bytes key, const Entry& entry) {
     if (maps.sets().unlogged != 0 && !maps.policy_of(db, key).is_logged) return;
-    append_record(records_, record_of_value(keyspace, now.unix_ms, db, key, entry, &value));
+    append_value_record(records_, record_of_key(keyspace, now.unix_ms, db, key, entry), entry);
     if (!entry.stays()) return;
     const Bytes stick[] = {"STICK", key};
     append_record(records_,
