@@ -83,11 +83,16 @@ uint64_t save_member_range(Writer& out, const Entry& entry, uint64_t first, Rang
   const size_t fitting = size.bytes * collection.elements() / collection.bytes();
   const size_t step = std::max<size_t>(std::min(fitting, size.members) / kStepsOfRange, 1);
   RangeWriter range(out, entry);
+  uint64_t last = 0;
+  // A short rest joins this range. As a range of its own, a reader might make a listpack of it,
+  // which turns a score of -0 into 0.
+  const auto has_short_rest = [&] { return UINT64_MAX - last < (last - first) / 2; };
   do {
     cursor = range.scan(cursor, step);
-  } while (cursor != 0 && !range.has_reached(size));
+    last = (cursor << kHashCursorShift) - 1;  // the cursor 0 gives UINT64_MAX
+  } while (cursor != 0 && (!range.has_reached(size) || has_short_rest()));
   range.finish();
-  return (cursor << kHashCursorShift) - 1;  // at the end the cursor is 0, so this is UINT64_MAX
+  return last;
 }
 
 }  // namespace cobnut::rdb

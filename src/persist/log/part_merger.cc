@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "memory/large.h"
 #include "rdb/codec.h"
+#include "rdb/member_range.h"
 #include "types/hash/hash.h"
 #include "types/set/set.h"
 #include "types/zset/zset.h"
@@ -45,14 +46,13 @@ namespace {
 // that of the process. `scan`: (cursor, count, visit of a name) -> the next cursor.
 template <typename Scan>
 std::vector<std::string> names_in(const MemberRange& range, const Scan& scan) {
-  constexpr unsigned kCursorShift = 16;  // a cursor is the top 48 bits of a hash
-  constexpr size_t kAtOnce = 1000;
   const bool in_order = range.seed == hash_seed();
-  const uint64_t end = in_order ? range.last >> kCursorShift : UINT64_MAX;
+  const uint64_t end = in_order ? range.last >> rdb::kHashCursorShift : UINT64_MAX;
+  const size_t at_once = in_order ? 100 : UINT32_MAX;
   std::vector<std::string> names;
-  uint64_t cursor = in_order ? range.first >> kCursorShift : 0;
+  uint64_t cursor = in_order ? range.first >> rdb::kHashCursorShift : 0;
   do {
-    cursor = scan(cursor, kAtOnce, [&](Bytes name) {
+    cursor = scan(cursor, at_once, [&](Bytes name) {
       if (range.has(name)) names.emplace_back(name);
     });
   } while (cursor != 0 && cursor <= end);
@@ -150,9 +150,11 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
   if (merges && members_ == nullptr) {
     members_ = std::make_unique<Keyspace>(0, kSlots, 1, pages_,
                                           large_allocator(AllocatorKind::kPooled), 0);
+    members_options_ = std::make_unique<Options>(options);
+    members_options_->zset_max_listpack_entries = 0;  // a listpack turns a score of -0 into 0
   }
   rdb::Loaded loaded(merges ? *members_ : home);
-  const bool read = rdb::load(part->members, options, loaded);
+  const bool read = rdb::load(part->members, merges ? *members_options_ : options, loaded);
   if (!read && !loaded.empty) return Error{"a part of a value is malformed"};
   if (read && !is_mergeable(loaded.value.type)) return Error{"a part has a type without members"};
   // The first part makes the key, and so does one that finds another type there.

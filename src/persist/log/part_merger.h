@@ -35,6 +35,7 @@ class PartMerger {
   // The members of one part are read into a key of this one.
   PagePool pages_;
   std::unique_ptr<Keyspace> members_;
+  std::unique_ptr<Options> members_options_;
 };
 
 }  // namespace cobnut::data_log

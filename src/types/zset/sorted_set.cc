@@ -261,6 +261,7 @@ uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) cons
   uint64_t hash = cursor << kCursorShift;
   for (size_t seen = 0;;) {
     const uint64_t last = index_.line_of(hash, &candidates);
+    for (const zset::MemberIndex::Candidate& candidate : candidates) prefetch_leaf(candidate.leaf);
     for (const zset::MemberIndex::Candidate& candidate : candidates) {
       Leaf* leaf = leaf_at(candidate.leaf);
       zset::visit_tag(*leaf, candidate.tag, [&](uint32_t i) {
