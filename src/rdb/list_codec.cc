@@ -22,6 +22,7 @@ bool save_list(Writer& out, const Entry& entry, int64_t) {
   }
   uint64_t nodes = 0;
   for (ListNode* node = list->first(); node != nullptr; node = list->next(node)) nodes++;
+  out.expect(list->bytes());
   out.length(nodes);
   for (ListNode* node = list->first(); node != nullptr; node = list->next(node))
     save_node(out, node->view());

@@ -16,12 +16,6 @@ namespace {
 constexpr size_t kRawIdBytes = 16;  // milliseconds and number, both big endian
 constexpr size_t kIdBytesMin = 2;   // as two lengths
 
-std::string raw_id(StreamId id) {
-  const uint64_t parts[] = {__builtin_bswap64(id.ms), __builtin_bswap64(id.seq)};
-  static_assert(sizeof(parts) == kRawIdBytes);
-  return {reinterpret_cast<const char*>(parts), sizeof(parts)};
-}
-
 StreamId id_of(Bytes raw) {
   uint64_t parts[2] = {};
   if (raw.size() == kRawIdBytes) memcpy(parts, raw.data(), kRawIdBytes);
@@ -35,6 +29,23 @@ void save_id(Writer& out, StreamId id) {
   out.length(id.seq);
 }
 
+void save_raw_id(Writer& out, StreamId id) {
+  out.fixed(__builtin_bswap64(id.ms));
+  out.fixed(__builtin_bswap64(id.seq));
+}
+
+// About what save_stream() writes, and rather more.
+size_t saved_bytes(const StreamValue& stream) {
+  constexpr size_t kBesideBlock = 24;   // its id, and two lengths
+  constexpr size_t kPendingBytes = 42;  // its id twice, a time and a count
+  size_t bytes = 0;
+  for (auto block = stream.block_index().first(); block; block.next())
+    bytes += block->pack_bytes() + kBesideBlock;
+  for (auto group = stream.groups().first(); group; group.next())
+    bytes += (*group)->pending().size() * kPendingBytes;
+  return bytes;
+}
+
 void save_group(Writer& out, const ConsumerGroup& group) {
   out.text(group.name());
   save_id(out, group.last_id);
@@ -42,7 +53,7 @@ void save_group(Writer& out, const ConsumerGroup& group) {
   out.length(group.pending().size());
   for (auto at = group.pending().first(); at; at.next()) {
     const PendingEntry pending = *at;
-    out.raw(raw_id(pending.id));
+    save_raw_id(out, pending.id);
     out.fixed(pending.delivered_ms);
     out.length(pending.deliveries);
   }
@@ -51,7 +62,7 @@ void save_group(Writer& out, const ConsumerGroup& group) {
     out.text((*consumer)->name());
     out.fixed((*consumer)->seen_ms);
     out.length((*consumer)->pending().size());
-    for (auto id = (*consumer)->pending().first(); id; id.next()) out.raw(raw_id(id.id()));
+    for (auto id = (*consumer)->pending().first(); id; id.next()) save_raw_id(out, id.id());
   }
 }
 
@@ -75,9 +86,11 @@ void save_active_times(Writer& out, const StreamValue& stream) {
 bool save_stream(Writer& out, const Entry& entry, int64_t) {
   const auto& stream = *static_cast<const StreamValue*>(entry.collection());
   out.type(ValueType::kStreamListpacks2);
+  out.expect(saved_bytes(stream));
   out.length(stream.blocks());
   for (auto block = stream.block_index().first(); block; block.next()) {
-    out.text(raw_id(block->first));
+    out.length(kRawIdBytes);
+    save_raw_id(out, block->first);
     out.text(listpack_of(*block));
   }
   out.length(stream.length());

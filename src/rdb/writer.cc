@@ -14,7 +14,8 @@ namespace {
 constexpr size_t kIntegerTextMax = 11;       // "-2147483648"
 constexpr size_t kCompressedTextMin = 21;    // shorter ones never get smaller, for Redis
 constexpr size_t kCompressionGainMin = 4;    // bytes
-constexpr size_t kLongText = 1 << 20;        // bytes
+constexpr size_t kLongText = 64 << 10;       // bytes
+constexpr size_t kRoomAfterLong = 16 << 10;  // bytes
 constexpr size_t kLzfInputMax = UINT32_MAX;  // liblzf counts in unsigned int
 
 }  // namespace
@@ -50,11 +51,14 @@ void Writer::type(ValueType type) {
   if (name_) text(*std::exchange(name_, std::nullopt));
 }
 
+// It leaves room for what follows, such as a footer, so that the next byte does not move all.
+void Writer::expect(size_t bytes) {
+  if (bytes >= kLongText) out_.reserve(out_.size() + bytes + kRoomAfterLong);
+}
+
 void Writer::text(Bytes text) {
   if (small_integer(text) || leave(text) || compressed(text)) return;
-  // One long text is all of a payload: what follows it is short.
-  if (text.size() > out_.size() && text.size() >= kLongText)
-    out_.reserve(out_.size() + text.size() + kLongText / 16);
+  expect(text.size());
   length(text.size());
   out_.append(text);
 }

@@ -56,6 +56,8 @@ class Writer {
   void element(const listpack::Value& value) {
     value.is_integer ? integer_text(value.integer) : text(value.bytes);
   }
+  // About so many bytes will follow. Growing step by step would copy them again.
+  void expect(size_t bytes);
   void raw(Bytes bytes) { out_.append(bytes); }
   void double_binary(double value) { fixed(value); }
   template <typename Number>  // little endian
