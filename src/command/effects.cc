@@ -18,7 +18,7 @@ namespace {
 // If a command has removed its key, DEL would say the same as its own words. A request of up to so
 // many words is still recorded as it came, as Redis does it: LREM key count element.
 constexpr size_t kWordsOfGoneMax = 4;
-// Bytes of records and changes that are kept for the next batch.
+// Bytes of changes and reads that are kept for the next batch.
 constexpr size_t kKeptBytesMax = 1 << 20;
 
 // Changes that no command asked for, though it may come across them. Their records do not wait for
@@ -74,9 +74,10 @@ void Effects::begin(const ChangeListeners& readers, std::span<Shard* const> shar
 AwaitedPositions Effects::finish_records() {
   if (readers_ == nullptr) return {};
   write_removed();
-  if (!bookmark_.empty()) records_ += bookmark_;
+  if (!bookmark_.empty()) records_.text() += bookmark_;
+  records_.seal();
   for (Shard* shard : attached_) shard->keyspace.set_recorder(nullptr);
-  if (!records_.empty() || !changes_.empty()) readers_->hear(*this, true);
+  if (!records().empty() || !changes_.empty()) readers_->hear(*this, true);
   AwaitedPositions needs;
   for (const Shard* shard : attached_) needs.raise(shard->log_needs);
   return needs;
@@ -103,7 +104,6 @@ void Effects::clear() {
   letters_.clear();
   first_change_ = client_ = 0;
   keys_.release();
-  if (records_.capacity() > kKeptBytesMax) records_.shrink_to_fit();
   if (changes_.capacity() > kKeptBytesMax / sizeof(Change)) changes_.shrink_to_fit();
   if (reads_.capacity() > kKeptBytesMax / sizeof(Read)) reads_.shrink_to_fit();
 }
@@ -318,7 +318,7 @@ void Effects::write_outbox(std::span<const Bytes> words, const Key* put) {
   if (!with_records_) return;
   has_outbox_records_ = true;
   if (put != nullptr) outbox_puts_.push_back(keep(*put));
-  append_record(records_,
+  append_record(records_.text(),
                 {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .words = words});
   joins_ = in_command_ || transactions_ > 0;
 }
@@ -349,8 +349,8 @@ void Effects::append(Record record, const Entry* value) {
   record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
-  if (value != nullptr) return append_value_record(records_, record, *value);
-  append_record(records_, record);
+  if (value != nullptr) return append_value_record(records_.text(), record, *value);
+  append_record(records_.text(), record);
 }
 
 // -- forms

@@ -54,6 +54,7 @@
 
 #include "command/command.h"
 #include "command/record.h"
+#include "command/record_buffer.h"
 #include "keyspace/mutation.h"
 #include "shard/awaited_positions.h"
 
@@ -112,11 +113,12 @@ class Effects final : public MutationListener {
     return std::span(changes_).subspan(first_change_);
   }
   std::span<const Read> reads() const { return reads_; }        // of tracked clients
-  Bytes records() const { return records_; }                    // one after another
+  Bytes records() const { return records_.records(); }          // one after another
   Bytes bookmark() const { return bookmark_; }                  // the last of them, if it is one
   bool nothing_due() const { return nothing_due_; }             // see set_nothing_due()
   int64_t now_ms() const;                                       // when all this happened: Unix time
   std::span<Shard* const> shards() const { return attached_; }  // those that are held
+  const RecordBuffer& buffer() const { return records_; }       // that holds records()
   const MapTable& maps() const;                                 // REQUIRES: there is such a shard
   bool has_unlogged() const { return has_unlogged_; }           // Record::is_unlogged
   bool has_outbox_records() const { return has_outbox_records_; }
@@ -240,7 +242,7 @@ class Effects final : public MutationListener {
 
   std::vector<Change> changes_;
   std::vector<Read> reads_;
-  std::string records_;
+  RecordBuffer records_;
   std::string bookmark_;
   bool nothing_due_ = false;
   bool has_weaker_maps_ = false;

@@ -19,8 +19,12 @@ inline void append_length(std::string& to, uint64_t length) {
   to.push_back(static_cast<char>(length));
 }
 
+// A long text leaves room for what follows it. Otherwise the next byte would move all of it.
 inline void append_text(std::string& to, Bytes text) {
+  constexpr size_t kLongTextBytes = 64 << 10;
   append_length(to, text.size());
+  if (text.size() >= kLongTextBytes) [[unlikely]]
+    to.reserve(to.size() + text.size() + text.size() / 16);
   to.append(text);
 }
 

@@ -61,7 +61,7 @@ void ChangeFeed::hear(const Effects& effects) {
   if (effects.nothing_due()) flags |= FrameHeader::kNothingDue;
   uint32_t note = expired ? uint32_t{LogStream::kExpiry} : 0;
   if (effects.has_unlogged()) note |= LogStream::kHasUnlogged;
-  const uint64_t position = stream_.append(records, effects.now_ms(), flags, note);
+  const uint64_t position = stream_.append(effects.buffer(), effects.now_ms(), flags, note);
   if (!bookmark.empty()) [[unlikely]]
     remember(bookmark, position);
   if (follower_ != nullptr) follower_->appended(effects);

@@ -40,13 +40,29 @@ uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32
   if (size > kBlockBytes) {
     Block large = new_block(size);
     copy_frame(large.bytes.get(), records, now_ms, flags, note);
-    const MutexLock guard(mutex_);
-    large.begin = appended_.load();
-    blocks_.push_back(std::move(large));
-    return count(blocks_.back(), size, flags);
+    return append_block(std::move(large), flags);
   }
   const MutexLock guard(mutex_);
   return append_small(records, now_ms, flags, note);
+}
+
+uint64_t LogStream::append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags,
+                           uint32_t note) {
+  static_assert(RecordBuffer::kRoomBytes == sizeof(Frame));
+  std::shared_ptr<char[]> block = batch.block();
+  if (block == nullptr) return append(batch.records(), now_ms, flags, note);
+  const Frame frame{0, batch.records().size(), now_ms, note, flags};
+  memcpy(block.get(), &frame, sizeof frame);
+  return append_block(
+      {.bytes = std::move(block), .capacity = sizeof frame + frame.bytes, .is_kept = true}, flags);
+}
+
+// REQUIRES: one frame fills the block.
+uint64_t LogStream::append_block(Block block, uint32_t flags) {
+  const MutexLock guard(mutex_);
+  block.begin = appended_.load();
+  blocks_.push_back(std::move(block));
+  return count(blocks_.back(), blocks_.back().capacity, flags);
 }
 
 uint64_t LogStream::append_unless_changed(uint64_t since, Bytes records, int64_t now_ms,
@@ -71,7 +87,8 @@ LogStream::Block LogStream::new_block(size_t capacity) {
 LogStream::Block& LogStream::block_with(size_t room) {
   if (blocks_.empty() || blocks_.back().is_closed ||
       blocks_.back().capacity - blocks_.back().size < room) {
-    if (spares_.empty()) spares_.push_back(new_block(kBlockBytes));
+    const bool is_short = !blocks_.empty() && blocks_.back().is_kept && room <= kShortBlockBytes;
+    if (spares_.empty()) spares_.push_back(new_block(is_short ? kShortBlockBytes : kBlockBytes));
     blocks_.push_back(std::move(spares_.back()));
     blocks_.back().begin = appended_.load();
     spares_.pop_back();

@@ -6,7 +6,7 @@
 //       log's thread fills in what is missing of its header: the bytes that Frame calls `sums` and
 //       `note`. No other reader may touch these.
 //   S2  append() never waits for a reader. The mutex is held while up to 1 MiB is copied. A larger
-//       frame is copied before, into a block of its own.
+//       frame is copied before, into a block of its own. A long batch brings its own block.
 //   S3  Positions only grow. The position after a frame is the number of bytes that were ever
 //       appended, and says what a reply depends on.
 //   S4  Readers share the blocks. A block is free when all of them have released it.
@@ -27,6 +27,7 @@
 #include "base/bytes.h"
 #include "base/mutex.h"
 #include "clients/holds.h"
+#include "command/record_buffer.h"
 #include "shard/port.h"
 
 namespace cobnut::data_log {
@@ -124,6 +125,8 @@ class LogStream {
 
   // REQUIRES: records.size() is a multiple of 8. Returns the position after the frame.
   uint64_t append(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note = 0);
+  // The same, but it takes over the block of a long batch. REQUIRES: once for each batch.
+  uint64_t append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note);
   // The same if nothing has changed since this position; copies of the log's collector are no
   // changes. 0: something has changed, or there is no reader, and nothing was appended.
   uint64_t append_unless_changed(uint64_t since, Bytes records, int64_t now_ms, uint32_t flags);
@@ -161,7 +164,7 @@ class LogStream {
     size_t size = 0;         // whole frames
     uint64_t begin = 0;      // position
     bool is_closed = false;  // the next frame goes into another block
-    bool is_kept = false;    // by a reader that was removed: never used again
+    bool is_kept = false;    // by a removed reader, or by a batch: never used again
 
     uint64_t end() const { return begin + size; }
   };
@@ -170,7 +173,11 @@ class LogStream {
   static constexpr size_t kBlocksOfUsual = 2;
   static constexpr size_t kSparesMax = 3;
 
+  // A few short frames between two long ones must not take a whole block each time.
+  static constexpr size_t kShortBlockBytes = 64 << 10;
+
   static Block new_block(size_t capacity);
+  uint64_t append_block(Block block, uint32_t flags);
   uint64_t append_small(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) NEEDS(mutex_);
   Block& block_with(size_t room) NEEDS(mutex_);
   uint64_t count(Block& block, size_t size, uint32_t flags) NEEDS(mutex_);

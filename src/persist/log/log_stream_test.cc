@@ -110,6 +110,38 @@ TEST_CASE("log stream: frames come out as they went in, small ones and large one
   CHECK(stream.waiting() == 0);
 }
 
+TEST_CASE("log stream: it takes over the block of a long batch, and copies a short one") {
+  constexpr size_t kLong = RecordBuffer::kLongBytes;
+  constexpr size_t kLikeBlock = LogStream::kBlockBytes - sizeof(LogStream::Frame);
+  LogStream stream;
+  TestReader test(stream);
+  RecordBuffer batch;
+  char letter = 'a';
+  for (const size_t size : {size_t{8}, kLong - 8, kLong, size_t{16}, kLikeBlock, 12 * kLong}) {
+    CAPTURE(size);
+    const std::string records(size, letter++);
+    batch.clear();
+    CHECK(batch.records().empty());
+    batch.text() += records;
+    const char* const written = batch.records().data();
+    batch.seal();
+    const uint64_t end = stream.append(batch, 7, FrameHeader::kNothingDue, 0);
+    std::vector<Chunk> chunks = test.reader.take();
+    REQUIRE(chunks.size() == 1);
+    CHECK((chunks[0].bytes + sizeof(LogStream::Frame) == written) == (size >= kLong));
+    const Seen seen = frames_of(chunks).at(0);
+    CHECK((seen.records == records));
+    CHECK((seen.now_ms == 7 && seen.flags == FrameHeader::kNothingDue && seen.end == end));
+    chunks.clear();
+    test.reader.release(end);
+    // Other listeners may still read the batch, so the stream must not use its block again.
+    const uint64_t next = stream.append(std::string(kLong, '-'), 8, 0);
+    test.reader.take();
+    test.reader.release(next);
+    CHECK((batch.records() == records));
+  }
+}
+
 TEST_CASE("log stream: a reader gets what is appended while the stream has it") {
   LogStream stream;
   TestReader log(stream);
