@@ -47,7 +47,8 @@ Pulse::~Pulse() {
 void Pulse::run() {
   while (!stop_) {
     sent_us_ = clock_us();
-    if (!client_.run(gets_ ? Words{"GET", kAside} : Words{"PING"}).ok()) return;
+    const char* const key = key_;
+    if (!client_.run(key != nullptr ? Words{"GET", key} : Words{"PING"}).ok()) return;
     note_wait();
     sent_us_ = 0;
     std::this_thread::sleep_for(kPulsePause);
@@ -104,7 +105,12 @@ void Sizes::find_loops() {
   }
   REQUIRE(beside_ != nullptr);
   REQUIRE(apart_ != nullptr);
-  apart_->get();
+  apart_->get(kAside);
+}
+
+void Sizes::watch_shard_of_key() {
+  apart_->get("{foo}:beside");
+  apart_column_ = "other loop, same shard";
 }
 
 Sizes::~Sizes() {
@@ -115,7 +121,8 @@ Sizes::~Sizes() {
          is_redis() ? "redis-server" : "cobnut");
   printf(
       "| step                             |    ms | server CPU ms | longest wait, same loop, ms | "
-      "other loop and shard, ms | RSS: peak of the step, MiB more | after, MiB |\n");
+      "%s, ms | RSS: peak of the step, MiB more | after, MiB |\n",
+      apart_column_);
   printf("|---|---|---|---|---|---|---|\n");
   for (const Row& row : rows_) {
     printf("| %-32s | %5.0f | %5.0f | %6.1f | %6.1f | %5.0f | %5.0f |\n", row.name.c_str(), row.ms,

@@ -31,7 +31,7 @@ constexpr const char* kOther = "{bar}";    // slot 5061
 constexpr const char* kThird = "{hello}";  // slot 866
 constexpr const char* kAside = "rest";     // slot 15519: of the pulses
 
-// A client that sends PING, or GET of kAside, again and again; the longest wait for its reply.
+// A client that sends PING, or GET of a key, again and again; the longest wait for its reply.
 class Pulse {
  public:
   explicit Pulse(int port);
@@ -39,15 +39,15 @@ class Pulse {
   Pulse(const Pulse&) = delete;
   Pulse& operator=(const Pulse&) = delete;
 
-  void get() { gets_ = true; }  // from now on
-  double take_longest_ms();     // since the last call, what is still awaited included
+  void get(const char* key) { key_ = key; }  // from now on
+  double take_longest_ms();                  // since the last call, what is still awaited included
 
  private:
   void run();
   void note_wait();
 
   Connection client_;
-  std::atomic<bool> gets_{false};
+  std::atomic<const char*> key_{nullptr};
   std::atomic<bool> stop_{false};
   std::atomic<int64_t> longest_us_{0};
   std::atomic<int64_t> sent_us_{0};   // 0: nothing is awaited
@@ -62,6 +62,9 @@ class Sizes {
 
   bool ok() const { return server_.ok(); }
   ServerProcess& server() { return server_; }
+
+  // From now on the client on the other loop asks for a key in the shard of kKey.
+  void watch_shard_of_key();
 
   // One line of the table.
   void step(const std::string& name, const std::function<void()>& body);
@@ -95,6 +98,7 @@ class Sizes {
   ServerProcess server_;
   std::unique_ptr<Connection> client_;
   std::unique_ptr<Pulse> beside_, apart_;
+  const char* apart_column_ = "other loop and shard";
   std::vector<Row> rows_;
 };
 
