@@ -252,31 +252,38 @@ void Effects::write_one(Context& cx, Args args, const Change& change, bool own_w
       return write_own_words(cx, args, args.key_word(), Record::kGone);
     return write_gone(change.db, change.key, removes_only_due(cx.spec) ? kUnlink : "DEL");
   }
-  if (own_words) return write_own_words(cx, args, args.key_word(), made_flag(change.key));
+  if (own_words) {
+    return write_own_words(cx, args, args.key_word(), made_flag(change.key),
+                           {&keyspace, found.entry});
+  }
   if (cx.spec.record != nullptr && !cx.reply.failed())
     return cx.spec.record(cx, args, change.key, found);
   write_value_of(keyspace, change.db, change.key, found);
 }
 
 // By the name of the row: the administrator may have renamed the command.
-void Effects::write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags) {
+void Effects::write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags,
+                              Subject subject) {
   words_.assign(args.words().begin(), args.words().end());
   words_[0] = cx.spec.name.substr(0, cx.spec.name.find('|'));
   append_words({.flags = flags,
                 .key_word = static_cast<uint8_t>(key_word),
                 .db = static_cast<uint16_t>(cx.keys.db()),
-                .words = words_});
+                .words = words_},
+               subject);
 }
 
 void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word) {
   if (!with_records_) return;
-  const bool gone = !keys.peek(key);
+  const Found found = keys.peek(key);
+  const bool gone = !found;
   const auto db = static_cast<uint16_t>(keys.db());
   const uint8_t flags = gone ? uint8_t{Record::kGone} : made_flag(key);
   if (gone && words.size() > kWordsOfGoneMax) {
     write_gone(db, key, "DEL");
   } else {
-    append_words({.flags = flags, .key_word = key_word, .db = db, .words = words});
+    append_words({.flags = flags, .key_word = key_word, .db = db, .words = words},
+                 {&keys.at(key), found.entry});
   }
   written_.emplace(Place(db, keep(key).bytes), gone);
 }
@@ -292,8 +299,10 @@ void Effects::write_value(Keys& keys, const Key& key, Found found) {
 
 void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found found) {
   whole_ = key.position;
-  append(record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry), found.entry);
+  append(record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry),
+         {&keyspace, found.entry});
   if (!found->stays()) return;
+  // For replicas, and for format 1 of the log. The key keeps its place, which has Record::kStays.
   const Bytes stick[] = {"STICK", key.bytes};
   append({.db = static_cast<uint16_t>(db), .words = stick});
 }
@@ -335,13 +344,13 @@ uint8_t Effects::made_flag(const Key& key) {
 }
 
 // For words that need the value that the key had before.
-void Effects::append_words(Record record) {
+void Effects::append_words(Record record, Subject subject) {
   if (log_lacks_keys_ && record.has_key() && !(record.flags & (Record::kMade | Record::kGone)))
     record.is_unlogged = log_may_lack(record.db, Key(record.key_name()));
-  append(record);
+  append(record, subject);
 }
 
-void Effects::append(Record record, const Entry* value) {
+void Effects::append(Record record, Subject subject) {
   if (log_lacks_keys_ && record.has_key()) [[unlikely]] {
     record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
     has_unlogged_ |= record.is_unlogged;
@@ -349,8 +358,17 @@ void Effects::append(Record record, const Entry* value) {
   record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
-  if (value != nullptr) return append_value_record(records_.text(), record, *value);
-  append_record(records_.text(), record);
+  ASSERT(subject.entry != nullptr || !record.is_whole());  // P1
+  if (record.kind == Record::Kind::kValue) {
+    append_value_record(records_.text(), record, *subject.entry);
+  } else {
+    append_record(records_.text(), record);
+  }
+  if (subject.entry == nullptr || !subject.home->has_places()) return;
+  Entry& entry = *subject.entry;
+  if (record.is_unlogged) return entry.set_place({});
+  if (!record.is_whole()) return entry.set_place(entry.place().changed());
+  entry.set_place(place_by(record, entry, subject.home->places().count(LogPlace::Area::kStream)));
 }
 
 // -- forms

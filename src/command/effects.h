@@ -217,13 +217,19 @@ class Effects final : public MutationListener {
   void write_changed(Context& cx, Args args);
   void write_databases(Context& cx, Args args);
   void write_one(Context& cx, Args args, const Change& change, bool own_words);
-  void write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags);
+  // The key that a record is about, if it is there afterwards.
+  struct Subject {
+    Keyspace* home;
+    Entry* entry;
+  };
+  void write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags,
+                       Subject subject = {});
   void write_value_of(Keyspace& keyspace, int db, const Key& key, Found found);
   void write_gone(uint16_t db, const Key& key, Bytes command);
   void write_expired(const Mutation& mutation);
   void write_removed();
-  void append(Record record, const Entry* value = nullptr);
-  void append_words(Record record);
+  void append(Record record, Subject subject = {});
+  void append_words(Record record, Subject subject = {});
   // -- effects_maps.cc
   void restart_ttls(Keys& keys);
   void write_for_maps(Keyspace& home, const Change& change);

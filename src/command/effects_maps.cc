@@ -46,7 +46,7 @@ void Effects::write_for_maps(Keyspace& home, const Change& change) {
   if (!has_map_ttl_ || is_whole || !found->has_expiry()) return;
   const std::string expiry = to_text(found->expiry_ms());
   const Bytes words[] = {"PEXPIREAT", change.key.bytes, expiry};
-  append({.db = change.db, .words = words});
+  append({.db = change.db, .words = words}, {&home, found.entry});
 }
 
 // A large value is written whole only once.

@@ -91,7 +91,7 @@ std::optional<StoreContent> store_in(const Record& record);
 std::optional<ClearContent> clear_in(const Record& record);
 std::optional<RenameContent> rename_in(const Record& record);
 
-// The server writes only the last of these so far. The others are for tests.
+// The server never writes a record of a store. That one is for tests.
 void append_part(std::string& to, const Record& record, const PartContent& part);
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
 void append_store(std::string& to, const StoreContent& store);

@@ -10,7 +10,7 @@ Record record_of_key(const Keyspace& home, int64_t now_ms, int db, Bytes key, co
   const PastUse use = rdb::use_of(home, entry);
   const bool counted = use.frequency >= 0;
   return {.kind = Record::Kind::kValue,
-          .flags = Record::kMade,
+          .flags = static_cast<uint8_t>(Record::kMade | (entry.stays() ? Record::kStays : 0)),
           .db = static_cast<uint16_t>(db),
           .key = key,
           .expiry_ms = entry.expiry_ms(),

@@ -5,21 +5,23 @@
 //           3  access             3 B  when the key was last used, in seconds modulo 2^24 (194
 //                                      days), or how often (kCountsUses); written only on change
 //           6  key length         1 B  2 B more at 8 when kWideKey (keys of 256 B to 1 KiB)
-//           7  value length       1 B  1 or 3 B more after that: kValueLength2, kValueLength4
-//           8  [rest of the lengths] [expiry 6 | 8 B] key value
+//           7  value length       1 B  1 or 3 B more after that: kValueLength2, kLargeValue
+//           8  [rest of the lengths] [place 4 B] [expiry 6 | 8 B] key value
 //
 // The header has 8 bytes if key and value are shorter than 256 bytes: a key of 16 bytes and a value
 // of 64 take 88 bytes, in a block of 96. Longer values than kInlineValueMax and longer keys than
 // kInlineKeyMax have a block of their own (memory/large.h), and the entry has an EntryOutside of 12
 // bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
-// large one the value is an 8-byte pointer to a Collection. Owner: the thread that holds the shard.
+// large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
+// while the log was on have a place (log_place.h). Owner: the thread that holds the shard.
 #pragma once
 
 #include <cstdint>
 #include <cstring>
 
 #include "base/bytes.h"
+#include "keyspace/log_place.h"
 #include "keyspace/value_types.h"
 #include "memory/pool.h"
 
@@ -38,22 +40,23 @@ using MapSet = uint32_t;
 constexpr MapNumber kNoMap = 0, kMapNumbers = 32;
 constexpr MapSet map_bit(MapNumber map) { return MapSet{1} << map; }
 
-// The five bits that move the key come first, so that they index a table of offsets.
+// The six bits that move the key come first, so that they index a table of offsets.
 enum EntryFlag : uint16_t {
   kExpiry6 = 1 << 0,
   kExpiry8 = 1 << 1,
   kWideKey = 1 << 2,
   kValueLength2 = 1 << 3,
-  kValueLength4 = 1 << 4,
-  kLargeKey = 1 << 5,    // an EntryOutside stands for the key
-  kLargeValue = 1 << 6,  // an EntryOutside stands for the value
+  kLargeValue = 1 << 4,  // an EntryOutside stands for the value, whose length has 4 bytes
+  kPlaced = 1 << 5,
+  kLargeKey = 1 << 6,  // an EntryOutside stands for the key
   kNoEvict = 1 << 7,
   kCollection = 1 << 8,     // the value is a pointer to a Collection
   kMembersExpire = 1 << 9,  // some member of the collection may have a deadline
   kCountsUses = 1 << 10,    // access holds a frequency, and no time
   kMapBits = 31 << 11,      // the number of its map
 };
-constexpr uint16_t kEntryShapeFlags = 31;
+constexpr uint16_t kEntryShapeFlags = 63;
+constexpr uint16_t kEntryLengthFlags = kWideKey | kValueLength2 | kLargeValue;
 constexpr int kMapBitsAt = 11;
 constexpr uint32_t kAccessMask = (1u << 24) - 1;
 
@@ -64,7 +67,7 @@ struct [[gnu::packed]] EntryOutside {
 };
 static_assert(sizeof(EntryOutside) == 12);
 
-// What commands may ask of an entry. Written only by EntryStore, on behalf of Keyspace.
+// What commands may ask of an entry. Only EntryStore lays it out, on behalf of Keyspace.
 class Entry {
  public:
   Type type() const { return static_cast<Type>(type_encoding_ >> 4); }
@@ -101,6 +104,11 @@ class Entry {
   bool stays() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
   MapNumber map() const { return static_cast<MapNumber>(flags() >> kMapBitsAt); }
 
+  // Its last whole record in the log. An entry without room for that has no place, and keeps none.
+  bool has_room_for_place() const { return (flags() & kPlaced) != 0; }
+  LogPlace place() const;
+  void set_place(LogPlace place);
+
  private:
   friend class EntryStore;
   friend struct EntryShape;
@@ -129,6 +137,7 @@ class Entry {
   }
   const char* raw() const { return reinterpret_cast<const char*>(this); }
   char* raw() { return reinterpret_cast<char*>(this); }
+  size_t place_offset() const;
   size_t key_offset() const;
   size_t value_offset() const;
   size_t value_length() const;
@@ -175,7 +184,8 @@ constexpr KeyOffsets key_offsets() {
     uint32_t at = sizeof(Entry);
     if (flags & kWideKey) at += 2;
     if (flags & kValueLength2) at += 1;
-    if (flags & kValueLength4) at += 3;
+    if (flags & kLargeValue) at += 3;
+    if (flags & kPlaced) at += sizeof(LogPlace);
     if (flags & kExpiry6) at += 6;
     if (flags & kExpiry8) at += 8;
     offsets.of[flags] = static_cast<uint8_t>(at);
@@ -185,6 +195,17 @@ constexpr KeyOffsets key_offsets() {
 inline constexpr KeyOffsets kKeyOffsets = key_offsets();
 }  // namespace internal
 
+inline size_t Entry::place_offset() const {
+  return internal::kKeyOffsets.of[flags() & kEntryLengthFlags];
+}
+inline LogPlace Entry::place() const {
+  LogPlace place;
+  if (has_room_for_place()) memcpy(&place, raw() + place_offset(), sizeof place);
+  return place;
+}
+inline void Entry::set_place(LogPlace place) {
+  if (has_room_for_place()) memcpy(raw() + place_offset(), &place, sizeof place);
+}
 inline size_t Entry::key_offset() const {
   return internal::kKeyOffsets.of[flags() & kEntryShapeFlags];
 }
@@ -195,7 +216,7 @@ inline size_t Entry::key_stored_bytes() const {
 }
 inline size_t Entry::value_offset() const { return key_offset() + key_stored_bytes(); }
 inline size_t Entry::value_length() const {
-  if (flags() & (kValueLength2 | kValueLength4)) [[unlikely]]
+  if (flags() & (kValueLength2 | kLargeValue)) [[unlikely]]
     return long_value_length();
   return value_length_;
 }

@@ -25,7 +25,7 @@ struct EntryShape {
 
   static uint16_t value_flags(size_t value_bytes) {
     if (value_bytes <= UINT8_MAX) return 0;
-    return value_bytes <= kInlineValueMax ? kValueLength2 : kLargeValue | kValueLength4;
+    return value_bytes <= kInlineValueMax ? kValueLength2 : kLargeValue;
   }
 
   static EntryShape of(size_t key_bytes, size_t value_bytes, uint16_t kept_flags) {
@@ -69,7 +69,7 @@ void set_flags(char* block, uint16_t flags) { memcpy(block + 1, &flags, sizeof(f
 
 void set_value_length(char* block, uint16_t flags, size_t bytes) {
   block[7] = static_cast<char>(bytes);
-  if ((flags & (kValueLength2 | kValueLength4)) == 0) return;
+  if ((flags & (kValueLength2 | kLargeValue)) == 0) return;
   const size_t rest = bytes >> 8;
   memcpy(block + sizeof(Entry) + (flags & kWideKey ? 2 : 0), &rest, flags & kValueLength2 ? 1 : 3);
 }
@@ -168,6 +168,7 @@ void EntryStore::write(char* block, const EntryShape& shape, const EntryContent&
   memcpy(block + offsetof(Entry, access_), &access_now_, sizeof(Entry::access_));
   set_key_length(block, shape.flags, content.key.size());
   set_value_length(block, shape.flags, content.value_bytes);
+  reinterpret_cast<Entry*>(block)->set_place({});
   set_expiry(block, shape.flags, shape.key_at, content.expiry_ms);
   if (shape.flags & kLargeKey) {
     memcpy(block + shape.key_at, &key_outside, sizeof(key_outside));
@@ -184,7 +185,7 @@ void EntryStore::write(char* block, const EntryShape& shape, const EntryContent&
 Handle EntryStore::create(const EntryContent& content) {
   DEBUG_ASSERT(content.value.size() <= content.value_bytes);
   if (content.value_bytes > kValueBytesMax || content.key.size() > kValueBytesMax) return kNoHandle;
-  uint16_t flags = EntryShape::expiry_flag(content.expiry_ms);
+  uint16_t flags = EntryShape::expiry_flag(content.expiry_ms) | place_flag_;
   if (content.collection != nullptr) [[unlikely]] {
     flags |= kCollection;
     if (content.collection->next_expiry_ms() != INT64_MAX) flags |= kMembersExpire;
@@ -233,8 +234,9 @@ Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
   const Entry* const before = at(old);
   const uint16_t kept = before->flags() & (kNoEvict | kMapBits);
-  if (handle == kNoHandle || (changes_are_uses_ && kept == 0)) [[likely]]
+  if (handle == kNoHandle || (changes_are_uses_ && (kept | place_flag_) == 0)) [[likely]]
     return handle;
+  at(handle)->set_place(before->place());
   set_flags(pool_.at(handle), at(handle)->flags() | kept);
   if (changes_are_uses_) return handle;
   if (before->flags() & kCountsUses) {
@@ -264,8 +266,7 @@ void EntryStore::destroy(Handle handle) {
 bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   Entry* entry = at(handle);
   const uint16_t flags = entry->flags();
-  constexpr uint16_t kOfContent =
-      kExpiryFlags | kValueLength2 | kValueLength4 | kLargeValue | kCollection;
+  constexpr uint16_t kOfContent = kExpiryFlags | kValueLength2 | kLargeValue | kCollection;
   // Only where nothing but the value's bytes and length changes: they may be a view into this very
   // block.
   if (content.collection != nullptr || content.block_bytes > 0 ||
@@ -295,28 +296,35 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
 }
 
 Handle EntryStore::with_expiry(Handle handle, int64_t expiry_ms) {
-  char* block = pool_.at(handle);
+  const Entry* const entry = at(handle);
+  const auto flags =
+      static_cast<uint16_t>((entry->flags() & ~kExpiryFlags) | EntryShape::expiry_flag(expiry_ms));
+  if (flags != entry->flags()) return reshape(handle, flags, expiry_ms);
+  set_expiry(pool_.at(handle), flags, entry->key_offset(), expiry_ms);
+  return handle;
+}
+
+Handle EntryStore::with_room_for_place(Handle handle) {
+  return reshape(handle, at(handle)->flags() | kPlaced, at(handle)->expiry_ms());
+}
+
+// Changes what stands between the lengths and the key: the place and the expiry.
+Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   const EntryShape old_shape = EntryShape::of(*at(handle));
+  const LogPlace place = at(handle)->place();
   EntryShape shape = old_shape;
-  shape.flags =
-      static_cast<uint16_t>((old_shape.flags & ~kExpiryFlags) | EntryShape::expiry_flag(expiry_ms));
-  shape.key_at = internal::kKeyOffsets.of[shape.flags & kEntryShapeFlags];
-  if (shape.flags == old_shape.flags) {
-    set_expiry(block, shape.flags, shape.key_at, expiry_ms);
-    return handle;
-  }
+  shape.flags = flags;
+  shape.key_at = internal::kKeyOffsets.of[flags & kEntryShapeFlags];
   const bool same_block = Pool::block_bytes(shape.bytes()) == Pool::block_bytes(old_shape.bytes());
   const Handle to = same_block ? handle : pool_.allocate(shape.bytes());
   if (to == kNoHandle) return kNoHandle;
   char old[kPoolBlockMax];
-  memcpy(old, block, old_shape.bytes());
+  memcpy(old, pool_.at(handle), old_shape.bytes());
   char* out = pool_.at(to);
-  const size_t lengths = sizeof(Entry) + (shape.flags & kWideKey ? 2 : 0) +
-                         (shape.flags & kValueLength2 ? 1 : 0) +
-                         (shape.flags & kValueLength4 ? 3 : 0);
-  memcpy(out, old, lengths);
-  set_flags(out, shape.flags);
-  set_expiry(out, shape.flags, shape.key_at, expiry_ms);
+  memcpy(out, old, internal::kKeyOffsets.of[flags & kEntryLengthFlags]);
+  set_flags(out, flags);
+  at(to)->set_place(place);
+  set_expiry(out, flags, shape.key_at, expiry_ms);
   memcpy(out + shape.key_at, old + old_shape.key_at, shape.key_stored + shape.value_stored);
   if (!same_block) pool_.release(handle);  // what lies outside has moved along
   return to;
@@ -371,7 +379,7 @@ char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) 
   if (bytes > kValueBytesMax) return nullptr;
   Entry* entry = at(*handle);
   DEBUG_ASSERT(entry->encoding() != Encoding::kInt && !(entry->flags() & kCollection));
-  constexpr uint16_t kOfLength = kValueLength2 | kValueLength4 | kLargeValue;
+  constexpr uint16_t kOfLength = kValueLength2 | kLargeValue;
   if (bytes <= kInlineValueMax && (entry->flags() & kOfLength) == EntryShape::value_flags(bytes))
       [[likely]] {
     entry = resize_inline(handle, bytes);

@@ -55,8 +55,8 @@ class EntryStore {
   }
 
   Handle create(const EntryContent& content);  // kNoHandle: no memory
-  // The same for an entry that replaces another one of its key. It keeps the map, whether
-  // eviction spares the key, and the last use, unless the change counts as one.
+  // The same for an entry that replaces another one of its key. It keeps the map, the place,
+  // whether eviction spares the key, and the last use, unless the change counts as one.
   Handle create_successor(Handle old, const EntryContent& content);
   void destroy(Handle handle);  // a Collection is discarded
 
@@ -66,6 +66,8 @@ class EntryStore {
   // Gives the entry another expiry. Returns its handle, which changes if the entry needs another
   // block. kNoHandle: no memory, nothing changed.
   Handle with_expiry(Handle handle, int64_t expiry_ms);
+  Handle with_room_for_place(Handle handle);  // the same for Entry::place()
+  void make_room_for_places(bool makes) { place_flag_ = makes ? kPlaced : 0; }  // in new entries
   // Resizes the value to `bytes`, with room to grow, and returns where it is. The old content is
   // kept, the rest is zero. *handle changes if the entry moves. nullptr: no memory, nothing
   // changed.
@@ -143,6 +145,7 @@ class EntryStore {
 
  private:
   Handle create(const EntryContent& content, uint16_t flags);
+  Handle reshape(Handle handle, uint16_t flags, int64_t expiry_ms);
   char* allocate_large(size_t bytes);
   void release_large(char* block, size_t bytes);
   void write(char* block, const struct EntryShape& shape, const EntryContent& content,
@@ -167,6 +170,7 @@ class EntryStore {
   uint32_t access_now_ = 0;   // what a new entry gets
   uint32_t clock_s_ = 0;      // monotonic
   uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if keys outside of maps count uses
+  uint16_t place_flag_ = 0;   // of a new entry: kPlaced while the log is on
   MapSet by_frequency_ = 0;
   bool each_use_is_new_ = false;
   bool only_times_ = true;  // touching_ && !each_use_is_new_

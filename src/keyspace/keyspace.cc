@@ -172,6 +172,9 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
     mutation.sets_expiry = std::exchange(sets_expiry_, false) || mutation.made ||
                            mutation.kind == Mutation::Kind::kExpiry;
   }
+  const bool is_change =
+      mutation.kind == Mutation::Kind::kPut || mutation.kind == Mutation::Kind::kExpiry;
+  if (has_places_ && is_change) note_change_of_place(mutation);
   if (recorder_ != nullptr) recorder_->on_mutation(mutation);
   for (MutationListener* listener : listeners_) listener->on_mutation(mutation);
 }

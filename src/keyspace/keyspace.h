@@ -295,6 +295,16 @@ class Keyspace {
   // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
   void restart_ttl(int db, const Key& key);
 
+  // -- places in the log (log_place.h). While they are kept, new entries have room for one, and
+  // each change of a key marks its place as changed.
+  void keep_places(bool keeps);
+  bool has_places() const { return has_places_; }
+  LogPlaces& places() { return places_; }
+  // Sets the place, also of an entry that has no room for it yet. That entry may move.
+  void place(int db, Found& found, LogPlace place);
+  // As visit_segment(), with the keys that have expired. `visit` may only call Entry::set_place().
+  Position visit_entries(int db, Position from, const std::function<void(Found)>& visit);
+
   // -- memory
   // What a key takes: its block, the parts outside of the block, and its place in the table.
   size_t memory_of(int db, const Found& found) const;
@@ -318,7 +328,9 @@ class Keyspace {
     size_t metadata_bytes = 0;
   };
 
-  void look_for_listeners() { heard_ = has_maps_ || recorder_ != nullptr || !listeners_.empty(); }
+  void look_for_listeners() {
+    heard_ = has_maps_ || has_places_ || recorder_ != nullptr || !listeners_.empty();
+  }
   void change_time(const Moment& now);
   Found live(int db, const Key& key);
   bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
@@ -336,6 +348,7 @@ class Keyspace {
   void emit(Mutation::Kind kind, Event event, int db, const Key& key);
   void tell(Mutation mutation);
   void tell_committed(Mutation::Kind kind, Event event, int db, const Key& key);
+  void note_change_of_place(const Mutation& mutation);
   void drop_keys(int db);
   void detach_table(int db);
   uint64_t scan(const Table* table, uint64_t cursor, size_t count, const Visit& visit) const;
@@ -382,7 +395,8 @@ class Keyspace {
   bool active_expire_ = true;
   bool holds_expiry_ = false;
   bool has_maps_ = false;  // or entries that still hold the number of one
-  bool heard_ = false;     // has_maps_, or there is a listener or a recorder
+  bool has_places_ = false;
+  bool heard_ = false;  // has_maps_ or has_places_, or there is a listener or a recorder
   bool applies_map_ttl_ = true;
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
   bool sets_expiry_ = false;                            // the same
@@ -402,6 +416,7 @@ class Keyspace {
   bool searches_again_ = false;       // because a key had changed during the search before
   // `dirty`, plus 1, when such a search found no key that may go. So it is until a key changes.
   Counter none_to_evict_at_;
+  LogPlaces places_;
 };
 
 }  // namespace cobnut

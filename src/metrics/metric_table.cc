@@ -42,10 +42,16 @@ std::string percent(uint64_t a, uint64_t b) {
   return {text, static_cast<size_t>(snprintf(text, sizeof text, "%.2f%%", ratio(a, b) * 100))};
 }
 
-// About what the log would hold if all keys were written anew.
+// About what the log would hold if all keys were written anew: what the last cycle saw, in the
+// proportion in which the keys in memory have grown or shrunk since.
 uint64_t living_log_bytes(const Facts& facts) {
   constexpr uint64_t kBeyondEntry = 8;  // bytes that a record takes more than the entry in memory
   if (!facts.log_on) return 0;
+  if (facts.log_base_entry_bytes != 0) {
+    const double growth = ratio(facts.entry_bytes, facts.log_base_entry_bytes);
+    return std::min(static_cast<uint64_t>(growth * static_cast<double>(facts.log_base_bytes)),
+                    facts.log_bytes);
+  }
   uint64_t bytes = facts.entry_bytes;
   for (const Facts::Database& database : facts.databases) bytes += database.keys * kBeyondEntry;
   return std::min(bytes, facts.log_bytes);
@@ -323,6 +329,10 @@ const Metric kTable[] = {
     {"Persistence", "aof_delayed_fsync", kCounter, field<&Facts::log_slow_syncs>,
      "syncs that took more than a second"},
     {"Persistence", "cobnut_log_files", kGauge, field<&Facts::log_files>, "of the log"},
+    {"Persistence", "cobnut_log_kept_files", kGauge, field<&Facts::log_kept_files>,
+     "of these: the files that hold only values which have survived a compaction"},
+    {"Persistence", "cobnut_log_written_bytes", kCounter, field<&Facts::log_written>,
+     "to the files of the log since the start: changes and copies"},
     {"Persistence", "cobnut_log_living_bytes", kGauge,
      [](const Facts& f) -> Value { return living_log_bytes(f); },
      "of the log: about what it would hold if all keys were written anew"},
@@ -332,7 +342,7 @@ const Metric kTable[] = {
      "of the log: the rest, which a cycle (BGREWRITEAOF) frees"},
     {"Persistence", "cobnut_log_write_amplification", kGauge,
      [](const Facts& f)
-         -> Value { return ratio(f.log_appended, beyond(f.log_appended, f.log_copied)); },
+         -> Value { return ratio(f.log_written, beyond(f.log_written, f.log_copied)); },
      "bytes written to the log since the start, for each byte that clients' changes took; 0: "
      "nothing has changed"},
     {"Persistence", "cobnut_log_cycle_copied_bytes", kGauge, field<&Facts::log_cycle_copied>,

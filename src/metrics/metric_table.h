@@ -99,9 +99,9 @@ struct MetricFacts {
 
   // the data log, and its cycles, which write all keys anew
   bool log_on = false, log_write_ok = true;
-  uint64_t log_bytes = 0, log_base_bytes = 0, log_waiting_bytes = 0;
-  uint64_t log_files = 0, log_slow_syncs = 0;
-  uint64_t log_appended = 0, log_copied = 0, log_cycle_copied = 0;  // bytes since the start
+  uint64_t log_bytes = 0, log_base_bytes = 0, log_base_entry_bytes = 0, log_waiting_bytes = 0;
+  uint64_t log_files = 0, log_kept_files = 0, log_slow_syncs = 0;
+  uint64_t log_written = 0, log_copied = 0, log_cycle_copied = 0;  // bytes since the start
   bool log_cycle_runs = false, log_cycle_scheduled = false, log_cycle_ok = true;
   uint64_t log_cycles = 0;
   int64_t log_cycle_took_s = -1, log_cycle_takes_s = -1;

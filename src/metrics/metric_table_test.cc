@@ -76,7 +76,7 @@ TEST_CASE("INFO tells what the data log holds and costs") {
   facts.log_bytes = 1000;
   facts.entry_bytes = 300;
   facts.databases = {{5, 0}, {0, 0}, {7, 0}};
-  facts.log_appended = 3000;
+  facts.log_written = 3000;
   facts.log_copied = 1000;
   std::string text = persistence(facts);
   CHECK(text.find("\r\ncobnut_log_living_bytes:396\r\n") != std::string::npos);

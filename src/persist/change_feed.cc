@@ -61,10 +61,12 @@ void ChangeFeed::hear(const Effects& effects) {
   if (effects.nothing_due()) flags |= FrameHeader::kNothingDue;
   uint32_t note = expired ? uint32_t{LogStream::kExpiry} : 0;
   if (effects.has_unlogged()) note |= LogStream::kHasUnlogged;
-  const uint64_t position = stream_.append(effects.buffer(), effects.now_ms(), flags, note);
+  uint32_t serial = 0;
+  const uint64_t position =
+      stream_.append(effects.buffer(), effects.now_ms(), flags, note, &serial);
   if (!bookmark.empty()) [[unlikely]]
     remember(bookmark, position);
-  if (follower_ != nullptr) follower_->appended(effects);
+  if (follower_ != nullptr) follower_->appended(effects, serial);
   if (server_.backups.replies_wait()) raise_needs(effects, position);
   if (stream_.has_reader_behind(position)) [[unlikely]]
     pause_writes();

@@ -32,8 +32,8 @@ class ChangeFeed final : private ChangeListener {
   class Follower {
    public:
     virtual ~Follower() = default;
-    // The thread that holds the shards of these changes.
-    virtual void appended(const Effects& effects) = 0;
+    // The thread that holds the shards of these changes. `serial`: of the file that gets them.
+    virtual void appended(const Effects& effects, uint32_t serial) = 0;
   };
 
   LogStream& stream() { return stream_; }

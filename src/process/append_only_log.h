@@ -28,6 +28,9 @@ class AppendOnlyLog {
   // BGREWRITEAOF: writes all keys once more, and drops the files from before. False: that is going
   // on already, and another one follows it.
   virtual bool begin_cycle() = 0;
+  // DEBUG LOG-COMPACT: a cycle as the server begins it by itself, which copies little.
+  virtual void begin_generational_cycle() = 0;
+  virtual void set_file_bytes(uint64_t bytes) = 0;  // DEBUG LOG-FILE-SIZE
   // False: it began beside keys that it does not hold yet. A start would not find them.
   virtual bool is_whole() const = 0;
   // Why a command with these flags may not write now: an error reply. Empty: it may.
@@ -45,6 +48,8 @@ class AppendOnlyLog {
   // DEBUG LOADAOF: syncs the log, drops all keys and libraries, and reads them from the log. If the
   // log is damaged, they stay as they are. REQUIRES: nobody records what changes.
   virtual Status reload() = 0;
+  // DEBUG LOG-VERIFY: whether the files have each key where its place says, and with its value.
+  virtual Status verify() = 0;
   // A replica has taken over all keys of its master: the log begins anew beside them. Until its
   // first cycle has ended, a start brings back the keys from before.
   virtual Status begin_anew() = 0;
@@ -68,12 +73,14 @@ struct AppendOnlyLogState {
   // Whether a client has to wait for this position.
   bool must_wait(uint64_t position) const { return holds.load() && position > durable.load(); }
 
-  std::atomic<bool> write_ok{true};     // the last write or sync
-  std::atomic<uint64_t> bytes{0};       // of all files
-  std::atomic<uint64_t> base_bytes{0};  // of all keys, as the last cycle wrote them
-  std::atomic<uint64_t> files{0};
-  std::atomic<uint64_t> slow_syncs{0};  // that took more than a second
-  // Bytes that cycles have written since the start: all, and those before the last one that began.
+  std::atomic<bool> write_ok{true};  // the last write or sync
+  std::atomic<uint64_t> bytes{0};    // of all files
+  // The live data as the last cycle saw them: in the log, and at that time in memory.
+  std::atomic<uint64_t> base_bytes{0}, base_entry_bytes{0};
+  std::atomic<uint64_t> files{0}, kept_files{0};  // all, and of these the files N.kept
+  std::atomic<uint64_t> written{0};               // bytes, since the start
+  std::atomic<uint64_t> slow_syncs{0};            // that took more than a second
+  // Of `written`, what cycles have copied: all, and what they had before the last one began.
   std::atomic<uint64_t> copied{0}, copied_before{0};
   std::atomic<bool> cycle_runs{false};
   std::atomic<bool> cycle_scheduled{false};

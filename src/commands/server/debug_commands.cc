@@ -183,6 +183,39 @@ void debug_loadaof(Context& cx, Args) {
   loaded.ok() ? cx.reply.ok() : cx.reply.error("ERR " + loaded.error());
 }
 
+// nullptr: an error is replied.
+AppendOnlyLog* log_that_is_on(Context& cx) {
+  if (cx.server.data_log.on.load()) return cx.server.data_log.log;
+  cx.reply.error("ERR appendonly is off");
+  return nullptr;
+}
+
+void debug_log_compact(Context& cx, Args) {
+  AppendOnlyLog* const log = log_that_is_on(cx);
+  if (log == nullptr) return;
+  log->begin_generational_cycle();
+  cx.reply.ok();
+}
+
+void debug_log_file_size(Context& cx, Args args) {
+  constexpr int64_t kLeast = 1024, kMost = 1 << 30;
+  const std::optional<int64_t> bytes = parse_int(args[2]);
+  if (!bytes || *bytes < kLeast || *bytes > kMost)
+    return cx.reply.error("ERR the size must be between 1024 and 1073741824 bytes");
+  if (cx.server.data_log.log == nullptr) return cx.reply.error(err::kNoLog);
+  cx.server.data_log.log->set_file_bytes(static_cast<uint64_t>(*bytes));
+  cx.reply.ok();
+}
+
+// In EXEC, keys may have places whose records the log has yet to get.
+void debug_log_verify(Context& cx, Args) {
+  if (cx.client.never_waits) return cx.reply.error(err::kNotInMulti);
+  AppendOnlyLog* const log = log_that_is_on(cx);
+  if (log == nullptr) return;
+  const Status verified = log->verify();
+  verified.ok() ? cx.reply.ok() : cx.reply.error("ERR " + verified.error());
+}
+
 void debug_replicate(Context& cx, Args args) {
   const std::span<const Bytes> words = args.words().subspan(2);
   Replication* const replication = cx.server.replication.replication;
@@ -301,6 +334,12 @@ void debug_help(Context& cx, Args) {
       "    Drops all keys, and reads them from the data log.",
       "LOG <text>",
       "    Writes the text to the log.",
+      "LOG-COMPACT",
+      "    Begins a generational compaction of the data log, as the server does by itself.",
+      "LOG-FILE-SIZE <bytes>",
+      "    Sets the size at which the data log begins a new file.",
+      "LOG-VERIFY",
+      "    Compares each key with the record that a compaction would keep for it.",
       "OBJECT <key>",
       "    How a value is kept.",
       "PANIC",
@@ -347,6 +386,9 @@ constexpr Subcommand kSubcommands[] = {
     {"help", 2, 2, debug_help, Needs::kNothing},
     {"loadaof", 2, 2, debug_loadaof, Needs::kShards},
     {"log", 3, 3, debug_log, Needs::kNothing},
+    {"log-compact", 2, 2, debug_log_compact, Needs::kShards},
+    {"log-file-size", 3, 3, debug_log_file_size, Needs::kNothing},
+    {"log-verify", 2, 2, debug_log_verify, Needs::kShards},
     {"object", 3, 3, debug_object, Needs::kKeys},
     {"panic", 2, 2, debug_panic, Needs::kNothing},
     {"populate", 3, 5, debug_populate, Needs::kShards},

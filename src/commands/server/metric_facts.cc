@@ -87,9 +87,11 @@ void gather_log(const AppendOnlyLogState& data_log, MetricFacts& facts) {
   facts.log_write_ok = data_log.write_ok.load();
   facts.log_bytes = data_log.bytes.load();
   facts.log_base_bytes = data_log.base_bytes.load();
+  facts.log_base_entry_bytes = data_log.base_entry_bytes.load();
   if (facts.log_on) facts.log_waiting_bytes = data_log.log->waiting();
-  facts.log_copied = data_log.copied.load();  // first, so that it is a part of what was appended
-  if (data_log.log != nullptr) facts.log_appended = data_log.log->appended();
+  facts.log_copied = data_log.copied.load();  // first, so that it is a part of what was written
+  facts.log_written = data_log.written.load();
+  facts.log_kept_files = data_log.kept_files.load();
   facts.log_files = data_log.files.load();
   facts.log_slow_syncs = data_log.slow_syncs.load();
   // A cycle that is about to begin counts: clients wait for the end of what they have asked for.

@@ -6,12 +6,21 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "command/value_record.h"
 #include "keyspace/without_map_ttl.h"
 #include "persist/log/marked_records.h"
 #include "persist/log/meetings.h"
 #include "persist/log/unlogged_maps.h"
 
 namespace cobnut::data_log {
+namespace {
+
+// The generation of a kept file is not on disk. What survives either one goes to an old file.
+LogPlace::Area area_of(const CheckedFile& file) {
+  return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
+}
+
+}  // namespace
 
 LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size_t first,
                        size_t count, Meetings* meetings)
@@ -22,6 +31,7 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
       replay_(server, first, count),
       options_(server.options.current()),
       is_first_(first == 0),
+      gives_places_(options_.appendonly && !server.data_log.on.load()),
       whole_(reader.from() == 0) {}
 
 void LogApplier::begin() {
@@ -40,7 +50,14 @@ void LogApplier::end() {
 }
 
 Status LogApplier::apply(const CheckedFile& file) {
-  if (file.marks != nullptr) return apply_marked(file);
+  Status applied = file.marks != nullptr ? apply_marked(file) : apply_stream(file);
+  for (Shard* shard : shards_) {
+    if (gives_places_) shard->keyspace.places().note_file(area_of(file), file.number);
+  }
+  return applied;
+}
+
+Status LogApplier::apply_stream(const CheckedFile& file) {
   for (const Frame& frame : file.frames) {
     if (Status taken = take(file, frame); !taken.ok()) return taken;
   }
@@ -62,11 +79,13 @@ Status LogApplier::take(const CheckedFile& file, const Frame& frame) {
     item.frame = &frame;
     item.home = nullptr;
     item.used_ms = 0;
+    item.place = {};
     const bool has_key = item.record.has_key();
     if (has_key) {
       item.key = Key(item.record.key_name());
       item.home = replay_.home_of(item.key);
       if (item.home == nullptr) continue;  // another thread's
+      if (item.record.is_whole()) count(file, item);
       if (item.record.db < item.home->databases())
         item.home->prefetch_root(item.record.db, item.key.position);
     }
@@ -102,7 +121,7 @@ void LogApplier::count_rest(const CheckedFile& file, size_t first, MarkedRecords
   for (size_t i = first; i < file.frames.size(); i++) {
     for (Bytes records = file.frames[i].records; !records.empty();) {
       if (!read_record(&records, &words, &record)) break;
-      if (MarkedRecords::is_whole(record)) marked.count_rest(key_position(record.key_name()));
+      if (record.is_whole()) marked.count_rest(key_position(record.key_name()));
     }
   }
   marked.begin_rest();
@@ -115,19 +134,32 @@ Status LogApplier::take_marked(const CheckedFile& file, const Frame& frame, Mark
       if (Status applied = apply_batch(file); !applied.ok()) return applied;
       return judge(file, frame, Error{"it is malformed"});
     }
-    if (!MarkedRecords::is_whole(item.record)) continue;
+    if (!item.record.is_whole()) continue;
     item.key = Key(item.record.key_name());
     bool used = false;
     const ShardMarks* const marks = marked.next(item.key.position, &used);
     item.home = replay_.home_of(item.key);
-    if (marks == nullptr || item.home == nullptr) continue;
+    if (item.home == nullptr) continue;
+    count(file, item);
+    if (marks == nullptr) continue;
     item.frame = &frame;
     item.record.db = marks->db;
-    item.used_ms = used ? marks->used_ms : 0;
+    item.used_ms = item.record.kind == Record::Kind::kWords ? frame.header.now_ms : 0;
+    if (used) item.used_ms = marks->used_ms;
+    if (marks->db < item.home->databases()) item.home->prefetch_root(marks->db, item.key.position);
     if (++batch_size_ < kBatch) continue;
     if (Status applied = apply_batch(file); !applied.ok()) return applied;
   }
   return Ok{};
+}
+
+void LogApplier::count(const CheckedFile& file, Item& item) const {
+  item.place = gives_places_ ? item.home->places().count(area_of(file)) : LogPlace();
+}
+
+void LogApplier::give_place(const Item& item) {
+  if (const Found found = item.home->peek(item.record.db, item.key))
+    found.entry->set_place(place_by(item.record, *found.entry, item.place));
 }
 
 Status LogApplier::apply_batch(const CheckedFile& file) {
@@ -165,6 +197,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const bool says_more = item.used_ms != 0 || record.kind == Record::Kind::kPart ||
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
+  if (item.place && applied.ok()) give_place(item);
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
       record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);

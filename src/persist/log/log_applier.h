@@ -5,6 +5,8 @@
 // Of an older file it applies only the whole records that its marks name. They are counted as the
 // server that made the marks has counted them: for each of its shards, from the beginning of the
 // file. After damage they are counted from the end.
+//
+// At a start it also counts them for today's shards, and gives the keys their places (P1).
 #pragma once
 
 #include <cstddef>
@@ -49,12 +51,16 @@ class LogApplier {
     Key key{Bytes(), 0};
     Keyspace* home = nullptr;  // nullptr: the record concerns whole databases
     int64_t used_ms = 0;       // the last use of the key; 0: the record says it
+    LogPlace place;            // of a whole record
   };
 
   Status take(const CheckedFile& file, const Frame& frame);
   Status apply_marked(const CheckedFile& file);
   static void count_rest(const CheckedFile& file, size_t first, MarkedRecords& marked);
   static void note_use(const Item& item);
+  void count(const CheckedFile& file, Item& item) const;
+  static void give_place(const Item& item);
+  Status apply_stream(const CheckedFile& file);
   Status take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked);
   Status apply_other(const Item& item, uint64_t hash_seed);
   Status apply_rename(const Record& record);
@@ -70,10 +76,11 @@ class LogApplier {
   Replay replay_;
   PartMerger parts_;
   const Options& options_;
-  const bool is_first_;     // of the threads that apply the log
-  bool has_store_ = false;  // it has seen a record of a store
-  bool whole_;              // all keys that the log holds are there
-  bool expires_ = true;     // what DEBUG SET-ACTIVE-EXPIRE said before
+  const bool is_first_;      // of the threads that apply the log
+  const bool gives_places_;  // not for DEBUG LOADAOF: its files are counted already
+  bool has_store_ = false;   // it has seen a record of a store
+  bool whole_;               // all keys that the log holds are there
+  bool expires_ = true;      // what DEBUG SET-ACTIVE-EXPIRE said before
   uint64_t failures_ = 0;
   Item batch_[kBatch];
   size_t batch_size_ = 0;

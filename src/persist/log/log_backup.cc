@@ -33,12 +33,13 @@ void remove_folder(const std::string& path) {
   std::filesystem::remove_all(path, ignored);
 }
 
-Status link_files(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                  const std::string& to, bool is_marked) {
+Status link_files(const LogFolder& folder, std::span<const FileName> files,
+                  const NewestFile& newest, const std::string& to, bool is_marked) {
   if (Status made = make_folder(to); !made.ok()) return made;
-  for (uint32_t number = first; number <= newest.number; number++) {
-    const std::string file = to + "/" + file_name(number);
-    if (link(folder.path_of(number).c_str(), file.c_str()) != 0) return failed("link", file, errno);
+  for (const FileName& file : files) {
+    const std::string name = "/" + file_name(file.number, file.kind);
+    if (link((folder.path() + name).c_str(), (to + name).c_str()) != 0)
+      return failed("link", to + name, errno);
   }
   if (const int error = write_newest(to, newest); error != 0) return failed("write", to, error);
   if (is_marked && mkdir((to + kSnapshotMark).c_str(), kNewFolder) != 0)
@@ -48,8 +49,8 @@ Status link_files(const LogFolder& folder, uint32_t first, const NewestFile& new
 
 }  // namespace
 
-Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                   const std::string& name, bool is_marked) {
+Status link_backup(const LogFolder& folder, std::span<const FileName> files,
+                   const NewestFile& newest, const std::string& name, bool is_marked) {
   const std::string backups = parent_of(folder.path()) + "/backups";
   const std::string path = backups + "/" + name, unfinished = backups + "/." + name;
   struct stat facts {};
@@ -60,7 +61,7 @@ Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& ne
   if (const int error = sync_parent(backups); error != 0)
     return failed("sync the folder of", backups, error);
   remove_folder(unfinished);  // of a server that was killed
-  Status linked = link_files(folder, first, newest, unfinished, is_marked);
+  Status linked = link_files(folder, files, newest, unfinished, is_marked);
   if (linked.ok() && rename(unfinished.c_str(), path.c_str()) != 0)
     linked = failed("make", path, errno);
   if (linked.ok()) return sync(backups);

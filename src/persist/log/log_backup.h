@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "base/result.h"
@@ -11,11 +12,11 @@
 
 namespace cobnut::data_log {
 
-// Links the files from `first` to the newest into the folder backups/NAME beside that of the log.
+// Links the files into the folder backups/NAME beside that of the log.
 // It appears when all of it is on disk. REQUIRES: nobody writes to these files any more, or deletes
 // them meanwhile.
-Status link_backup(const LogFolder& folder, uint32_t first, const NewestFile& newest,
-                   const std::string& name, bool is_marked = false);
+Status link_backup(const LogFolder& folder, std::span<const FileName> files,
+                   const NewestFile& newest, const std::string& name, bool is_marked = false);
 
 // With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
 // aside, which may be older than the rows.

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/clock.h"
 #include "config/option_checks.h"
 #include "persist/log/log_newest.h"
 
@@ -113,15 +114,15 @@ LogFolder::~LogFolder() {
   close(folder_);
 }
 
-Result<std::map<uint32_t, uint64_t>> LogFolder::sizes() const {
+Result<std::map<uint32_t, uint64_t>> LogFolder::sizes(FileHeader::Kind kind) const {
   std::vector<uint32_t> numbers;
-  errno = numbers_in(path_, &numbers);
+  errno = numbers_in(path_, &numbers, kind);
   if (errno != 0) return file_error(path_, "cannot read the folder of the data log");
   std::map<uint32_t, uint64_t> sizes;
   for (const uint32_t number : numbers) {
     struct stat facts {};
-    if (fstatat(folder_, file_name(number).c_str(), &facts, 0) != 0)
-      return file_error(path_of(number), "cannot look at this file");
+    if (fstatat(folder_, file_name(number, kind).c_str(), &facts, 0) != 0)
+      return file_error(path_ + "/" + file_name(number, kind), "cannot look at this file");
     sizes[number] = static_cast<uint64_t>(facts.st_size);
   }
   return sizes;
@@ -135,20 +136,12 @@ Result<uint32_t> LogFolder::next_number() const {
   return std::max(newest->number, sizes->empty() ? 0 : sizes->rbegin()->first) + 1;
 }
 
-bool LogFolder::has(uint32_t number) const {
-  return faccessat(folder_, file_name(number).c_str(), F_OK, 0) == 0;
+bool LogFolder::has(uint32_t number, FileHeader::Kind kind) const {
+  return faccessat(folder_, file_name(number, kind).c_str(), F_OK, 0) == 0;
 }
 
-int LogFolder::remove(uint32_t number) const {
-  return unlinkat(folder_, file_name(number).c_str(), 0) == 0 ? 0 : errno;
-}
-
-// What is left of them costs room alone, and the next start tries again.
-void LogFolder::remove_kept() const {
-  std::vector<uint32_t> numbers;
-  if (numbers_in(path_, &numbers, FileHeader::Kind::kKept) != 0) return;
-  for (const uint32_t number : numbers)
-    unlinkat(folder_, file_name(number, FileHeader::Kind::kKept).c_str(), 0);
+int LogFolder::remove(uint32_t number, FileHeader::Kind kind) const {
+  return unlinkat(folder_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
 }
 
 uint64_t LogFolder::free_bytes() const {
@@ -159,20 +152,18 @@ uint64_t LogFolder::free_bytes() const {
 
 // ---- a file
 
-int StreamFile::create(const LogFolder& folder, const FileHeader& header,
-                       std::unique_ptr<StreamFile>* file) {
-  const std::string name = file_name(header.number);
-  const int made =
-      openat(folder.descriptor(), name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
+int StreamFile::create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file) {
+  const std::string name = file_name(header.number, header.kind);
+  const int made = openat(folder, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
   if (made < 0) return errno;
   std::unique_ptr<StreamFile> created(new StreamFile(made, header));
   int error = created->write(encode(header));
   if (error == 0) error = created->sync();
-  if (error == 0) error = folder.sync();
+  if (error == 0) error = sync_folder(folder);
   if (error == 0) {
     *file = std::move(created);
   } else {
-    folder.remove(header.number);
+    unlinkat(folder, name.c_str(), 0);
   }
   return error;
 }
@@ -188,6 +179,20 @@ int StreamFile::write(Bytes bytes) {
     bytes.remove_prefix(static_cast<size_t>(written));
   }
   return 0;
+}
+
+int StreamFile::write_frame(Bytes records, uint32_t flags) {
+  const FrameHeader header{.bytes = records.size(),
+                           .records_sum = sum_of(records),
+                           .now_ms = wall_clock_ms(),
+                           .durable = static_cast<uint32_t>(synced_ / kUnit),
+                           .flags = flags};
+  const uint64_t begin = size_;
+  std::string frame = encode(header, header_.salt, begin);
+  frame += records;
+  const int error = write(frame);
+  if (error != 0) cut(begin);
+  return error;
 }
 
 int StreamFile::sync() {

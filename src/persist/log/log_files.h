@@ -1,9 +1,11 @@
 // The folder of the data log, and the file in it that is being written (log_format.h).
 //
 // Functions that can fail on the disk return 0 or errno, since the writer does another thing for
-// each reason. Owner: the log's thread; before it runs, who opens the folder.
+// each reason. Owner: the log's thread; before it runs, who opens the folder. Of a kept file: the
+// collector's thread.
 #pragma once
 
+#include <cerrno>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,6 +18,8 @@
 #include "persist/log/log_format.h"
 
 namespace cobnut::data_log {
+
+inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
 // Brings to disk what was written to a file.
 int sync_file(const std::string& path);
@@ -50,14 +54,14 @@ class LogFolder {
   const std::string& path() const { return path_; }
   std::string path_of(uint32_t number) const { return path_ + "/" + file_name(number); }
   int descriptor() const { return folder_; }
-  Result<std::map<uint32_t, uint64_t>> sizes() const;  // bytes of the files, by their numbers
+  // Bytes of the files, by their numbers.
+  Result<std::map<uint32_t, uint64_t>> sizes(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   // For a new log: after all files that are there, or that the folder names (log_newest.h).
   Result<uint32_t> next_number() const;
   // Which files there are.
   int sync() const { return sync_folder(folder_); }
-  bool has(uint32_t number) const;
-  int remove(uint32_t number) const;
-  void remove_kept() const;     // all files N.kept
+  bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
+  int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   uint64_t free_bytes() const;  // of its disk; UINT64_MAX: unknown
 
  private:
@@ -72,15 +76,17 @@ class LogFolder {
 
 class StreamFile {
  public:
-  // Makes a new file. It returns when the header and the file's name are on disk.
-  static int create(const LogFolder& folder, const FileHeader& header,
-                    std::unique_ptr<StreamFile>* file);
+  // Makes a file in the folder with this descriptor. It returns when the header and the file's name
+  // are on disk.
+  static int create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file);
   ~StreamFile();
   StreamFile(const StreamFile&) = delete;
   StreamFile& operator=(const StreamFile&) = delete;
 
   // Appends. What was written before an error stays: the caller goes on at size().
   int write(Bytes bytes);
+  // Appends a frame. After an error the file is as before.
+  int write_frame(Bytes records, uint32_t flags);
   int sync();              // all that was written
   int cut(uint64_t size);  // drops what follows
   const FileHeader& header() const { return header_; }

@@ -34,6 +34,7 @@
 // (executor/stores/outbox_records.h), and Record::Kind::kRename.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -98,6 +99,13 @@ std::string encode(const FrameHeader& header, uint64_t salt, uint64_t offset);
 void complete(char* place, const FrameHeader& header, uint64_t salt, uint64_t offset);
 // False: no frame begins there, or a damaged one.
 bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeader* header);
+
+// A file of the folder.
+struct FileName {
+  FileHeader::Kind kind = FileHeader::Kind::kLog;
+  uint32_t number = 0;
+  auto operator<=>(const FileName&) const = default;
+};
 
 std::string file_name(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog);  // "12.log"
 // 0: not the name of such a file.

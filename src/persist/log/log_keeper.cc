@@ -17,6 +17,7 @@
 #include "persist/log/log_backup.h"
 #include "persist/log/log_reload.h"
 #include "persist/log/log_start.h"
+#include "persist/log/log_verify.h"
 #include "persist/log/off_mark.h"
 #include "persist/log/redis_files.h"
 #include "persist/log/unlogged_maps.h"
@@ -65,8 +66,8 @@ void LogKeeper::copy_options(const Options& options) {
   writer_.set_rule(rule_of(options.appendfsync));
   writer_.set_free_least(options.min_free_disk);
   always_.store(options.appendfsync == AppendFsync::kAlways);
-  cycle_least_.store(options.auto_aof_rewrite_min_size);
-  cycle_growth_.store(options.auto_aof_rewrite_percentage);
+  collector_.set_limits({.least_bytes = options.auto_aof_rewrite_min_size,
+                         .percent = static_cast<uint64_t>(options.auto_aof_rewrite_percentage)});
 }
 
 // ---- the start
@@ -81,37 +82,20 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
   }
   auto folder = LogFolder::open(folder_of(options));
   if (!folder.ok()) return Error{folder.error()};
+  run_with_all_shards(server_, [this] { keep_places(true); }).wait();
   if (is_dump_newer(options, folder_of(options)))
     return load_dump_instead(options, saver, std::move(*folder));
   const ReadHow how{.on_damage = on_damage(options.log_corrupt),
                     .cuts_torn_end = options.aof_load_truncated};
-  const auto write_on = [&](const Begun& begun) -> Status {
-    if (begun.log_id == 0) return Ok{};
-    const bool lacks_keys = server_.data_log.lacks_keys.load();
-    const bool had_unlogged = lacks_keys && drop_unlogged_keys(server_);
-    if (begun.bookmark &&
-        !lacks_keys) {  // replicas that go on from there must hear of every removal
-      for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
-    }
-    server_.data_log.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
-    const FileHeader first{.number = begun.next_number,
-                           .from = begun.from,
-                           .marks = begun.marks,
-                           .log_id = begun.log_id};
-    Status writes = write_from(first, std::move(*folder), begun.has_damage);
-    if (!writes.ok()) return writes;
-    if (had_unlogged || (lacks_keys && begun.bookmark))
-      forget_unlogged_keys(server_.maps.in_force());
-    judge_outbox(folder_of(options), begun.ends_cleanly);
-    return writes;
+  const auto then = [&](const Begun& begun) {
+    return begun.log_id == 0 ? Status(Ok{}) : write_on(options, begun, std::move(*folder));
   };
   const std::string newer = newer_redis_file(options, **folder);
-  auto begun = load_log(server_, folder_of(options), {.read = how, .then = write_on});
+  auto begun = load_log(server_, folder_of(options), {.read = how, .then = then});
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
     if (!server_.data_log.lacks_keys.load()) bookmark_ = begun->bookmark;
     if (begun->has_damage) write_anew();
-    if (begun->marks != 0) collector_.begin();  // this version makes no marks: one stream has all
     if (!newer.empty()) warn_of(newer);
     return Ok{};
   }
@@ -124,6 +108,27 @@ Status LogKeeper::load_at_start(DumpSaver& saver) {
     if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
   }
   return begin_log(begun->next_number, std::move(*folder));
+}
+
+// After the log that was loaded. REQUIRES: all shards are held.
+Status LogKeeper::write_on(const Options& options, const Begun& begun,
+                           std::unique_ptr<LogFolder> folder) {
+  const bool lacks_keys = server_.data_log.lacks_keys.load();
+  const bool had_unlogged = lacks_keys && drop_unlogged_keys(server_);
+  if (begun.bookmark && !lacks_keys) {  // replicas that go on from there must hear of every removal
+    for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+  }
+  server_.data_log.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
+  const FileHeader first{.number = begun.next_number,
+                         .from = begun.from,
+                         .marks = begun.marks,
+                         .log_id = begun.log_id};
+  Status writes = write_from(first, std::move(folder), begun.has_damage);
+  if (!writes.ok()) return writes;
+  collector_.go_on_after(begun.live_bytes, begun.has_places);
+  if (had_unlogged || (lacks_keys && begun.bookmark)) forget_unlogged_keys(server_.maps.in_force());
+  judge_outbox(folder_of(options), begun.ends_cleanly);
+  return writes;
 }
 
 // The mark of a snapshot stays until the disk has what follows from it. REQUIRES: all shards are
@@ -184,6 +189,7 @@ Status LogKeeper::begin_log(uint32_t number, std::unique_ptr<LogFolder> folder) 
   if (beside_data) first.flags = FileHeader::kBesideData;
   Status writes = Ok{};
   run_with_all_shards(server_, [&] { writes = write_from(first, std::move(folder)); }).wait();
+  if (writes.ok() && !beside_data) collector_.go_on_after(0, true);
   return writes.ok() && beside_data ? write_first_cycle() : writes;
 }
 
@@ -257,10 +263,24 @@ void LogKeeper::end() { writer_.end(); }
 
 // ---- changes
 
-void LogKeeper::appended(const Effects& effects) {
+// REQUIRES: all shards are held.
+void LogKeeper::keep_places(bool keeps) {
+  for (Shard* shard : server_.shards) shard->keyspace.keep_places(keeps);
+}
+
+void LogKeeper::appended(const Effects& effects, uint32_t serial) {
+  for (Shard* shard : effects.shards())
+    shard->keyspace.places().note_file(LogPlace::Area::kStream, serial);
   for (const Effects::Change& change : effects.changes()) {
     if (change.whole == Effects::Change::Whole::kSwapped)
-      collector_.swap_databases(change.db, change.other_db);
+      collector_.walk().swap_databases(change.db, change.other_db);
+  }
+  if (effects.moved_in().empty()) return;
+  for (const Effects::Moved& moved : effects.moved_in())
+    collector_.walk().note_moved_in(moved.db, moved.key);
+  for (const Effects::Change& change : effects.changes()) {
+    if (change.kind == Mutation::Kind::kRemoved && !change.is_whole())
+      collector_.walk().note_moved_out(change.db, change.key);
   }
 }
 
@@ -277,18 +297,11 @@ bool LogKeeper::begin_cycle() {
   return !runs;
 }
 
-bool LogKeeper::has_grown() const {
-  const uint64_t bytes = writer_.bytes_since_cycle(), base = server_.data_log.base_bytes.load();
-  const auto percent = static_cast<uint64_t>(cycle_growth_.load());
-  if (percent == 0 || bytes < cycle_least_.load() || bytes <= base) return false;
-  return (bytes - base) / std::max<uint64_t>(base / 100, 1) >= percent;
-}
-
 void LogKeeper::tick() {
   const AppendOnlyLogState& data_log = server_.data_log;
   end_refill();
   if (!data_log.on.load() || data_log.cycle_runs.load() || data_log.cycle_scheduled.load()) return;
-  if (has_grown()) collector_.begin();
+  if (collector_.is_due()) begin_generational_cycle();
 }
 
 // ---- maps
@@ -361,6 +374,7 @@ Status LogKeeper::begin_beside_data(const std::string& path) {
 Status LogKeeper::turn_on(const Options& options) {
   if (Status begun = begin_beside_data(folder_of(options)); !begun.ok())
     return config_set_failed("appendonly", begun.error());
+  keep_places(true);
   feed_.add_reader(writer_.reader(), this);
   server_.data_log.on.store(true);
   collector_.begin();
@@ -390,9 +404,10 @@ void LogKeeper::turn_off(const Options& before) {
   if (server_.saving.saver->cancel()) server_.saving.saver->begin(true);
   writer_.turn_off(print_of(dump_path(before)));
   feed_.remove_reader(writer_.reader());  // now, since what it has not taken would be lost
+  keep_places(false);
 }
 
-// ---- DEBUG LOADAOF
+// ---- DEBUG
 
 // With appendonly no, it reads what there is of an earlier log, as Redis does. While a log does not
 // hold everything yet, the one before it is too old to take the place of the keys in memory.
@@ -408,6 +423,12 @@ Status LogKeeper::reload() {
     return loaded;
   };
   return writer_.runs() ? writer_.while_still(load) : load();
+}
+
+Status LogKeeper::verify() {
+  if (!collector_.trusts_places()) return Ok{};  // the next cycle copies all keys
+  const Lifecycle::LongStep step(server_.lifecycle);
+  return writer_.while_still([this] { return verify_places(server_, writer_.inventory()); });
 }
 
 Status LogKeeper::begin_anew() {

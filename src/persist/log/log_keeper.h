@@ -14,6 +14,7 @@
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_collector.h"
+#include "persist/log/log_start.h"
 #include "persist/log/log_writer.h"
 #include "process/append_only_log.h"
 #include "process/server.h"
@@ -45,6 +46,8 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   uint64_t waiting() const override { return writer_.waiting(); }
   void sync_soon() override { writer_.sync_soon(); }
   bool begin_cycle() override;
+  void begin_generational_cycle() override { collector_.begin(LogCollector::Kind::kGenerational); }
+  void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
   std::string refusal(uint32_t flags) const override;
   void back_up(const std::string& name, Done done) override {
@@ -53,10 +56,11 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   Status follow(const Options& before, const Options& after) override;
   void follow_maps(const MapTable& before, const MapTable& after) override;
   Status reload() override;
+  Status verify() override;
   Status begin_anew() override;
 
  private:
-  void appended(const Effects& effects) override;
+  void appended(const Effects& effects, uint32_t serial) override;
 
   Options options_now() const;
   void copy_options(const Options& options);
@@ -81,7 +85,8 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   std::string path() const;
   void set_path(const std::string& path);
   bool has_data() const;
-  bool has_grown() const;
+  void keep_places(bool keeps);
+  Status write_on(const Options& options, const Begun& begun, std::unique_ptr<LogFolder> folder);
 
   Server& server_;
   ChangeFeed& feed_;
@@ -93,9 +98,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   std::optional<Bookmark> bookmark_;
   FolderId folder_id_;  // of the folder in use. Owner: who runs begin_log() or follow()
   mutable Mutex mutex_;
-  std::string path_ GUARDED_BY(mutex_);   // of the folder; empty: there was none yet
-  std::atomic<uint64_t> cycle_least_{0};  // auto-aof-rewrite-min-size
-  std::atomic<int64_t> cycle_growth_{0};  // auto-aof-rewrite-percentage
+  std::string path_ GUARDED_BY(mutex_);  // of the folder; empty: there was none yet
   std::atomic<bool> always_{false};
   std::atomic<uint64_t> refill_{0};  // the collector's request that ends it; 0: there is none
 };

@@ -18,6 +18,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -99,6 +100,7 @@ struct ShardMarks {
 // A file whose frames are all read and right.
 struct CheckedFile {
   uint32_t number = 0;
+  FileHeader::Kind kind = FileHeader::Kind::kLog;
   std::string path;
   uint64_t hash_seed = 0;
   std::unique_ptr<FileBytes> bytes;  // that the frames are views of
@@ -121,6 +123,7 @@ class LogReader {
   const std::vector<StoredFile>& files() const { return files_; }
   size_t older_files() const { return older_.size(); }  // that marks name
   uint64_t marked_records() const;                      // in these
+  uint64_t older_bytes() const;                         // of these
   uint64_t log_id() const { return log_id_; }
   uint32_t from() const { return from_; }    // of the newest finished cycle; 0: there is none
   uint32_t marks() const { return marks_; }  // of this cycle, as in FileHeader
@@ -168,7 +171,7 @@ class LogReader {
   Status check_place(StoredFile* file);
   Status read_frames(const StoredFile& file, bool may_be_torn, CheckedFile* checked);
   Result<std::shared_ptr<const CheckedFile>> next_older();
-  Status read_older(CheckedFile* checked, FileHeader::Kind kind);
+  Status read_older(CheckedFile* checked);
   Status older_damaged(const std::string& path, uint64_t offset, Bytes what);
   void follow_bookmarks(const CheckedFile& file);
   uint64_t known_bytes(const StoredFile& file) const;
@@ -191,6 +194,7 @@ class LogReader {
     std::vector<ShardMarks> marks;
   };
   std::deque<OlderFile> older_;
+  std::map<FileName, OlderFile*> older_by_name_;
   size_t next_older_ = 0;
   std::deque<std::string> mark_bits_;
   std::optional<Bookmark> bookmark_;

@@ -1,4 +1,6 @@
 // Older files of which the newest cycle has left some records where they were, and bookmarks.
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <bit>
 #include <cerrno>
@@ -61,18 +63,24 @@ void LogReader::take_marks(const Frame& frame) {
     marks->counts = mark_bits_.back();
     mark_bits_.emplace_back(marks->used);
     marks->used = mark_bits_.back();
-    auto file = std::ranges::find_if(older_, [&](const OlderFile& older) {
-      return older.number == marks->file && older.kind == kind_of(*marks);
-    });
-    if (file == older_.end())
-      file = older_.insert(older_.end(), {marks->file, kind_of(*marks), {}});
+    OlderFile*& file = older_by_name_[{kind_of(*marks), marks->file}];
+    if (file == nullptr) file = &older_.emplace_back(OlderFile{marks->file, kind_of(*marks), {}});
     file->marks.push_back({*marks, record.db, frame.header.now_ms});
   }
 }
 
 bool LogReader::is_marked(uint32_t number, FileHeader::Kind kind) const {
-  return std::ranges::any_of(
-      older_, [&](const OlderFile& older) { return older.number == number && older.kind == kind; });
+  return older_by_name_.contains({kind, number});
+}
+
+uint64_t LogReader::older_bytes() const {
+  uint64_t bytes = 0;
+  for (const OlderFile& older : older_) {
+    struct stat facts {};
+    if (stat((folder_ + "/" + file_name(older.number, older.kind)).c_str(), &facts) == 0)
+      bytes += static_cast<uint64_t>(facts.st_size);
+  }
+  return bytes;
 }
 
 uint64_t LogReader::marked_records() const {
@@ -119,19 +127,21 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next_older() {
   const OlderFile& older = older_[next_older_++];
   auto checked = std::make_shared<CheckedFile>();
   checked->number = older.number;
+  checked->kind = older.kind;
   checked->path = folder_ + "/" + file_name(older.number, older.kind);
   checked->marks = &older.marks;
-  if (Status read = read_older(checked.get(), older.kind); !read.ok()) return Error{read.error()};
+  if (Status read = read_older(checked.get()); !read.ok()) return Error{read.error()};
   if (checked->bytes == nullptr) return std::shared_ptr<const CheckedFile>();
   return std::shared_ptr<const CheckedFile>(std::move(checked));
 }
 
-Status LogReader::read_older(CheckedFile* checked, FileHeader::Kind kind) {
+Status LogReader::read_older(CheckedFile* checked) {
   auto bytes = FileBytes::read(checked->path);
   if (!bytes.ok()) return older_damaged(checked->path, 0, bytes.error());
   auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
   if (!header.ok()) return older_damaged(checked->path, 0, header.error());
-  if (header->number != checked->number || header->kind != kind || header->log_id != log_id_)
+  if (header->number != checked->number || header->kind != checked->kind ||
+      header->log_id != log_id_)
     return older_damaged(checked->path, 0, "it belongs to another log");
   checked->hash_seed = header->hash_seed;
   checked->bytes = std::move(*bytes);

@@ -79,12 +79,16 @@ Begun begun_after(const LogReader& reader, const LogReplay& replay) {
               .log_id = reader.log_id(),
               .from = reader.from(),
               .marks = reader.marks(),
-              .live_bytes = 0,
+              .live_bytes = reader.older_bytes(),
               .has_damage = reader.has_damage() || replay.failures() > 0,
               .bookmark = std::nullopt,
               .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0};
   if (replay.failures() == 0) begun.bookmark = reader.bookmark();
-  for (const StoredFile& file : reader.files()) begun.live_bytes += file.bytes;
+  begun.has_places = !begun.has_damage;
+  for (const StoredFile& file : reader.files()) {
+    begun.live_bytes += file.bytes;
+    begun.has_places &= (file.header.flags & FileHeader::kAfterFailedSync) == 0;
+  }
   if (!reader.files().empty())
     begun.live_bytes -= reader.files().back().bytes - reader.end_offset();
   return begun;
@@ -110,8 +114,8 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
   uint64_t keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   if (!reader.files().empty()) {
-    log::info("log", "the data log is loaded files=%zu keys=%llu ms=%lld", reader.files().size(),
-              static_cast<unsigned long long>(keys),
+    log::info("log", "the data log is loaded files=%zu keys=%llu ms=%lld",
+              reader.files().size() + reader.older_files(), static_cast<unsigned long long>(keys),
               static_cast<long long>(monotonic_clock_ms() - began_ms));
   }
   return Ok{};
@@ -139,7 +143,7 @@ Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow&
   auto opened = LogReader::open(folder, how.read);
   if (!opened.ok()) return Error{opened.error()};
   LogReader& reader = **opened;
-  uint64_t bytes = 0;
+  uint64_t bytes = reader.older_bytes();
   for (const StoredFile& file : reader.files()) bytes += file.bytes;
   server.saving.loading_bytes.store(bytes);
   server.saving.loaded_bytes.store(0);

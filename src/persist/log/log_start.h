@@ -22,6 +22,7 @@ struct Begun {
   bool has_damage = false;   // in these files: a start that may leave out nothing would stop
   std::optional<Bookmark> bookmark;  // where the replication of these data has stopped
   bool ends_cleanly = false;         // LogReader::ends_cleanly()
+  bool has_places = false;  // the keys know their records, and a cycle may leave these there
 };
 
 struct LoadHow {

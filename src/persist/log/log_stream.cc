@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "command/record.h"
 #include "persist/log/log_format.h"
 
@@ -20,7 +21,7 @@ static_assert(offsetof(LogStream::Frame, bytes) == FrameHeader::kBytesAt &&
 void copy_frame(char* to, Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) {
   const LogStream::Frame frame{0, records.size(), now_ms, note, flags};
   memcpy(to, &frame, sizeof frame);
-  memcpy(to + sizeof frame, records.data(), records.size());
+  if (!records.empty()) memcpy(to + sizeof frame, records.data(), records.size());
 }
 
 template <typename Number>
@@ -34,33 +35,40 @@ Number load_number(const char* place) {
 
 // ---- what holders of shards do
 
-uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) {
+uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note,
+                           uint32_t* serial) {
   DEBUG_ASSERT(records.size() % kUnit == 0);
   const size_t size = sizeof(Frame) + records.size();
   if (size > kBlockBytes) {
     Block large = new_block(size);
     copy_frame(large.bytes.get(), records, now_ms, flags, note);
-    return append_block(std::move(large), flags);
+    return append_block(std::move(large), flags, serial);
   }
   const MutexLock guard(mutex_);
+  end_full_file();
+  if (serial != nullptr) *serial = serial_;
   return append_small(records, now_ms, flags, note);
 }
 
-uint64_t LogStream::append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags,
-                           uint32_t note) {
+uint64_t LogStream::append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note,
+                           uint32_t* serial) {
   static_assert(RecordBuffer::kRoomBytes == sizeof(Frame));
   std::shared_ptr<char[]> block = batch.block();
-  if (block == nullptr) return append(batch.records(), now_ms, flags, note);
+  if (block == nullptr) return append(batch.records(), now_ms, flags, note, serial);
   const Frame frame{0, batch.records().size(), now_ms, note, flags};
   memcpy(block.get(), &frame, sizeof frame);
   return append_block(
-      {.bytes = std::move(block), .capacity = sizeof frame + frame.bytes, .is_kept = true}, flags);
+      {.bytes = std::move(block), .capacity = sizeof frame + frame.bytes, .is_kept = true}, flags,
+      serial);
 }
 
 // REQUIRES: one frame fills the block.
-uint64_t LogStream::append_block(Block block, uint32_t flags) {
+uint64_t LogStream::append_block(Block block, uint32_t flags, uint32_t* serial) {
   const MutexLock guard(mutex_);
+  end_full_file();
+  if (serial != nullptr) *serial = serial_;
   block.begin = appended_.load();
+  block.serial = serial_;
   blocks_.push_back(std::move(block));
   return count(blocks_.back(), blocks_.back().capacity, flags);
 }
@@ -91,6 +99,7 @@ LogStream::Block& LogStream::block_with(size_t room) {
     if (spares_.empty()) spares_.push_back(new_block(is_short ? kShortBlockBytes : kBlockBytes));
     blocks_.push_back(std::move(spares_.back()));
     blocks_.back().begin = appended_.load();
+    blocks_.back().serial = serial_;
     spares_.pop_back();
   }
   return blocks_.back();
@@ -102,6 +111,40 @@ uint64_t LogStream::count(Block& block, size_t size, uint32_t flags) {
   if ((flags & FrameHeader::kCollector) == 0) changed_ = end;
   appended_.store(end);
   return end;
+}
+
+// ---- files
+
+void LogStream::next_serial() {
+  serial_++;
+  file_began_ = appended_.load();
+  if (!blocks_.empty()) blocks_.back().is_closed = true;
+}
+
+void LogStream::end_full_file() {
+  if (appended_.load(std::memory_order_relaxed) - file_began_ >= file_bytes()) next_serial();
+}
+
+uint32_t LogStream::end_file(uint32_t least) {
+  const MutexLock guard(mutex_);
+  next_serial();
+  return serial_ = std::max(serial_, least);
+}
+
+uint32_t LogStream::begin_file() {
+  const MutexLock guard(mutex_);
+  next_serial();
+  if (!readers_.empty()) append_small({}, wall_clock_ms(), FrameHeader::kCollector, 0);
+  return serial_;
+}
+
+// The format rises last: another thread that sees it appends to the new file.
+void LogStream::need_format(uint16_t format) {
+  if (format_.load() >= format) return;
+  const MutexLock guard(mutex_);
+  if (format_.load() >= format) return;
+  next_serial();
+  format_.store(format);
 }
 
 // ---- readers
@@ -131,7 +174,9 @@ Chunk logged_part(Chunk chunk) {
     at += sizeof frame + frame.bytes;
   }
   if (!has_some) return chunk;
-  Chunk part{.block = std::make_shared_for_overwrite<char[]>(chunk.size), .end = chunk.end};
+  Chunk part{.block = std::make_shared_for_overwrite<char[]>(chunk.size),
+             .end = chunk.end,
+             .serial = chunk.serial};
   part.bytes = part.block.get();
   std::string logged;
   for (size_t at = 0; at < chunk.size;) {
@@ -141,9 +186,9 @@ Chunk logged_part(Chunk chunk) {
     if (has_unlogged(frame)) {
       logged.clear();
       append_logged_records(logged, records);
+      if (logged.empty()) continue;
       records = logged;
     }
-    if (records.empty()) continue;
     copy_frame(part.bytes + part.size, records, frame.now_ms, frame.flags, frame.note);
     part.size += sizeof frame + records.size();
   }
@@ -191,7 +236,8 @@ std::vector<Chunk> StreamReader::take() {
   for (LogStream::Block& block : stream_.blocks_) {
     if (block.end() <= taken_) continue;
     const size_t from = taken_ - block.begin;
-    taken.push_back({block.bytes, block.bytes.get() + from, block.size - from, block.end()});
+    taken.push_back(
+        {block.bytes, block.bytes.get() + from, block.size - from, block.end(), block.serial});
     taken_ = block.end();
   }
   stream_.blocks_.back().is_closed |= stream_.blocks_.size() <= LogStream::kBlocksOfUsual;

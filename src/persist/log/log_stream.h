@@ -10,6 +10,9 @@
 //   S3  Positions only grow. The position after a frame is the number of bytes that were ever
 //       appended, and says what a reply depends on.
 //   S4  Readers share the blocks. A block is free when all of them have released it.
+//   S5  The stream decides where the log's files begin, so whoever appends a frame learns its file
+//       at once. It names a file by a serial, which only rises. The log's thread makes a file for
+//       each serial that has something to log, and knows its number (log_inventory.h).
 //
 // Memory: each reader has a limit for what waits for it, above which commands that write have to
 // pause. So it is the highest of these limits, and a few blocks that are not full. Any thread,
@@ -39,7 +42,8 @@ struct Chunk {
   std::shared_ptr<char[]> block;  // keeps `bytes` there
   char* bytes = nullptr;
   size_t size = 0;
-  uint64_t end = 0;  // the position after it
+  uint64_t end = 0;     // the position after it
+  uint32_t serial = 0;  // of its file
 };
 // A frame as all readers may see it.
 struct StreamFrame {
@@ -106,6 +110,7 @@ class StreamReader {
 class LogStream {
  public:
   static constexpr size_t kBlockBytes = 1 << 20;
+  static constexpr uint64_t kFileBytes = 8 << 20;
 
   // What stands in front of the records: a FrameHeader, of which the log's thread knows the rest.
   struct Frame {
@@ -123,19 +128,25 @@ class LogStream {
     kHasUnlogged = 2,  // some of its records are for replicas alone (Record::is_unlogged)
   };
 
-  // REQUIRES: records.size() is a multiple of 8. Returns the position after the frame.
-  uint64_t append(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note = 0);
+  // REQUIRES: records.size() is a multiple of 8. Returns the position after the frame, and sets
+  // `serial` to that of its file.
+  uint64_t append(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note = 0,
+                  uint32_t* serial = nullptr);
   // The same, but it takes over the block of a long batch. REQUIRES: once for each batch.
-  uint64_t append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note);
+  uint64_t append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note,
+                  uint32_t* serial = nullptr);
   // The same if nothing has changed since this position; copies of the log's collector are no
   // changes. 0: something has changed, or there is no reader, and nothing was appended.
   uint64_t append_unless_changed(uint64_t since, Bytes records, int64_t now_ms, uint32_t flags);
-  // Before the first record that only this format of the log knows. The log's next file has it.
-  void need_format(uint16_t format) {
-    for (uint16_t now = format_.load();
-         now < format && !format_.compare_exchange_weak(now, format);) {
-    }
-  }
+  // What is appended from now on lies in files with the serial that is returned, or a higher one.
+  // It is at least `least`.
+  uint32_t end_file(uint32_t least = 0);
+  // The same with an empty frame, so that the log's thread makes that file at once.
+  uint32_t begin_file();
+  void set_file_bytes(uint64_t bytes) { file_bytes_max_.store(bytes); }
+  uint64_t file_bytes() const { return file_bytes_max_.load(std::memory_order_relaxed); }
+  // Before the first record that only this format of the log knows. A file with it begins.
+  void need_format(uint16_t format);
   uint16_t format() const { return format_.load(); }
 
   uint64_t appended() const { return appended_.load(); }
@@ -163,6 +174,7 @@ class LogStream {
     size_t capacity = 0;
     size_t size = 0;         // whole frames
     uint64_t begin = 0;      // position
+    uint32_t serial = 0;     // of the file that gets its frames
     bool is_closed = false;  // the next frame goes into another block
     bool is_kept = false;    // by a removed reader, or by a batch: never used again
 
@@ -177,8 +189,10 @@ class LogStream {
   static constexpr size_t kShortBlockBytes = 64 << 10;
 
   static Block new_block(size_t capacity);
-  uint64_t append_block(Block block, uint32_t flags);
+  uint64_t append_block(Block block, uint32_t flags, uint32_t* serial);
   uint64_t append_small(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) NEEDS(mutex_);
+  void end_full_file() NEEDS(mutex_);
+  void next_serial() NEEDS(mutex_);
   Block& block_with(size_t room) NEEDS(mutex_);
   uint64_t count(Block& block, size_t size, uint32_t flags) NEEDS(mutex_);
   void drop_released() NEEDS(mutex_);
@@ -187,6 +201,9 @@ class LogStream {
   std::deque<Block> blocks_ GUARDED_BY(mutex_);
   std::vector<Block> spares_ GUARDED_BY(mutex_);
   uint64_t changed_ GUARDED_BY(mutex_) = 0;  // the position after the last change
+  uint32_t serial_ GUARDED_BY(mutex_) = 0;
+  uint64_t file_began_ GUARDED_BY(mutex_) = 0;  // position
+  std::atomic<uint64_t> file_bytes_max_{kFileBytes};
   std::atomic<uint64_t> appended_{0};
   std::atomic<uint64_t> released_{0};  // by all readers: position
   std::atomic<uint16_t> format_{1};

@@ -1,13 +1,13 @@
 // The log's thread. Each round of run() goes through these steps:
 //
 //   1  does what others have asked for: another log, the end of the log, a backup
-//   2  writes the frames that wait in the stream, and begins a new file when one is full
+//   2  writes the frames that wait in the stream, and begins a new file where that says so
 //   3  ends a cycle of the collector whose copies are on disk, and deletes older files
 //   4  syncs, if the rule or somebody asks for it, and tells the loops what is durable now
 //   5  rests: for a millisecond while changes come, then until it is woken
 //
-// Step 1 is in log_writer_requests.cc. What happens on a full or broken disk is in
-// log_writer_faults.cc.
+// Step 1 is in log_writer_requests.cc, step 3 in log_writer_cycles.cc. What happens on a full or
+// broken disk is in log_writer_faults.cc.
 #include "persist/log/log_writer.h"
 
 #include <algorithm>
@@ -20,7 +20,6 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "command/record.h"
 
 namespace cobnut::data_log {
 namespace {
@@ -33,8 +32,6 @@ constexpr int64_t kSleepMs = 1000;      // and looks after the disk
 constexpr int64_t kRetryMs = 100;       // on a full or broken disk
 constexpr int64_t kGiveUpMs = 1000;     // at the end, on such a disk, which was tried before
 
-bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
-
 }  // namespace
 
 // ---- from outside
@@ -43,9 +40,10 @@ LogWriter::~LogWriter() { end(); }
 
 Status LogWriter::begin(std::unique_ptr<LogFolder> folder, const FileHeader& first,
                         bool has_damage) {
-  auto sizes = folder->sizes();
-  if (!sizes.ok()) return Error{sizes.error()};
-  sizes_ = std::move(*sizes);
+  auto files = Inventory::of(*folder);
+  if (!files.ok()) return Error{files.error()};
+  files_ = std::move(*files);
+  serial_ = stream_.end_file(first.number);
   folder_ = std::move(folder);
   next_ = first;
   skipped_before_ = has_damage ? first.number : 0;
@@ -94,38 +92,6 @@ void LogWriter::retry_soon() {
   if (!server_.data_log.failed.load()) return;
   retry_wanted_.store(true);
   wake();
-}
-
-uint64_t LogWriter::bytes_since_cycle() const {
-  const uint64_t bytes = server_.data_log.bytes.load();
-  return bytes - std::min(bytes, bytes_before_cycle_.load());
-}
-
-LogWriter::Cycle LogWriter::begin_cycle() const {
-  const MutexLock guard(mutex_);
-  return {newest_file_, epoch_, stream_.appended()};
-}
-
-void LogWriter::end_cycle(const Cycle& cycle, uint64_t copied) {
-  {
-    const MutexLock guard(mutex_);
-    if (cycle.epoch != epoch_) return;
-    ending_ = EndingCycle{cycle.from, cycle.began, stream_.appended(), copied};
-  }
-  nudge();
-}
-
-LogWriter::Ended LogWriter::has_ended(const Cycle& cycle) const {
-  const MutexLock guard(mutex_);
-  if (cycle.epoch != epoch_) return Ended::kWorthless;
-  return ending_ ? Ended::kNotYet : Ended::kYes;
-}
-
-void LogWriter::void_cycles() {
-  const MutexLock guard(mutex_);
-  newest_file_ = 0;
-  epoch_++;
-  ending_.reset();
 }
 
 // ---- the thread
@@ -210,8 +176,10 @@ void LogWriter::drop_waiting() {
 
 bool LogWriter::write_chunk(const Chunk& chunk) {
   if (!sealed_) {
-    const bool is_too_old = file_->header().format < stream_.format();
-    if ((file_->size() >= kFileBytes || is_too_old) && !next_file(0)) return false;
+    if (chunk.serial > serial_ && chunk.size > 0) {
+      const uint32_t before = std::exchange(serial_, chunk.serial);
+      if (!next_file(0)) return serial_ = before, false;
+    }
     seal(chunk);
     sealed_ = true;
     chunk_begin_ = file_->size();
@@ -227,6 +195,7 @@ bool LogWriter::write_chunk(const Chunk& chunk) {
 void LogWriter::seal(const Chunk& chunk) {
   uint64_t offset = file_->size();
   has_changes_ = false;
+  server_.data_log.written.fetch_add(chunk.size);
   for (size_t at = 0; at < chunk.size;) {
     char* const place = chunk.bytes + at;
     LogStream::Frame frame;
@@ -261,27 +230,23 @@ int LogWriter::make_file(uint8_t flags) {
   header.hash_seed = hash_seed();
   header.made_ms = wall_clock_ms();
   // After a failed sync nobody knows what the file before has.
-  if (const auto before = sizes_.find(header.number - 1); flags & FileHeader::kAfterFailedSync) {
-    header.before_bytes = 0;
-  } else if (file_ != nullptr) {
-    header.before_bytes = file_->size();
-  } else if (before != sizes_.end()) {
-    header.before_bytes = before->second;
-  }
+  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
+  header.before_bytes =
+      flags & FileHeader::kAfterFailedSync ? 0 : files_.bytes_of({.number = header.number - 1});
   std::unique_ptr<StreamFile> made;
-  if (const int error = StreamFile::create(*folder_, header, &made); error != 0) return error;
+  if (const int error = StreamFile::create(folder_->descriptor(), header, &made); error != 0)
+    return error;
   if (const int error = name_newest(header.number, made->synced()); error != 0) {
     folder_->remove(header.number);
     return error;
   }
-  if (file_ != nullptr) sizes_[file_->header().number] = file_->size();
   file_ = std::move(made);
+  files_.add({.number = header.number}, {file_->size(), serial_});
+  files_.log_id = header.log_id;
   marked_ = 0;
   next_.number++;
-  publish_sizes();
   if ((header.flags & FileHeader::kBesideData) == 0) remove_off_mark(*folder_);
-  const MutexLock guard(mutex_);
-  newest_file_ = header.number;
+  publish_files();
   return 0;
 }
 
@@ -292,25 +257,10 @@ int LogWriter::name_newest(uint32_t number, uint64_t bytes) {
   return write_newest(folder_->descriptor(), {number, bytes, skipped_before_});
 }
 
-// A frame that did not wait in the stream. After an error (errno) the file is as before. REQUIRES:
-// no chunk is written in part.
-int LogWriter::write_frame(Bytes records, uint32_t flags) {
-  const FrameHeader header{.bytes = records.size(),
-                           .records_sum = sum_of(records),
-                           .now_ms = wall_clock_ms(),
-                           .durable = static_cast<uint32_t>(file_->synced() / kUnit),
-                           .flags = flags};
-  const uint64_t begin = file_->size();
-  std::string frame = encode(header, file_->header().salt, begin);
-  frame += records;
-  const int error = file_->write(frame);
-  if (error != 0) file_->cut(begin);
-  return error;
-}
-
-// An empty frame. Its header tells how much of the file was synced before.
+// An empty frame. Its header tells how much of the file was synced before. REQUIRES: no chunk is
+// written in part.
 bool LogWriter::write_mark(uint32_t flags) {
-  if (write_frame({}, flags) != 0) return false;
+  if (file_->write_frame({}, flags) != 0) return false;
   marked_ = file_->size();
   return true;
 }
@@ -354,72 +304,20 @@ void LogWriter::publish_durable() {
   tell_loops();
 }
 
-// When all that a cycle has copied is written (W6). A disk without room for the record is asked
-// again in the next turn.
-void LogWriter::finish_cycle() {
-  EndingCycle ended{};
-  {
-    const MutexLock guard(mutex_);
-    if (!ending_ || ending_->position > written_) return;
-    ended = *ending_;
-  }
-  if (file_ == nullptr || sealed_) return;  // sealed_: a part of a chunk is at its end
-  if (!has_files_from(ended.from)) return disk_failed("find what a cycle has written", ENOENT);
-  std::string record;
-  append_record(record, {.kind = Record::Kind::kCycle, .key_word = 0, .from = ended.from});
-  const int error = write_frame(record, FrameHeader::kCollector);
-  if (is_full(error)) server_.data_log.write_ok.store(false);
-  if (error != 0 && !is_full(error)) disk_failed("write", error);
-  if (error != 0 || !sync()) return;
-  next_.from = ended.from;
-  next_.marks = next_.flags = 0;
-  last_needed_ = file_->header().number;
-  is_whole_.store(true);
-  skipped_before_ = 0;
-  name_newest(last_needed_, file_->size());  // after an error the next file tries again
-  remove_off_mark(*folder_);
-  drop_files_before(ended.from);
-  folder_->remove_kept();
-  AppendOnlyLogState& data_log = server_.data_log;
-  data_log.base_bytes.store(ended.copied);
-  const uint64_t bytes = data_log.bytes.load();
-  bytes_before_cycle_.store(bytes - std::min(bytes, ended.position - ended.began));
-  data_log.write_ok.store(!disk_full_);
-  if (data_log.failed.exchange(false)) {
-    retry_after_ms_ = kRetryLeastMs;
-    log::info("log", "all keys are on disk again: commands that write are served");
-    data_log.durable.store(written_);
-    tell_loops();
-  }
-  const MutexLock guard(mutex_);
-  ending_.reset();
-}
-
-// Somebody may have deleted files. Then the cycle is worthless, and those before it are still
-// needed.
-bool LogWriter::has_files_from(uint32_t number) const {
-  while (number <= file_->header().number && folder_->has(number)) number++;
-  return number > file_->header().number;
-}
-
-void LogWriter::drop_files_before(uint32_t from) {
-  for (auto at = sizes_.begin(); at != sizes_.end() && at->first < from;) {
-    if (const int error = folder_->remove(at->first); error != 0) {
-      log::warning("log", "cannot delete %s: %s", folder_->path_of(at->first).c_str(),
-                   strerror(error));
-    }
-    at = sizes_.erase(at);
-  }
-  publish_sizes();
-}
-
 // ---- what others see
 
 void LogWriter::publish_sizes() {
-  uint64_t bytes = file_ == nullptr ? 0 : file_->size();
-  for (const auto& [number, size] : sizes_) bytes += size;
-  server_.data_log.bytes.store(bytes);
-  server_.data_log.files.store(sizes_.size() + (file_ != nullptr ? 1 : 0));
+  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
+  server_.data_log.bytes.store(files_.bytes());
+}
+
+void LogWriter::publish_files() {
+  publish_sizes();
+  server_.data_log.files.store(files_.all().size());
+  server_.data_log.kept_files.store(files_.kept_files());
+  const MutexLock guard(mutex_);
+  has_file_ = file_ != nullptr;
+  published_ = files_;
 }
 
 // Commands that write go on, if only to be refused.

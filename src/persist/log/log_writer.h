@@ -1,9 +1,9 @@
 // The thread that writes the data log: it takes what waits in the stream, writes it to the newest
-// file, and syncs that as appendfsync says. It alone makes and deletes files, and tells the folder
-// which one is the newest (log_newest.h).
+// file, and syncs that as appendfsync says. It alone makes and deletes the files of the stream, and
+// tells the folder which one is the newest (log_newest.h).
 //
-//   W1  A frame lies in one file. At 8 MiB a file is synced, and the next one begins. So only the
-//       newest file may be partly on disk.
+//   W1  A frame lies in one file. Where the stream says so (S5), a file is synced and the next
+//       one begins. So only the newest file may be partly on disk.
 //   W2  `durable` is published when a sync has ended, never before.
 //   W3  A new file says from which file on the stream is everything. That is known before the files
 //       in front of it are deleted.
@@ -15,6 +15,8 @@
 //   W6  The record that ends a cycle does not go through the stream: this thread writes it, syncs
 //       it and deletes the old files in one go. So it stands after all that the cycle has copied,
 //       and in no other log.
+//   W7  Only a failure or another log begins a file where the stream does not say so. Both raise
+//       the epoch, after which the places of keys mean nothing until a full cycle has ended.
 #pragma once
 
 #include <atomic>
@@ -25,12 +27,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "persist/log/log_files.h"
+#include "persist/log/log_inventory.h"
 #include "persist/log/log_newest.h"
 #include "persist/log/log_stream.h"
 #include "persist/log/off_mark.h"
@@ -42,7 +46,6 @@ enum class SyncRule : uint8_t { kAlways, kEverySecond, kNever };
 
 class LogWriter final : public LoopPort {
  public:
-  static constexpr uint64_t kFileBytes = 8 << 20;
   static constexpr uint64_t kWaitingMaxInLateCycle = 8 << 20;  // cycle_pace.h
 
   // `on_failure`: called on the writer's thread when a new file has begun because of W5.
@@ -78,9 +81,6 @@ class LogWriter final : public LoopPort {
   void retry_soon();  // after a failure (W5)
   void set_rule(SyncRule rule) { rule_.store(rule); }
   void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
-  // Bytes written since the last finished cycle began. Older bytes in the file where it began are
-  // not counted.
-  uint64_t bytes_since_cycle() const;
   std::string refusal(uint32_t flags) const;          // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
@@ -90,14 +90,23 @@ class LogWriter final : public LoopPort {
 
   // -- for the collector, any thread
   struct Cycle {
-    uint32_t from = 0;  // what is appended from now on lies in this file or a later one; 0: not now
-    uint64_t epoch = 0;  // rises when a failure (W5) or another beginning makes cycles worthless
-    uint64_t began = 0;  // position
+    uint32_t serial = 0;  // of the file that it begins; 0: no cycle can begin now
+    uint64_t epoch = 0;   // rises when a failure (W5) or another log makes cycles worthless
   };
-  Cycle begin_cycle() const;
-  // The cycle has appended all its copies, so many bytes. When the disk has them, the files before
-  // cycle.from are deleted. If it is worthless, nothing happens.
-  void end_cycle(const Cycle& cycle, uint64_t copied);
+  bool may_begin_cycle() const;
+  Cycle begin_cycle();
+  uint64_t epoch() const;
+  // The files, as of the moment when the newest one began or the last cycle ended.
+  Inventory inventory() const;
+  struct CycleResult {
+    uint32_t from = 0;                  // serial: the stream from there on is needed
+    uint32_t marks = 0;                 // serial: the marks begin there; 0: there are none
+    std::set<FileName> marked;          // the older files that are needed
+    std::map<uint32_t, uint64_t> kept;  // the kept files that it has made, and their bytes
+  };
+  // The cycle has appended all its copies and marks. When the disk has them, the files that are not
+  // needed are deleted. If it is worthless, a later cycle or a start deletes its kept files.
+  void end_cycle(const Cycle& cycle, CycleResult result);
   enum class Ended : uint8_t { kNotYet, kYes, kWorthless };
   Ended has_ended(const Cycle& cycle) const;
 
@@ -106,8 +115,8 @@ class LogWriter final : public LoopPort {
   enum class Space : uint8_t { kEnough, kLow, kNone };
   struct Beginning;
   struct EndingCycle {
-    uint32_t from;
-    uint64_t began, position, copied;
+    CycleResult result;
+    uint64_t position;  // after its last frame
   };
 
   // -- log_writer.cc
@@ -121,19 +130,23 @@ class LogWriter final : public LoopPort {
   int make_file(uint8_t flags);
   int name_newest(uint32_t number, uint64_t bytes);
   bool next_file(uint8_t flags);
-  int write_frame(Bytes records, uint32_t flags);
   bool write_mark(uint32_t flags);
   void mark_silence();
   void sync_if_due(bool wanted);
   bool sync();
   void publish_durable();
-  void finish_cycle();
-  bool has_files_from(uint32_t number) const;
-  void drop_files_before(uint32_t from);
   void end_behind();
   void publish_sizes();
+  void publish_files();
   void rest(bool worked);
   void sleep(int64_t ms);
+
+  // -- log_writer_cycles.cc
+  void void_cycles();
+  void finish_cycle();
+  bool has_files(uint32_t from, const std::set<FileName>& marked) const;
+  bool write_cycle_end(uint32_t from, uint32_t marks);
+  void drop_files(uint32_t from, const std::set<FileName>& marked);
 
   // -- log_writer_requests.cc
   void ask(std::function<void()> work);
@@ -155,7 +168,6 @@ class LogWriter final : public LoopPort {
   void forget_needs();
   void look_at_space();
   void tell_loops();
-  void void_cycles();
 
   Server& server_;
   LogStream& stream_;
@@ -170,10 +182,10 @@ class LogWriter final : public LoopPort {
   std::atomic<bool> is_whole_{true};
   std::atomic<SyncRule> rule_{SyncRule::kEverySecond};
   std::atomic<uint64_t> free_least_{0};
-  std::atomic<uint64_t> bytes_before_cycle_{0};
   std::atomic<Space> space_{Space::kEnough};
   mutable Mutex mutex_;
-  uint32_t newest_file_ GUARDED_BY(mutex_) = 0;  // 0: a new one is about to begin
+  bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
+  Inventory published_ GUARDED_BY(mutex_);
   uint64_t epoch_ GUARDED_BY(mutex_) = 0;
   std::string reason_ GUARDED_BY(mutex_);  // of the last failure
   std::optional<EndingCycle> ending_ GUARDED_BY(mutex_);
@@ -184,9 +196,10 @@ class LogWriter final : public LoopPort {
 
   // the writer's thread; times are monotonic
   std::unique_ptr<LogFolder> folder_;
-  std::unique_ptr<StreamFile> file_;    // nullptr: after a failure, until the next one is made
-  FileHeader next_;                     // what the next file says, except salt and time
-  std::map<uint32_t, uint64_t> sizes_;  // bytes of the files before, by their numbers
+  std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
+  FileHeader next_;                   // what the next file says, except salt and time
+  Inventory files_;
+  uint32_t serial_ = 0;  // of the newest file
   std::deque<Chunk> pending_;
   bool sealed_ = false;          // the first pending chunk has the headers of its frames
   bool has_changes_ = false;     // that chunk, and not only copies and expiry

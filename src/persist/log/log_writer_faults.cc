@@ -89,7 +89,7 @@ void LogWriter::disk_failed(const char* what, int error) {
   failed_ms_ = monotonic_clock_ms();
   if (file_ != nullptr) {
     take_back_chunk();
-    sizes_[file_->header().number] = file_->size();
+    files_.set_bytes(file_->header().number, file_->size());
     file_.reset();
   }
   forget_needs();
@@ -129,12 +129,10 @@ void LogWriter::recover() {
 // files before them. Numbers may not have gaps, so the newest file goes first, and the folder is
 // synced before each deletion.
 void LogWriter::drop_copies() {
-  if (sizes_.empty() || sizes_.rbegin()->first <= last_needed_) return;
-  if (name_newest(last_needed_, 0) != 0) return;
-  while (!sizes_.empty() && sizes_.rbegin()->first > last_needed_) {
-    const uint32_t number = sizes_.rbegin()->first;
+  if (files_.newest() <= last_needed_ || name_newest(last_needed_, 0) != 0) return;
+  for (uint32_t number = 0; (number = files_.newest()) > last_needed_;) {
     if (folder_->sync() != 0 || folder_->remove(number) != 0) return;
-    sizes_.erase(number);
+    files_.erase({.number = number});
     next_.number = number;
   }
 }

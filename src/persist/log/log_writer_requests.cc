@@ -44,7 +44,7 @@ void LogWriter::do_asked() {
 
 struct LogWriter::Beginning {
   std::unique_ptr<LogFolder> folder;  // nullptr: the same
-  std::map<uint32_t, uint64_t> sizes;
+  Inventory files;
   FileHeader first;
   std::promise<int> error;        // 0 or errno
   std::atomic<bool> over{false};  // it counts, or nobody waits for it any more
@@ -55,10 +55,10 @@ Status LogWriter::begin_anew(std::unique_ptr<LogFolder> folder, const FileHeader
   beginning->first = first;
   if (folder != nullptr) {
     auto number = folder->next_number();
-    auto sizes = folder->sizes();
-    if (!number.ok() || !sizes.ok()) return Error{number.ok() ? sizes.error() : number.error()};
+    auto files = Inventory::of(*folder);
+    if (!number.ok() || !files.ok()) return Error{number.ok() ? files.error() : number.error()};
     beginning->first.number = *number;
-    beginning->sizes = std::move(*sizes);
+    beginning->files = std::move(*files);
     beginning->folder = std::move(folder);
   }
   std::future<int> error = beginning->error.get_future();
@@ -86,13 +86,13 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (file_ != nullptr && !sync()) return EIO;
   take_back_chunk();
   std::unique_ptr<StreamFile> file = std::move(file_);
-  if (file != nullptr) sizes_[file->header().number] = file->size();
+  if (file != nullptr) files_.set_bytes(file->header().number, file->size());
   const FileHeader next = std::exchange(next_, beginning.first);
-  std::map<uint32_t, uint64_t> sizes = sizes_;
+  Inventory files = files_;
   const bool moves = beginning.folder != nullptr;
   if (moves) {
     folder_.swap(beginning.folder);
-    sizes_ = std::move(beginning.sizes);
+    files_ = std::move(beginning.files);
   } else {
     next_.number = next.number;
   }
@@ -115,13 +115,9 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (moves) folder_.swap(beginning.folder);
   file_ = std::move(file);
   next_ = next;
-  sizes_ = std::move(sizes);
+  files_ = std::move(files);
   void_cycles();
-  if (file_ == nullptr) return error;
-  sizes_.erase(file_->header().number);
-  publish_sizes();
-  const MutexLock guard(mutex_);
-  newest_file_ = file_->header().number;
+  publish_files();
   return error;
 }
 
@@ -204,18 +200,19 @@ void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
 // more.
 Status LogWriter::link_all(const std::string& name) {
   if (!server_.data_log.on.load()) return Error{"the data log was turned off"};
-  if (Status settled = settle(); !settled.ok()) return settled;
-  // A backup has the files from the cycle on, and not the older ones that marks name.
-  if ((next_.flags & FileHeader::kBesideData) != 0 || next_.marks != 0 ||
-      !server_.maps.table()->refilled().empty()) {
+  if ((next_.flags & FileHeader::kBesideData) != 0 || !server_.maps.table()->refilled().empty()) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
   }
-  const NewestFile last{file_->header().number, file_->size(), skipped_before_};
-  if (const int error = make_file(0); error != 0)
-    return Error{std::string("cannot begin a file of the data log: ") + strerror(error)};
-  return link_backup(*folder_, std::max(next_.from, 1u), last, name,
-                     stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0);
+  stream_.begin_file();
+  if (Status settled = settle(); !settled.ok()) return settled;
+  const uint32_t last = file_->header().number - 1;
+  std::vector<FileName> names;
+  for (const auto& [file, facts] : files_.all()) {
+    if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
+  }
+  return link_backup(*folder_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
+                     name, stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0);
 }
 
 }  // namespace cobnut::data_log

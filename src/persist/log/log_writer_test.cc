@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <map>
 #include <string>
 #include <thread>
 #include <vector>
@@ -80,19 +81,17 @@ TEST_CASE("log writer: frames are on disk in order, over many files") {
 TEST_CASE("log writer: the end of a cycle deletes the files before its beginning") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
-  for (int i = 0; i < 12; i++) log.append(2'000'000, 'x');
+  for (int i = 0; i < 7; i++) log.append(2'000'000, 'x');
   log.wait_until_durable();
-  const LogWriter::Cycle cycle = log.writer.begin_cycle();
-  CHECK(cycle.from == 3);
   CHECK(log.server.data_log.copied.load() == 0);
+  const LogWriter::Cycle cycle = log.writer.begin_cycle();
   log.stream.append("a copy..", 0, FrameHeader::kCollector);
   const uint64_t appended = log.stream.appended();
-  log.writer.end_cycle(cycle, 1000);
+  log.writer.end_cycle(cycle, {.from = cycle.serial});
   CHECK(log.stream.appended() == appended);  // the record of its end goes another way (W6)
   while (log.writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
   CHECK(log.writer.has_ended(cycle) == LogWriter::Ended::kYes);
-  CHECK(log.server.data_log.base_bytes.load() == 1000);
-  CHECK(log.server.data_log.copied.load() == FrameHeader::kBytes + 8);
+  CHECK(log.server.data_log.copied.load() == 2 * FrameHeader::kBytes + 8);
   CHECK(std::filesystem::exists(log.folder.path + "/3.log"));
   CHECK_FALSE(std::filesystem::exists(log.folder.path + "/2.log"));
   CHECK_FALSE(std::filesystem::exists(log.folder.path + "/1.log"));
@@ -105,20 +104,23 @@ TEST_CASE(
     "log writer: a cycle whose files somebody has deleted does not take the place of the log") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
-  const auto end_cycle = [&] {
+  const auto end_cycle = [&](bool loses_file) {
     LogWriter::Cycle cycle;
-    while (cycle = log.writer.begin_cycle(), cycle.from == 0) std::this_thread::yield();
+    while (cycle = log.writer.begin_cycle(), cycle.serial == 0) std::this_thread::yield();
     log.append(8, 'x');
-    log.writer.end_cycle(cycle, 8);
+    if (loses_file) {
+      log.wait_until_durable();
+      std::filesystem::remove(log.folder.path + "/2.log");
+    }
+    log.writer.end_cycle(cycle, {.from = cycle.serial});
     while (log.writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
     return log.writer.has_ended(cycle);
   };
-  std::filesystem::remove(log.folder.path + "/1.log");
-  CHECK(end_cycle() == LogWriter::Ended::kWorthless);
+  CHECK(end_cycle(true) == LogWriter::Ended::kWorthless);
   log.writer.retry_soon();
-  CHECK(end_cycle() == LogWriter::Ended::kYes);
+  CHECK(end_cycle(false) == LogWriter::Ended::kYes);
   log.writer.end();
-  CHECK(log.read().starts_with("xxxxxxxx"));
+  CHECK(log.read().starts_with("|xxxxxxxx"));
 }
 
 TEST_CASE("log writer: another log makes an unfinished cycle worthless") {
@@ -126,9 +128,9 @@ TEST_CASE("log writer: another log makes an unfinished cycle worthless") {
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   const LogWriter::Cycle cycle = log.writer.begin_cycle();
   REQUIRE(log.writer.begin_anew(nullptr, {.flags = FileHeader::kBesideData, .log_id = 8}).ok());
-  log.writer.end_cycle(cycle, 0);
+  log.writer.end_cycle(cycle, {.from = cycle.serial});
   CHECK(log.writer.has_ended(cycle) == LogWriter::Ended::kWorthless);
-  CHECK(log.writer.begin_cycle().from == 2);
+  CHECK(log.writer.begin_cycle().epoch > cycle.epoch);
   CHECK_FALSE(log.writer.is_whole());
 }
 
@@ -140,8 +142,8 @@ TEST_CASE("log writer: a cycle that began before another log is worthless, howev
   std::thread collector([&] {
     while (!begun.load()) {
       const LogWriter::Cycle cycle = log.writer.begin_cycle();
-      if (cycles.empty() || cycles.back().from != cycle.from || cycles.back().epoch != cycle.epoch)
-        cycles.push_back(cycle);
+      if (cycle.serial != 0) cycles.push_back(cycle);
+      while (!begun.load() && log.writer.waiting() > 0) std::this_thread::yield();
     }
   });
   for (int i = 0; i < 24; i++) log.append(2'000'000, 'x');  // more files of the log before
@@ -152,9 +154,12 @@ TEST_CASE("log writer: a cycle that began before another log is worthless, howev
   REQUIRE(log.writer.begin_anew(std::move(*opened), first).ok());
   begun.store(true);
   collector.join();
+  log.wait_until_durable();
+  const Inventory files = log.writer.inventory();
   for (const LogWriter::Cycle& cycle : cycles) {
-    CAPTURE(cycle.from);
-    CHECK((cycle.from <= 1 || log.writer.has_ended(cycle) == LogWriter::Ended::kWorthless));
+    CAPTURE(cycle.serial);
+    const bool is_of_new_log = cycle.serial > files.all().begin()->second.serial;
+    CHECK((is_of_new_log || log.writer.has_ended(cycle) == LogWriter::Ended::kWorthless));
   }
 }
 
@@ -167,7 +172,7 @@ TEST_CASE("log writer: if another log cannot begin, the one before goes on") {
   REQUIRE(opened.ok());
   std::filesystem::remove_all(gone.path);
   CHECK_FALSE(log.writer.begin_anew(std::move(*opened), {.number = 1, .log_id = 8}).ok());
-  CHECK(log.writer.begin_cycle().from == 1);
+  CHECK(log.writer.may_begin_cycle());
   log.append(800, 'y');
   log.writer.end();
   std::string read = log.read();
@@ -195,6 +200,32 @@ TEST_CASE("log writer: files have format 1 until a record needs another") {
   std::string read = log.read();
   std::erase(read, '|');
   CHECK(read == log.written);
+}
+
+TEST_CASE("log writer: a frame lies in the file whose serial the stream has told") {
+  Setup log;
+  log.stream.set_file_bytes(1024);
+  REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
+  std::map<std::string, uint32_t> serials;
+  for (int i = 0; i < 40; i++) {
+    const std::string records(i % 10 == 0 ? 2'000'000 : 200 + 8 * i, static_cast<char>('0' + i));
+    if (i == 15) log.stream.begin_file();
+    if (i == 25) log.stream.need_format(kSecondFormat);
+    log.stream.append(records, 0, 0, 0, &serials[records]);
+    if (i % 7 == 0) log.wait_until_durable();
+  }
+  log.wait_until_durable();
+  const Inventory files = log.writer.inventory();
+  log.writer.end();
+  auto reader = LogReader::open(log.folder.path, {});
+  REQUIRE(reader.ok());
+  for (auto file = (*reader)->next(); file.ok() && *file != nullptr; file = (*reader)->next()) {
+    for (const Frame& frame : (*file)->frames) {
+      if (const auto told = serials.extract(std::string(frame.records)))
+        CHECK(files.number_of(told.mapped()) == (*file)->number);
+    }
+  }
+  CHECK(serials.empty());
 }
 
 TEST_CASE("log folder: it is for one server, and must be a folder that can be written") {

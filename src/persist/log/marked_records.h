@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "command/record.h"
 #include "persist/log/log_reader.h"
 
 namespace cobnut::data_log {
@@ -25,11 +24,6 @@ class MarkedRecords {
       are_right_ = shard.marks.empty() || shard.marks[0]->marks.count == each.marks.count;
       shard.marks.push_back(&each);
     }
-  }
-
-  static bool is_whole(const Record& record) {
-    return record.kind == Record::Kind::kPart ||
-           (record.has_key() && (record.flags & Record::kMade) != 0);
   }
 
   // The next whole record. The marks that name it, or nullptr; `used`: as these say.

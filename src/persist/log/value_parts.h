@@ -5,9 +5,9 @@
 // Commands may change the value between two parts. A replay runs them on a value that still lacks
 // the later ranges, or has stale members there. It ends with the right value because of two rules:
 //
-//   P1  The record of a command treats each member by itself. A command that chooses members by
+//   V1  The record of a command treats each member by itself. A command that chooses members by
 //       rank or at random is recorded with their names.
-//   P2  A part replaces all members in its range, and it sets the key's expiry.
+//   V2  A part replaces all members in its range, and it sets the key's expiry.
 //
 // Owner: the thread that holds the shard.
 #pragma once

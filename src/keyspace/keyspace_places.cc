@@ -1,0 +1,36 @@
+// The places of keys in the append-only log (log_place.h). Nothing here runs while the log is off.
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+
+void Keyspace::keep_places(bool keeps) {
+  has_places_ = keeps;
+  parts_->entries.make_room_for_places(keeps);
+  look_for_listeners();
+}
+
+// P2. The key may be gone already, or be new and have no place.
+void Keyspace::note_change_of_place(const Mutation& mutation) {
+  if (mutation.made || table(mutation.db) == nullptr) return;
+  if (const Found found = table(mutation.db)->find(mutation.key))
+    found.entry->set_place(found->place().changed());
+}
+
+// Without memory for a larger block, the key stays without a place (P3).
+void Keyspace::place(int db, Found& found, LogPlace place) {
+  if (!found->has_room_for_place()) {
+    Table& t = *table(db);
+    t.charge();
+    const Reweigh reweigh(*this, t, found);
+    const Handle old = t.handle_of(found);
+    const Handle now = parts_->entries.with_room_for_place(old);
+    if (now != kNoHandle && now != old) t.replace(&found, now);
+  }
+  found.entry->set_place(place);
+}
+
+Position Keyspace::visit_entries(int db, Position from, const std::function<void(Found)>& visit) {
+  return table(db) == nullptr ? 0 : table(db)->visit_segment(from, visit);
+}
+
+}  // namespace cobnut
