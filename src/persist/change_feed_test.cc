@@ -32,7 +32,7 @@ size_t records_for(StreamReader& reader) {
 }
 
 struct Counted final : ChangeFeed::Follower {
-  void appended(const Effects& effects) override {
+  void appended(const Effects& effects, uint32_t) override {
     CHECK_FALSE(effects.changes().empty());
     calls++;
   }

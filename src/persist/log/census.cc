@@ -8,8 +8,6 @@
 namespace cobnut::data_log {
 namespace {
 
-constexpr size_t kMarksFrameBytes = 256 << 10;
-
 size_t bytes_for_bits(uint32_t bits) { return (size_t{bits} + 7) / 8; }
 
 }  // namespace
@@ -94,8 +92,8 @@ std::set<FileName> Census::marked_files() const {
 }
 
 void Census::write_marks(uint32_t from, size_t shards, const std::function<void(Bytes)>& append) {
-  std::string records;
   for (auto& [name, file] : files_) {
+    std::string records;
     const bool is_kept = name.kind == FileHeader::Kind::kKept;
     for (auto& [shard, marks] : file.by_shard) {
       for (Marks::Bits& bits : marks.by_database_) {
@@ -113,11 +111,8 @@ void Census::write_marks(uint32_t from, size_t shards, const std::function<void(
       }
     }
     file.by_shard.clear();
-    if (records.size() < kMarksFrameBytes) continue;
-    append(records);
-    records.clear();
+    if (!records.empty()) append(records);
   }
-  if (!records.empty()) append(records);
 }
 
 }  // namespace cobnut::data_log

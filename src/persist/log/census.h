@@ -67,7 +67,8 @@ class Census {
   // -- after the walk
   const std::map<FileName, File>& files() const { return files_; }
   std::set<FileName> marked_files() const;
-  // Gives the records of all marks to `append`, some at a time. `from`: the number of that file.
+  // Gives `append` the marks of one file at a time, so that a damaged frame loses only those.
+  // `from`: the number of that file.
   void write_marks(uint32_t from, size_t shards, const std::function<void(Bytes)>& append);
 
  private:

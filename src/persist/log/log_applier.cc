@@ -97,7 +97,7 @@ Status LogApplier::take(const CheckedFile& file, const Frame& frame) {
 
 Status LogApplier::apply_marked(const CheckedFile& file) {
   MarkedRecords marked(*file.marks);
-  const Error wrong{"the marks of the newest cycle are not of this file"};
+  const Error wrong{MarkedRecords::kMisfit};
   const Frame none;
   if (!marked.are_right()) return judge(file, file.frames.empty() ? none : file.frames[0], wrong);
   for (size_t i = 0; i < file.frames.size(); i++) {

@@ -11,9 +11,9 @@
 //   G4  Each cycle copies the libraries of functions, the group records and the outbox.
 //   G5  What a cycle appends to the stream waits for the disk as all else does, and for the thread
 //       that sends changes to replicas, which passes it over. It rests while 8 MiB are waiting, and
-//       copies six times as much as others write, but at least 16 MiB a second. If the log grows too
-//       much meanwhile, it goes first: then commands that write pause at 8 MiB, and it rests at 32
-//       (cycle_pace.h).
+//       copies six times as much as others write, but at least 16 MiB a second. If the log grows
+//       too much meanwhile, it goes first: then commands that write pause at 8 MiB, and it rests at
+//       32 (cycle_pace.h).
 //   G6  A cycle whose kept files fail ends without effect. The next one copies into the stream.
 #pragma once
 

@@ -12,6 +12,7 @@
 #include "command/record_content.h"
 #include "persist/log/log_files.h"
 #include "persist/log/log_reader.h"
+#include "persist/log/marked_records.h"
 #include "persist/log/off_mark.h"
 
 namespace cobnut::data_log {
@@ -152,6 +153,22 @@ bool has_log(const std::string& folder) {
          newest->number != 0;
 }
 
+// Only its marks tell that an older file has lost whole frames at its end.
+bool fits_its_marks(const CheckedFile& file) {
+  MarkedRecords marked(*file.marks);
+  if (!marked.are_right() || !file.gaps.empty()) return marked.are_right();
+  std::vector<Bytes> words;
+  Record record;
+  bool is_used = false;
+  for (const Frame& frame : file.frames) {
+    for (Bytes rest = frame.records; !rest.empty();) {
+      if (!read_record(&rest, &words, &record)) return false;
+      if (record.is_whole()) marked.next(key_position(record.key_name()), &is_used);
+    }
+  }
+  return marked.are_all_seen();
+}
+
 // False: it cannot be read like this.
 bool check_with(const std::string& folder, const ReadHow& how, FILE* out) {
   const auto fail = [&](const std::string& why) {
@@ -165,7 +182,13 @@ bool check_with(const std::string& folder, const ReadHow& how, FILE* out) {
     auto file = (*reader)->next();
     if (!file.ok()) return fail(file.error());
     if (*file == nullptr) break;
-    if ((*file)->marks != nullptr) continue;
+    if ((*file)->marks != nullptr) {
+      if (fits_its_marks(**file)) continue;
+      const std::string why = (*file)->path + ": " + MarkedRecords::kMisfit;
+      if (!(*reader)->skips_damage_in((*file)->number)) return fail(why);
+      fprintf(out, "  %s\n", printable(why).c_str());
+      continue;
+    }
     for (const Frame& frame : (*file)->frames) counts.add(frame);
   }
   print_found(**reader, counts, out);

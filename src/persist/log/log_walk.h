@@ -16,9 +16,9 @@
 //       system's clock is set back. Keys of a map without persistence are not kept.
 //   K4  A key that RENAME or MOVE has made without a whole record has no place, since a start may
 //       lack its source. The walk comes back to it before the cycle ends.
-//   K5  A large value goes into the stream in parts (value_parts.h), one for each slice. The key has
-//       the place of the last one so far, and the walk remembers the others. So a walk that is
-//       broken off within a shard must be followed by a full one.
+//   K5  A large value goes into the stream in parts (value_parts.h). The key has the place of the
+//       last one so far, and the walk remembers the others. So a walk that is broken off within a
+//       shard must be followed by a full one.
 //
 // A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
 // the shard of the slice; swap_databases() and begin() hold all.

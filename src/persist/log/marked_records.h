@@ -15,6 +15,9 @@ namespace cobnut::data_log {
 
 class MarkedRecords {
  public:
+  static constexpr char kMisfit[] =
+      "the marks of the newest cycle are not of this file, or its end is missing";
+
   explicit MarkedRecords(const std::vector<ShardMarks>& marks)
       : shards_log2_(marks.front().marks.shards_log2), shards_(size_t{1} << shards_log2_) {
     for (const ShardMarks& each : marks) {
