@@ -1,7 +1,7 @@
 // A library to preload into a server under test: the disk of its data log fills up, breaks or
 // hangs, or the system allows no more threads. The file that $COBNUT_DISK_FAULT names says which (8
 // bytes, as the machine writes an int64_t): one of tests/disk_fault.h. It is mapped, so that a test
-// may change it while the server runs.
+// may change it while the server runs. So is the DiskWatch, if there is one.
 // NOLINTNEXTLINE(clang-diagnostic-reserved-macro-identifier): the name is that of libc
 #undef _FORTIFY_SOURCE  // it would define open() in <fcntl.h>
 #include <dlfcn.h>
@@ -13,57 +13,110 @@
 
 #include <atomic>
 #include <cerrno>
+#include <climits>
 #include <cstdarg>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
+#include <mutex>
+#include <string>
 
 #include "tests/disk_fault.h"
 
 namespace {
 
 using cobnut::test::DiskFault;
+using cobnut::test::DiskWatch;
 
 const std::atomic<int64_t>* fault = nullptr;
+DiskWatch* watch = nullptr;
 
-[[gnu::constructor]] void map_fault() {
-  const char* path = getenv("COBNUT_DISK_FAULT");
-  const int fd = path != nullptr ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-  if (fd < 0) return;
-  void* mapped = mmap(nullptr, sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
+template <typename Content>
+Content* map_file_named_by(const char* variable) {
+  const char* path = getenv(variable);
+  const int fd = path != nullptr ? open(path, O_RDWR | O_CLOEXEC) : -1;
+  if (fd < 0) return nullptr;
+  void* mapped = mmap(nullptr, sizeof(Content), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   close(fd);
-  if (mapped != MAP_FAILED) fault = static_cast<const std::atomic<int64_t>*>(mapped);
+  return mapped != MAP_FAILED ? static_cast<Content*>(mapped) : nullptr;
+}
+
+[[gnu::constructor]] void map_files() {
+  fault = map_file_named_by<std::atomic<int64_t>>("COBNUT_DISK_FAULT");
+  watch = map_file_named_by<DiskWatch>("COBNUT_DISK_WATCH");
+}
+
+// The function of this name that the library hides.
+template <typename Function>
+Function* hidden(const char* name) {
+  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
+}
+
+// What a call changes: an open file, or else the file of this name.
+struct Target {
+  int fd = -1;
+  const char* name = nullptr;
+
+  std::string path() const {
+    if (name != nullptr) return name;
+    char text[PATH_MAX];
+    const std::string link = "/proc/self/fd/" + std::to_string(fd);
+    const ssize_t size = readlink(link.c_str(), text, sizeof text);
+    return {text, size > 0 ? static_cast<size_t>(size) : 0};
+  }
+};
+
+// Stands before a call if the test wants that. The caller keeps the lock until the call is over.
+[[nodiscard]] std::unique_lock<std::mutex> take_turn(const char* call, Target target) {
+  static std::mutex turn;
+  if (watch == nullptr || watch->state == DiskWatch::kFree) return {};
+  std::unique_lock lock(turn);
+  snprintf(watch->call, sizeof watch->call, "%s %s", call, target.path().c_str());
+  DiskWatch::State stops = DiskWatch::kNextStops;
+  watch->state.compare_exchange_strong(stops, DiskWatch::kStands);
+  while (watch->state == DiskWatch::kStands) usleep(100);
+  return lock;
 }
 
 bool is(DiskFault which) { return fault != nullptr && *fault == static_cast<int64_t>(which); }
 
-void wait_while_it_hangs() {
-  while (is(DiskFault::kHangs)) usleep(1000);
+bool hits_kept(DiskFault which, Target target) {
+  if (!is(which) || !target.path().ends_with(".kept")) return false;
+  if (watch != nullptr) watch->kept_faults++;
+  return true;
+}
+
+int fail_with(int error) {
+  errno = error;
+  return -1;
+}
+
+void wait_while_it_hangs(int fd) {
+  const bool is_kept = hits_kept(DiskFault::kKeptHangs, {.fd = fd});
+  while (is(is_kept ? DiskFault::kKeptHangs : DiskFault::kHangs)) usleep(1000);
 }
 
 ssize_t write_at(int fd, const void* bytes, size_t size, off_t offset) {
-  wait_while_it_hangs();
-  if (is(DiskFault::kFull)) {
+  wait_while_it_hangs(fd);
+  const auto turn = take_turn("pwrite", {.fd = fd});
+  if (is(DiskFault::kFull) || hits_kept(DiskFault::kKeptFull, {.fd = fd})) {
     // Half of it still finds room.
-    if (size > 64) return syscall(SYS_pwrite64, fd, bytes, size / 2, offset);
-    errno = ENOSPC;
-    return -1;
+    return size > 64 ? syscall(SYS_pwrite64, fd, bytes, size / 2, offset) : fail_with(ENOSPC);
   }
-  if (is(DiskFault::kWriteFails)) {
-    errno = EIO;
-    return -1;
-  }
+  if (is(DiskFault::kWriteFails) || hits_kept(DiskFault::kKeptWriteFails, {.fd = fd}))
+    return fail_with(EIO);
   return syscall(SYS_pwrite64, fd, bytes, size, offset);
 }
 
-int open_file(const char* path, int flags, va_list more) {
+int open_file(int folder, const char* path, int flags, va_list more) {
+  static const auto open_at = hidden<int(int, const char*, int, ...)>("openat");
   const bool is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
-  if (is_unnamed && is(DiskFault::kNoTmpfile)) {
-    errno = EOPNOTSUPP;
-    return -1;
-  }
+  if (!is_unnamed && (flags & O_CREAT) == 0) return open_at(folder, path, flags);
+  if (is_unnamed && is(DiskFault::kNoTmpfile)) return fail_with(EOPNOTSUPP);
+  if (hits_kept(DiskFault::kKeptNotMade, {.name = path})) return fail_with(ENOSPC);
+  const auto turn = take_turn("open", {.name = path});
   // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): the callers have started it
-  const mode_t mode = is_unnamed || (flags & O_CREAT) != 0 ? va_arg(more, mode_t) : 0;
-  return openat(AT_FDCWD, path, flags, mode);
+  return open_at(folder, path, flags, va_arg(more, mode_t));
 }
 
 }  // namespace
@@ -79,22 +132,46 @@ extern "C" ssize_t pwrite64(int fd, const void* bytes, size_t size, off_t offset
 extern "C" int open(const char* path, int flags, ...) {
   va_list more;
   va_start(more, flags);
-  const int file = open_file(path, flags, more);
+  const int file = open_file(AT_FDCWD, path, flags, more);
+  va_end(more);
+  return file;
+}
+extern "C" int openat(int folder, const char* path, int flags, ...) {
+  va_list more;
+  va_start(more, flags);
+  const int file = open_file(folder, path, flags, more);
   va_end(more);
   return file;
 }
 extern "C" int fdatasync(int fd) {
-  wait_while_it_hangs();
-  if (is(DiskFault::kSyncFails)) {
-    errno = EIO;
-    return -1;
-  }
+  wait_while_it_hangs(fd);
+  const auto turn = take_turn("sync", {.fd = fd});
+  if (is(DiskFault::kSyncFails) || hits_kept(DiskFault::kKeptSyncFails, {.fd = fd}))
+    return fail_with(EIO);
   return static_cast<int>(syscall(SYS_fdatasync, fd));
 }
+extern "C" int fsync(int fd) {
+  const auto turn = take_turn("sync", {.fd = fd});
+  if (hits_kept(DiskFault::kKeptSyncFails, {.fd = fd})) return fail_with(EIO);
+  return static_cast<int>(syscall(SYS_fsync, fd));
+}
+extern "C" int ftruncate(int fd, off_t size) noexcept {
+  const auto turn = take_turn("truncate", {.fd = fd});
+  return static_cast<int>(syscall(SYS_ftruncate, fd, size));
+}
+extern "C" int renameat(int folder, const char* from, int new_folder, const char* to) noexcept {
+  const auto turn = take_turn("rename", {.name = to});
+  return static_cast<int>(syscall(SYS_renameat, folder, from, new_folder, to));
+}
+extern "C" int unlinkat(int folder, const char* path, int flags) noexcept {
+  const auto turn = take_turn("unlink", {.name = path});
+  return static_cast<int>(syscall(SYS_unlinkat, folder, path, flags));
+}
+extern "C" int unlink(const char* path) noexcept { return unlinkat(AT_FDCWD, path, 0); }
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
                               void* (*body)(void*), void* argument) noexcept {
-  using Create = int (*)(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*);
-  static const auto create = reinterpret_cast<Create>(dlsym(RTLD_NEXT, "pthread_create"));
+  static const auto create =
+      hidden<int(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");
   return is(DiskFault::kNoThreads) ? EAGAIN : create(thread, attributes, body, argument);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)
