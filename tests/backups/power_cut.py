@@ -2,7 +2,7 @@
 
 Each frame tells how much of its file was on disk when it was written. The rest may be lost, unless a sync ended after
 the last frame and the server has acted on that. So cut only the log of a server that was under a steady load with
-`appendfsync everysec`: nothing waits for its syncs.
+`appendfsync everysec`: nothing waits for its syncs. Only the end of a compaction does, so that is never cut.
 """
 import os
 import random
@@ -12,6 +12,7 @@ import struct
 FILE_HEADER_BYTES = 128
 FRAME_HEADER = struct.Struct("<8xQ8xI4x")  # bytes of the records; units of the file that were on disk
 UNIT = 8
+KIND_AT, CYCLE = 4, 4  # the byte of a record that has its kind; the kind that ends a compaction
 
 
 def synced_bytes(content: bytes) -> int:
@@ -19,7 +20,10 @@ def synced_bytes(content: bytes) -> int:
     while at + FRAME_HEADER.size <= len(content):
         size, durable = FRAME_HEADER.unpack_from(content, at)
         synced = max(synced, durable * UNIT)
-        at += FRAME_HEADER.size + size + -size % UNIT
+        records = at + FRAME_HEADER.size
+        at = records + size + -size % UNIT
+        if size and content[records + KIND_AT:records + KIND_AT + 1] == bytes([CYCLE]):
+            synced = at
     return min(synced, len(content))
 
 

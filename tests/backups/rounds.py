@@ -6,6 +6,8 @@ what the operator has begun, waits until no copy is down or behind, and checks a
 
 A node loses data only while the promise holds: no partition then separates the copies of a group, and no leave has
 taken one away.
+
+While the faults last, each log has small files and one compaction after the other.
 """
 import collections
 import contextlib
@@ -15,6 +17,7 @@ from typing import NamedTuple
 
 from tests.harness import maps, until
 from tests.harness.cluster import Node
+from tests.harness.compactions import DEBUG, SEEN, Compactor
 
 from .faults import Faults
 from .grid import DISKS, Grid, Shape
@@ -31,6 +34,8 @@ ATOMIC, KEY_BY_KEY, JOINS, LEAVES, PARTITIONS, RESTARTS, STRANGERS = EVENTS = (
 KILLS, PAUSES, ISOLATIONS, CUTS = "kills", "pauses", "isolations", "cuts"
 EXTRA_NODES_MAX = 2  # above those of the shape; with seeds they make another group
 DROP_SECONDS = 2.5  # by then a master has dropped a copy that acknowledges nothing
+FILE_SIZES = [2 << 10, 16 << 10]  # of the logs
+COMPACTION_SECONDS = 0.2  # between two at a node
 HEAD_START_SECONDS = 2.5  # at most, of a join or leave before the faults, so that they hit each of its steps
 
 
@@ -85,6 +90,8 @@ class Rounds:
         self.faults = Faults(grid, self.chance, self.counts)
         grid.flags += ["--cluster-manual-failover-timeout", str(int(2000 * grid.timeout))]
         grid.own_flags += maps.flags(maps.FIELDS_WITH_BACKUPS) if plan.has_maps else []
+        grid.own_flags += DEBUG
+        self.compactor = Compactor(grid.present, FILE_SIZES, COMPACTION_SECONDS)
         self.least_nodes = len(grid.build(plan.shape, plan.disk))
         self.least_copies = len(grid.groups[0])
         # The first slot of a group migrates. The last one stays, so that the group keeps some load.
@@ -100,7 +107,7 @@ class Rounds:
             replicas = [node for group in grid.groups for node in group[1:]]
             owners = {slot: grid.group_of(grid.owner_of(slot)) for slot in self.writers.slots}
             chosen = self.choose()
-            with self.migrating(chosen.migration):
+            with self.compactor, self.migrating(chosen.migration):
                 self.disturb(chosen)
             grid.note("the faults are over")
             self.finish(chosen)
@@ -114,6 +121,7 @@ class Rounds:
             self.counts["moved slots"] += sum(grid.owner_of(slot) not in group for slot, group in owners.items())
         self.writers.stop()
         assert not self.plan.moves or self.counts["moved slots"], "no slot has moved"
+        self.counts[SEEN] = self.compactor.seen
         return self.counts + self.writers.counts
 
     def pick(self, *choices: str) -> str:

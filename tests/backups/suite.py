@@ -12,7 +12,6 @@ before PostgreSQL. The other scenarios show one promise each.
     tests/run backups upgrade upgrade_no_log --old-binary /usr/bin/cobnut
 """
 import argparse
-import collections
 import functools
 import os
 import random
@@ -20,7 +19,7 @@ from collections.abc import Callable
 from unittest import SkipTest
 
 from tests.harness import Play, Runner, maps
-from tests.harness.runner import Scenario, named, positive
+from tests.harness.runner import Counts, Scenario, named, positive
 
 from . import history, history_test, membership, restarts, scenarios, slot_migrations, upgrades
 from .grid import Grid
@@ -47,11 +46,6 @@ ROUNDS_OF_CLUSTER = 20
 # A scenario knows which node is the master, so no node may fail only because the machine is busy.
 CALM_TIMEOUT_MS, BRISK_TIMEOUT_MS = 2000, 1000
 LOSSES, NOT_LINEARIZABLE = "clusters with losses", "clusters with other wrong histories"
-
-
-class Counts(collections.Counter[str]):
-    def __str__(self) -> str:
-        return ", ".join(f"{count} {what}" for what, count in sorted(self.items()))
 
 
 def crash(grid: Grid, plan: Plan) -> Counts:
@@ -116,12 +110,7 @@ def main() -> int:
     options = parse(runner)
     status = runner.run([play for name, scenario in runner.chosen().items()
                          for play in plays_of(name, scenario, options)])
-    total = Counts()
-    for outcome in runner.outcomes:
-        total.update(outcome.note if isinstance(outcome.note, Counts) else ())
-    if total:
-        print(f"in all clusters of crash and stores: {total}")
-    if options.expect_losses and not total[LOSSES]:
+    if options.expect_losses and not runner.total[LOSSES]:
         print("FAILED: losses were expected, and none was found")
         return 1
     return status

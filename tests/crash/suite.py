@@ -17,6 +17,8 @@ Half of the rounds have maps, and the steps mix keys of several maps and of none
 absolute TTL. A key of a map with a limit is absent or right. A map without persistence is empty after a start from the
 log, and its old values do not return in a later round without maps.
 
+Two thirds of the rounds with a log have small files, and one compaction after the other.
+
 All of that is the scenario `keys`. The scenario `stores` has a load of its own, and a quarter as many rounds.
 """
 import argparse
@@ -30,13 +32,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, maps, resp
+from tests.harness.compactions import DEBUG, SEEN, Compactor
 
 from . import with_stores
 
 Words = list[str]
 REPLY_SECONDS = 30.0
 PIPELINE_MAX = 500  # requests
-DEBUG = ["--enable-debug-command", "yes"]
+USUAL_SIZE = "64mb"  # of auto-aof-rewrite-min-size
+FILE_SIZES = [16 << 10, 64 << 10, 256 << 10]  # of the log, in rounds with a smaller one
 CLIENTS = 4
 ACCOUNTS = [f"{prefix}account:{i}" for prefix in ("", maps.LEASE, maps.SESSION, maps.LAZY) for i in range(2)]
 PREFIXES = ["", "", "", maps.LEASE, maps.SESSION, maps.LAZY, maps.SCRATCH]  # of a client's keys of one kind
@@ -246,6 +250,7 @@ class Test:
         spared = scene.add(Server(scene.binary, [*DEBUG, "--appendonly", "no", "--save", ""], name=f"{name}-spared",
                                   parent=scene.folder))
         self.reference = spared.connect(REPLY_SECONDS)
+        self.compactor = Compactor(lambda: [] if USUAL_SIZE in self.server.flags else [self.server], FILE_SIZES)
         self.base = [0] * CLIENTS
         self.rounds = 0
         self.answered = 0
@@ -277,7 +282,7 @@ class Test:
         if not self.has_log:
             return [*common, "--save", self.chance.choice(["1 1", "1000 1"])]
         return [*common, "--appendonly", "yes", "--appendfsync", policy, "--save", "",
-                "--auto-aof-rewrite-min-size", self.chance.choice(["64mb", "1mb", "100kb"])]
+                "--auto-aof-rewrite-min-size", self.chance.choice([USUAL_SIZE, "1mb", "100kb"])]
 
     def start(self, flags: list[str]) -> Server:
         self.server.flags = flags
@@ -299,18 +304,19 @@ class Test:
         for client in clients:
             client.start()
         lasts = self.chance.choice([0.05, 0.3, 1.5]) * self.chance.random()
-        if self.chance.random() < 0.5:
-            time.sleep(lasts / 2)
-            control.call("BGREWRITEAOF" if self.has_log else "BGSAVE")
-        time.sleep(lasts)
-        ended = time.monotonic()
-        if not stops:
-            server.kill()
-        elif self.chance.random() < 0.5:
-            server.terminate()
-        else:
-            control.send_requests([["SHUTDOWN"]])
-            server.await_clean_exit()
+        with self.compactor:
+            if self.chance.random() < 0.5:
+                time.sleep(lasts / 2)
+                control.call("BGREWRITEAOF" if self.has_log else "BGSAVE")
+            time.sleep(lasts)
+            ended = time.monotonic()
+            if not stops:
+                server.kill()
+            elif self.chance.random() < 0.5:
+                server.terminate()
+            else:
+                control.send_requests([["SHUTDOWN"]])
+                server.await_clean_exit()
         self.ended_ms = time.time() * 1000
         for client in clients:
             client.join()
@@ -334,8 +340,9 @@ class Test:
         server = self.start(self.options("always"))
         server.connect().close()
         server.terminate()
-        folder, suffix = (os.path.join(self.folder, "log"), ".log") if self.has_log else (self.folder, ".rdb")
-        path = max((os.path.join(folder, name) for name in os.listdir(folder) if name.endswith(suffix)),
+        folder = os.path.join(self.folder, "log") if self.has_log else self.folder
+        suffixes = (".log", ".kept") if self.has_log else (".rdb",)
+        path = max((os.path.join(folder, name) for name in os.listdir(folder) if name.endswith(suffixes)),
                    key=os.path.getsize)
         sound = read_file(path)
         place = self.chance.randrange(len(sound) // 2)
@@ -424,7 +431,8 @@ def rounds(scene: Scene, options: argparse.Namespace) -> str:
                 raise
     return (f"{sum(test.answered for test in tests)} steps were answered, "
             f"{sum(test.lost for test in tests)} of the last second before a kill are lost; "
-            f"{sum(test.rounds_with_maps for test in tests)} rounds had maps")
+            f"{sum(test.rounds_with_maps for test in tests)} rounds had maps; "
+            f"{tests[0].compactor.seen} {SEEN}")
 
 
 def main() -> int:

@@ -8,8 +8,11 @@ import time
 from unittest import SkipTest
 
 from tests.harness import Router, Scene, Server, stores
+from tests.harness.compactions import DEBUG, SEEN, Compactor
 
 ROUNDS_OF_STORES = 4  # --rounds counts so many for each round here
+USUAL_SIZE = "64mb"  # of auto-aof-rewrite-min-size
+FILE_SIZES = [1 << 10, 8 << 10]  # of the log, in rounds with a smaller one
 
 
 class Rounds:
@@ -17,6 +20,7 @@ class Rounds:
         self.chance = random.Random(seed)
         self.database = stores.Database(scene)
         self.server = scene.adopt(Server(scene.binary, name="server", parent=scene.folder))
+        self.compactor = Compactor(lambda: [] if USUAL_SIZE in self.server.flags else [self.server], FILE_SIZES)
         self.load = stores.Load(self.database, functools.partial(Router, [self.server.port]))
         scene.endings.callback(self.load.stopped.set)
         self.counts: collections.Counter[str] = collections.Counter()
@@ -25,8 +29,8 @@ class Rounds:
         """Write-through keeps its promise with any durability. The other two maps need `always`."""
         chance = self.chance
         through = chance.choice(["", "appendfsync everysec", "appendfsync no", "persistence no"]) if has_log else ""
-        logged = ["--appendonly", "yes", "--appendfsync", "always", "--save", "",
-                  "--auto-aof-rewrite-min-size", chance.choice(["64mb", "20kb"])]
+        logged = ["--appendonly", "yes", "--appendfsync", "always", "--save", "", *DEBUG,
+                  "--auto-aof-rewrite-min-size", chance.choice([USUAL_SIZE, "20kb"])]
         self.server.flags = ["--threads", str(chance.randint(1, 3)), *(logged if has_log else ["--save", "1000 1"]),
                              *self.database.flags(chance.choice(stores.TTLS), through=through)]
         self.server.start()
@@ -36,7 +40,7 @@ class Rounds:
         chance, server, load = self.chance, self.server, self.load
         load.start()
         load.await_writes()
-        with contextlib.ExitStack() as fault:
+        with self.compactor, contextlib.ExitStack() as fault:
             if chance.random() < 0.6:
                 self.counts[fault.enter_context(self.database.disturbed([server], chance))] += 1
             time.sleep(chance.uniform(0, 0.6))
@@ -72,4 +76,5 @@ def rounds(scene: Scene, options: argparse.Namespace) -> str:
         for is_stop in stops:
             test.round(is_stop, has_log)
         test.server.terminate()
+    test.counts[SEEN] = test.compactor.seen
     return ", ".join(f"{count} {what}" for what, count in sorted((test.counts + test.load.counts).items()))

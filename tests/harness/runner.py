@@ -40,6 +40,13 @@ class Outcome(NamedTuple):
     note: object = None
 
 
+class Counts(collections.Counter[str]):
+    """If scenarios return these, the runner also prints their sum."""
+
+    def __str__(self) -> str:
+        return ", ".join(f"{count} {what}" for what, count in sorted(self.items()))
+
+
 def named(scenarios: Iterable[Scenario]) -> dict[str, Scenario]:
     return {scenario.__name__: scenario for scenario in scenarios}
 
@@ -135,6 +142,7 @@ class Runner(argparse.ArgumentParser):
     def __init__(self, description: str | None, scenarios: Mapping[str, Scenario] | None = None, jobs: int = 1) -> None:
         self.scenarios = scenarios or {}
         self.outcomes: list[Outcome] = []
+        self.total = Counts()
         width = max(map(len, self.scenarios), default=0) + 2
         listed = "".join(f"\n  {name:<{width}}{summary_of(scenario)}".rstrip()
                          for name, scenario in self.scenarios.items())
@@ -170,8 +178,11 @@ class Runner(argparse.ArgumentParser):
         with contextlib.closing(outcomes_of(plays, self.options.jobs, self.options.keep)) as outcomes:
             for outcome in outcomes:
                 self.outcomes.append(outcome)
+                self.total.update(outcome.note if isinstance(outcome.note, Counts) else ())
                 if stops_at_failure and outcome.status == FAILED:
                     break
+        if self.total:
+            print(f"in all: {self.total}")
         counts = collections.Counter(outcome.status for outcome in self.outcomes)
         print(f"{counts[PASSED]} passed, {counts[FAILED]} failed", flush=True)
         return 1 if counts[FAILED] else 0

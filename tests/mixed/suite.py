@@ -4,7 +4,8 @@ In each round a server gets random options. Some clients send the random request
 transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what
 operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
-In half of the rounds most keys are in maps, and the operator changes, clears and walks those.
+In half of the rounds most keys are in maps, and the operator changes, clears and walks those. Independently of
+that, in half of them the log has small files, and one compaction after the other.
 """
 import functools
 import random
@@ -13,10 +14,13 @@ import time
 from collections.abc import Callable
 
 from tests.harness import Client, Play, Runner, Scene, Server, maps, until
+from tests.harness.compactions import SEEN, Compactor
+from tests.harness.runner import Counts
 from tools.differ import generators
 
 Words = list[bytes]
 WORKERS = 4
+FILE_SIZES = [2 << 10, 16 << 10, 128 << 10]  # of the log, in rounds with many compactions
 LIBRARY = b"#!lua name=lib%d\nredis.register_function('f%d', function() return %d end)"
 SCRIPT = b"return redis.pcall(unpack(ARGV))"
 # They end the connection or the server, or set options that `operate` sets itself.
@@ -216,7 +220,7 @@ def settle(server: Server, has_maps: bool) -> Contents:
             if not (has_maps and place[1].startswith(maps.SCRATCH.encode()))}
 
 
-def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> None:
+def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> Counts:
     chance = random.Random(seed)
     server = scene.add(Server(scene.binary, [
         "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb", "--threads", chance.randint(1, 3),
@@ -224,7 +228,8 @@ def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> None:
         *(maps.flags() if has_maps else []),
     ], parent=scene.folder))
     server.connect().close()
-    Round(server.port, seed, requests, has_maps).run()
+    with Compactor(lambda: [server] if "100kb" in server.flags else [], FILE_SIZES) as compactor:
+        Round(server.port, seed, requests, has_maps).run()
     before = settle(server, has_maps)
     server.terminate()
     server.flags += ["--appendonly", "yes"]
@@ -234,6 +239,7 @@ def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> None:
               for key in sorted(before.keys() | after.keys()) if before.get(key) != after.get(key)]
     assert not differ, "the data log did not bring back all keys as they were:\n" + "\n".join(differ)
     server.terminate()
+    return Counts({SEEN: compactor.seen})
 
 
 def main() -> int:

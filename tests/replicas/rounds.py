@@ -8,6 +8,8 @@ on purpose, to see that this is found.
 
 In a round with maps, each Cobnut has them, and most keys of the load are in one. So the comparison also covers the
 deadlines that maps give, and their evictions.
+
+While a Cobnut has a log, that has small files and one compaction after the other.
 """
 import os
 import random
@@ -15,6 +17,8 @@ import time
 from collections.abc import Callable
 
 from tests.harness import Scene, maps, programs, resp, until
+from tests.harness.compactions import SEEN, Compactor
+from tests.harness.runner import Counts
 from tools.differ import generators
 
 from . import contents, load, stream
@@ -24,6 +28,7 @@ SETTLE_SECONDS = 60.0
 DUE_SECONDS = 15.0  # until the master has removed all keys that are due
 WRITERS = 3
 CHAINS = 0.3  # how often a replica has one of its own
+FILE_SIZES = [2 << 10, 16 << 10, 128 << 10]  # of the logs
 BACKLOGS = ["16kb", "1mb", "50mb"]
 # Options that may change at any time, at both sides.
 SETTINGS = [("maxmemory", ["0", "0", "3mb"]), ("maxmemory-policy", ["allkeys-lru", "volatile-ttl", "noeviction"]),
@@ -289,13 +294,15 @@ EVENTS: list[Callable[[Round], None]] = [
     Round.swap_roles, Round.fail_over]
 
 
-def rounds(game: Round, seconds: float, has_probes: bool) -> str:
+def rounds(game: Round, seconds: float, has_probes: bool) -> Counts:
     """a master and its replica under load and faults; then both must hold the same"""
     game.start()
-    game.play(seconds)
+    with Compactor(lambda: [peer for peer in game.peers if peer.is_cobnut], FILE_SIZES) as compactor:
+        game.play(seconds)
     if has_probes:
         game.compare_probes()
     else:
         game.compare()
     stats = game.master.info("stats")
-    return f"{game.answered} requests, {stats['sync_full']} full and {stats['sync_partial_ok']} partial syncs"
+    return Counts({"requests": game.answered, "full syncs": int(stats["sync_full"]),
+                   "partial syncs": int(stats["sync_partial_ok"]), SEEN: compactor.seen})
