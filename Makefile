@@ -20,6 +20,7 @@ BENCH ?=
 CHART ?=
 CLUSTER ?=
 TLS ?=
+COMPACTION ?=
 COMPAT ?=
 CRASH ?=
 MAPS ?=
@@ -50,7 +51,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  asan-build ubsan-build tsan-build backups chart cluster compaction maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
 
 help:           ## this list
 	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
@@ -137,6 +138,12 @@ crash:          ## kills, stops and refused starts under load, and whether all t
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/run crash $(CRASH)
+
+compaction:     ## compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut clock_shift disk_faults)
+	@tests/run compaction $(COMPACTION)
 
 mixed:          ## 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
 	@tools/setup run

@@ -5,6 +5,13 @@ set(suite ${CMAKE_SOURCE_DIR}/tests/run)
 add_test(NAME crash COMMAND ${suite} crash keys --binary $<TARGET_FILE:cobnut> --rounds 10)
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
+# Compactions beside writes, crashes, faults and the other features; all scenarios, and more rounds: `make compaction`.
+add_test(NAME compaction COMMAND ${suite} compaction random_history power_cuts torn_writes copies_go_stale deadlines
+         automatic figures kept_file_fails damage snapshots off_and_on other_directory tools file_size_is_checked
+         full_sync partial_resync moves_between_maps outbox kept_logs --rounds 3 --samples 25
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
+set_tests_properties(compaction PROPERTIES TIMEOUT 600 LABELS integration)
+
 # All features at once, by clients that get in each other's way; longer: `make mixed`.
 add_test(NAME mixed COMMAND ${suite} mixed --binary $<TARGET_FILE:cobnut> --rounds 5)
 set_tests_properties(mixed PROPERTIES TIMEOUT 600 LABELS integration)

@@ -1,0 +1,101 @@
+"""Logs of earlier releases, and an earlier release that meets our logs."""
+import pathlib
+from unittest import SkipTest
+
+from tests.harness import ROOT, until
+from tests.harness.runner import Counts
+from tests.harness.server import READY
+
+from .load import OF_ANY_KIND
+from .stage import LogNode, Stage, files_in
+from .twins import Twins, assert_holds, contents, start_from
+
+KEPT_LOGS = pathlib.Path(ROOT, "tests", "logs")
+KEYS_OF_KEPT_LOGS = 22  # in database 0; tests/kept_logs_test.cc checks their values
+
+
+def test_kept_logs(scene: Stage) -> None:
+    """the log of each format in tests/logs opens whole, and goes on through compactions and restarts"""
+    folders = sorted(path for path in KEPT_LOGS.iterdir() if path.is_dir())
+    assert len(folders) >= 2
+    for folder in folders:
+        node = start_from(scene.spare(), files_in(folder))
+        assert node.ask("DBSIZE") == KEYS_OF_KEPT_LOGS
+        node.verify()
+        twin = start_from(scene.spare(), files_in(folder))
+        twin.order("CONFIG", "SET", "appendonly", "no")
+        twins = Twins(scene, node, twin=twin)
+        for _ in range(2):
+            node.compact_generations()
+            twins.restart(node.kill)
+        twins.fill()
+        twins.ripen()
+        twins.go_on()
+
+
+def old_release(scene: Stage) -> LogNode:
+    if not scene.old_binary:
+        raise SkipTest("it needs --old-binary")
+    old = scene.spare()
+    old.program = scene.old_binary
+    return old
+
+
+def test_upgrade(scene: Stage) -> None:
+    """a log that --old-binary has written and compacted goes on"""
+    node = old_release(scene)
+    node.start()
+    twins = Twins(scene, node)
+    twins.fill()
+    node.compact()
+    twins.write(500)
+    node.program = scene.binary
+    twins.restart(node.kill)
+    twins.ripen()
+    twins.go_on()
+
+
+def test_rollback(scene: Stage) -> str:
+    """--old-binary loads each of our logs to the same keys, or refuses it by its format and changes no file"""
+    old = old_release(scene)
+    outcomes = Counts()
+
+    def try_log(twins: Twins, what: str) -> None:
+        twins.node.await_compacted()
+        old.replace_log(files := files_in(twins.node.data_log))
+        told = len(old.log())
+        old.start()
+        until("the old release has started or given up", lambda: not old.is_running() or READY in old.log()[told:])
+        if old.is_running():
+            assert_holds(old, contents(twins.twin), f"from a log {what}")
+            outcomes[f"loaded logs {what}"] += 1
+        else:
+            assert "start the newer version" in old.log()[told:], f"a log {what} is refused, but not by its format"
+            assert files_in(old.data_log) == files
+            outcomes[f"refused logs {what}"] += 1
+        old.kill()
+
+    for seed in range(3):
+        twins = Twins(scene, scene.logged(), seed)
+        with_moves, twins.load.of_any_kind = twins.load.of_any_kind, OF_ANY_KIND
+        twins.fill()
+        twins.age()
+        try_log(twins, "without a compaction")
+        for _ in range(2):
+            twins.ripen()
+            try_log(twins, "with marks")
+            twins.restart(twins.node.kill)
+        twins.node.set_file_bytes(64 << 10)
+        for _ in range(6):
+            twins.send(twins.load.large_value())
+            twins.age()
+            twins.node.begin_compaction()
+            twins.write(20)
+            try_log(twins, "with large values")
+        twins.load.of_any_kind = with_moves
+        twins.write(300)
+        try_log(twins, "with RENAME and MOVE")
+        twins.node.terminate()
+        twins.node.kill()
+    assert outcomes["loaded logs without a compaction"] == 3, "a log that needs no later format must stay in the first"
+    return str(outcomes)

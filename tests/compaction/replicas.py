@@ -1,0 +1,101 @@
+"""Masters and replicas whose logs are compacted."""
+from tests.harness import HOST, until
+from tests.maps.stage import lines
+
+from .operations import amid_compaction
+from .stage import LogNode, Stage
+from .twins import ROUNDS_MAX, Twins, assert_holds, contents, ripe_twins
+
+
+def await_replica(twins: Twins, replica: LogNode) -> None:
+    def has_all() -> bool:
+        info = replica.info("replication")
+        return info["master_link_status"] == "up" and int(info["slave_repl_offset"]) >= offset
+
+    twins.send(lines("SET sent 1; DEL sent"))
+    offset = int(twins.node.info("replication")["master_repl_offset"])
+    until(f"{replica.name} has all of its master", has_all)
+
+
+def check_replica(twins: Twins, replica: LogNode) -> None:
+    await_replica(twins, replica)
+    assert_holds(replica, contents(twins.twin), "than its master")
+
+
+def ripen_replica(twins: Twins, replica: LogNode) -> None:
+    for _ in range(ROUNDS_MAX):
+        for _ in range(5):
+            twins.write(8)
+            await_replica(twins, replica)  # so that its frames are small too
+        twins.age()
+        await_replica(twins, replica)
+        replica.compact_generations()
+        if all(replica.generations()):
+            return
+    raise AssertionError(f"the replica has not both kept and older files: {replica.generations()}")
+
+
+def syncs_of(master: LogNode) -> tuple[int, int]:
+    """The full and the partial ones since its start."""
+    stats = master.info("stats")
+    return int(stats["sync_full"]), int(stats["sync_partial_ok"])
+
+
+def test_master_compacts(scene: Stage) -> None:
+    """a replica gets a full sync amid its master's compaction, and then only changes: no copies and no marks"""
+    disk = scene.watched_disk()
+    twins = ripe_twins(scene, "--repl-ping-replica-period", 3600)
+    with twins.amid_compaction(disk):
+        replica = scene.unlogged("--replicaof", HOST, twins.node.port)
+        twins.write(20)
+        check_replica(twins, replica)
+    twins.ripen()
+    twins.age()
+    check_replica(twins, replica)
+    offset = twins.node.info("replication")["master_repl_offset"]
+    twins.node.compact_generations()
+    assert twins.node.info("replication")["master_repl_offset"] == offset
+    assert syncs_of(twins.node) == (1, 0)
+    twins.go_on()
+
+
+def test_full_sync(scene: Stage) -> None:
+    """after a full sync amid a replica's compaction, no record of its old keys counts"""
+    disk = scene.watched_disk()
+    old = ripe_twins(scene, seed=2)
+    replica, twins = old.node, Twins(scene, scene.logged())
+    twins.write(100)
+    amid_compaction(old, disk, [("REPLICAOF", HOST, twins.node.port)])
+    check_replica(twins, replica)
+    replica.verify()
+    assert not replica.generations().kept, "kept files of the old keys are left"
+    twins.fill()
+    ripen_replica(twins, replica)
+    replica.restart(replica.terminate).close()  # as a master: it has only its log
+    assert_holds(replica, contents(twins.twin), "from its log")
+    replica.verify()
+
+
+def test_partial_resync(scene: Stage) -> None:
+    """after compactions, with or without later writes, a restart of replica or master needs only a partial resync"""
+    twins = ripe_twins(scene)
+    master = twins.node
+    replica = scene.logged("--replicaof", HOST, master.port)
+    ripen_replica(twins, replica)
+    for number, (end, later_steps) in enumerate([(replica.kill, 0), (replica.kill, 5), (replica.terminate, 0)], 1):
+        twins.age()
+        await_replica(twins, replica)
+        for _ in range(3):
+            replica.compact_generations()
+        twins.write(later_steps)
+        end()
+        twins.write(10)
+        replica.restart(replica.kill).close()
+        check_replica(twins, replica)
+        assert syncs_of(master) == (1, number), (end.__name__, later_steps)
+        replica.verify()
+    twins.ripen()
+    await_replica(twins, replica)
+    twins.restart(master.terminate)
+    check_replica(twins, replica)
+    assert syncs_of(master) == (0, 1)

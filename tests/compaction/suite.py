@@ -1,0 +1,38 @@
+"""Compactions that leave old data in older and kept files, beside writes, crashes, faults and the other features.
+
+tests/compaction/README.md says which scenarios cover what.
+"""
+import functools
+import os
+
+from tests.harness import Runner
+from tests.harness.runner import named, positive, tests_in, with_seeds
+
+from . import crashes, faults, histories, maps_and_stores, operations, releases, replicas
+from .stage import Stage
+
+CRASHES = [crashes.kills, crashes.power_cuts, crashes.torn_writes]
+SCENARIOS = (named([histories.random_history, *CRASHES]) |
+             tests_in(histories, faults, operations, replicas, maps_and_stores, releases))
+HISTORIES_FOR_RECORDING = 30
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS, jobs=3)
+    runner.add_argument("--rounds", type=positive, default=60, help="of random_history; default: %(default)s. "
+                        f"kills, power_cuts and torn_writes get one for every {HISTORIES_FOR_RECORDING}")
+    runner.add_argument("--seed", type=int, default=1, help="of the first round; default: %(default)s")
+    runner.add_argument("--samples", type=positive, default=1000,
+                        help="the most logs that one of those three starts from; default: %(default)s")
+    runner.add_argument("--old-binary", default="", metavar="PATH", help="an earlier release, for upgrade and rollback")
+    runner.add_argument("--libraries", metavar="FOLDER",
+                        help="has libdisk_faults.so and libclock_shift.so; default: that of the binary")
+    given = runner.parse()
+    libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
+    plays = runner.plays(functools.partial(Stage, libraries=libraries, samples=given.samples,
+                                           old_binary=given.old_binary and os.path.abspath(given.old_binary)))
+    seeds = range(given.seed, given.seed + given.rounds)
+    plays = with_seeds(plays, histories.random_history, seeds)
+    for scenario in CRASHES:
+        plays = with_seeds(plays, scenario, seeds[::HISTORIES_FOR_RECORDING])
+    return runner.run(plays)
