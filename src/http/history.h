@@ -34,6 +34,7 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "rejected_connections",
     "cobnut_log_living_bytes",
     "cobnut_log_dead_bytes",
+    "cobnut_log_write_amplification",
     "aof_rewrite_in_progress",
     "aof_delayed_fsync",
     "cluster_replies_without_backup",

@@ -10,11 +10,15 @@
 namespace cobnut::http {
 namespace {
 
-uint64_t value_in(const MetricFacts& facts, const Metric& metric) {
-  const MetricValue value = metric.get(facts);
+uint64_t whole_number(const MetricValue& value) {
   if (const auto* number = std::get_if<uint64_t>(&value)) return *number;
   const auto* number = std::get_if<int64_t>(&value);
   return number != nullptr && *number > 0 ? static_cast<uint64_t>(*number) : 0;
+}
+
+float gauge(const MetricValue& value) {
+  const auto* ratio = std::get_if<double>(&value);
+  return ratio != nullptr ? static_cast<float>(*ratio) : static_cast<float>(whole_number(value));
 }
 
 // A counter that has shrunk began anew with CONFIG RESETSTAT.
@@ -36,11 +40,13 @@ void Sampler::sample(int64_t now_ms) {
                 .seconds = static_cast<float>(std::max<int64_t>(now_ms - last_ms_, 1)) / 1000};
   for (size_t i = 0; i < kSeries.size(); i++) {
     const Metric& metric = *metrics_[i];
-    const uint64_t value = value_in(now, metric);
-    sample.values[i] =
-        metric.kind == MetricKind::kCounter
-            ? static_cast<float>(growth(value_in(facts_, metric), value)) / sample.seconds
-            : static_cast<float>(value);
+    const MetricValue value = metric.get(now);
+    if (metric.kind == MetricKind::kCounter) {
+      const uint64_t grown = growth(whole_number(metric.get(facts_)), whole_number(value));
+      sample.values[i] = static_cast<float>(grown) / sample.seconds;
+    } else {
+      sample.values[i] = gauge(value);
+    }
   }
   add_commands(sample);
   mark_events(now);
