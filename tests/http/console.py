@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import sqlite3
 import threading
 from collections.abc import Iterator
@@ -124,6 +125,8 @@ def one_server(stage: Stage, tab: Chromium) -> None:
         assert tab.evaluate("document.querySelectorAll('main img, main i, main script').length") == 0
         assert replica.address in text_of(tab, "#nodes")
         assert not shows_maps(tab)
+        legend = r"live data\D*[1-9].*garbage\D*\d.*written per byte changed\D*[1-9]\d*\.\d\d"
+        assert re.search(legend, text_of(tab, "#log")), text_of(tab, "#log")
 
         x, y = tab.evaluate("(({right, top}) => [right - 20, top + 40])"
                             "(document.querySelector('#hits canvas').getBoundingClientRect())")

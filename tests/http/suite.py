@@ -10,10 +10,11 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import named
 
-from . import console, exporter, maps, port
+from . import console, exporter, log, maps, port
 from .observed import Stage
 
-SHORT = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures])
+SHORT = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures,
+               log.log_figures])
 LONG = named([exporter.prometheus, console.browser])
 
 

@@ -18,6 +18,7 @@ export const bytes = (value) => scaled(value, 1024, ["B", "KB", "MB", "GB", "TB"
 export const nanoseconds = (value) => scaled(value, 1000, ["ns", "µs", "ms", "s"]);
 // It rounds down, so that 100 % means all.
 export const percent = (share) => Math.floor(share * 1000 + 1e-6) / 10 + SPACE + "%";
+export const factor = (value) => value.toFixed(2);
 export const command = (name) => name.toUpperCase().replace("|", " ");
 export const amount = (value, word) => `${count(value)} ${word}${value === 1 ? "" : "s"}`;
 

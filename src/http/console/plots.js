@@ -116,8 +116,8 @@ export function removals(plot, {samples}) {
 }
 
 export function log(plot, {samples, now: {disk}}) {
-  const parts = [entry("living", "blue", format.bytes, (sample) => sample.cobnut_log_living_bytes),
-                 entry("dead", "grey", format.bytes, (sample) => sample.cobnut_log_dead_bytes)];
+  const parts = [entry("live data", "blue", format.bytes, (sample) => sample.cobnut_log_living_bytes),
+                 entry("garbage", "grey", format.bytes, (sample) => sample.cobnut_log_dead_bytes)];
   const free = entry("free disk", null, format.bytes, () => disk.free);
   const size = highestStack(samples, parts);
   if (!disk.hasLog && size === 0) {
@@ -127,10 +127,11 @@ export function log(plot, {samples, now: {disk}}) {
   }
   const high = roundUp(size, 1024);
   const y = plot.scaleFromZero(high, format.bytes);
-  const cycle = entry("cycle", "green", (runs) => runs ? "runs" : "no", (s) => s.aof_rewrite_in_progress ? high : 0);
-  plot.bars(y, cycle, 0.25);
+  const rewrite = entry("rewrite", "green", (on) => on ? "runs" : "no", (s) => s.aof_rewrite_in_progress ? high : 0);
+  const written = entry("written per byte changed", null, format.factor, (s) => s.cobnut_log_write_amplification);
+  plot.bars(y, rewrite, 0.25);
   plot.areas(y, parts);
-  return [...parts, cycle, entry("waiting", null, format.bytes, (sample) => sample.mem_aof_buffer), free];
+  return [...parts, rewrite, written, entry("waiting", null, format.bytes, (sample) => sample.mem_aof_buffer), free];
 }
 
 export function clients(plot, {samples}) {
