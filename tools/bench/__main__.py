@@ -23,10 +23,11 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rows, maps, memory, observe, pages,
-               replicas, report, snapshot, stores, tls, upkeep)
+from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rename, log_rows, maps, memory,
+               observe, pages, replicas, report, snapshot, stores, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
+from .log_writes import Writer
 
 KEYS = 1_000_000
 ROUNDS = 3
@@ -66,7 +67,7 @@ SELF_MUST, SELF_AIM = 1.25, 1.10
 def row_names() -> list[str]:
     return ([row[0] for row in CPU_ROWS] + [name for name, _ in TWO_LOOP_ROWS + ONE_LOOP_ROWS] + memory.ROW_NAMES +
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
-            [row.name for row in log_rows.ROWS] + log_disk.ROW_NAMES + [snapshot.NAME] + replicas.ROW_NAMES +
+            log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES)
 
@@ -189,9 +190,11 @@ class Bench:
         if self.ours.is_cobnut:
             hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)
         upkeep.print_rows(self.ours, self.peer, self.third_kind, self.wanted, self.options.quick)
-        log_rows.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
-        log_disk.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys,
+        writer = Writer.beside(self.options.steady_writes)
+        log_rows.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
+        log_disk.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys,
                      self.options.restart_keys or self.keys)
+        log_rename.run(self.wanted, writer, self.ours, self.peer, self.keys)
         snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.peer,
                      self.options.restart_keys or self.keys)
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys,
@@ -243,13 +246,13 @@ def parse_options() -> argparse.Namespace:
                         help="the client of transactions and messages (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
                         help="the client of the rows snapshot, replica, maps and stores, beside those of backup, "
-                             "maps_fcall and stores_misses (default %(default)s)")
+                             "log, maps_fcall and stores_misses (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--requests", type=int, default=0, help="operations per run, all rows")
     parser.add_argument("--restart-keys", type=int, default=0,
-                        help="of the rows log_restart and snapshot (default 1M), and replica_sync (5M)")
+                        help="of the rows log_restart, log_aged and snapshot (default 1M), and replica_sync (5M)")
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()

@@ -1,20 +1,29 @@
 """What else it takes to keep data on disk: rows of `make bench`.
 
-log_restart      seconds from the start of the process until all keys of 200 bytes are there: from our log, and from
-                 redis-server's dump.rdb
 log_overwrite    1M keys are overwritten at random, ten times as often as there are keys: bytes written to the disk over
                  those of the changes, and the most that the files took over one change for each key
+log_skewed       the same, with 90 % of the writes to 10 % of the keys
+log_counters     the same with INCR, and the files over those that a full rewrite leaves
+log_restart      seconds from the start of the process until all keys of 200 bytes are there: from our log, and from
+                 redis-server's dump.rdb
+log_aged         the same from the logs of both, after random overwrites. Ours has marks and kept files then
+log_pause        ms of the slowest GET while clients write and the log is rewritten, with a hash of 1M fields
 log_turn         while clients write: ms of the slowest command or background step of a thread (LATENCY), and of the
                  slowest GET as a client sees it. First alone, for the noise of the machine; then while the log is
                  written anew, and during BGSAVE; then these two again with a hash of 1M fields
+
+log_tenfold_overwrite and so on repeat all but log_turn with ten times the keys, and ours beside itself. To be done
+sooner, the first three measure only the second and third write to each key, at both sizes.
 """
+import contextlib
+import functools
 import os
 import random
-import string
+import statistics
 import subprocess
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from tests.harness import resp, until
@@ -22,21 +31,21 @@ from tests.harness import resp, until
 from . import load, report
 from .kinds import Kind, Metered, key
 from .load import R
+from .log_writes import (LOG, ON_REQUEST, WAIT_SECONDS_MAX, Writer, cpu_ns_with_children, let_rewrite, set_of, tenfold,
+                         wait_for_cycle)
 
-ROW_NAMES = ["log_restart", "log_overwrite", "log_turn"]
-OVERWRITTEN_KEYS = 1_000_000  # also with --quick: a log of less than 64 MB is never written anew
-OVERWRITTEN_TIMES = 10
-RESTART_SECONDS_MAX = 300
-LOG = ["--appendonly", "yes", "--appendfsync", "everysec"]
-
-
-def text_of(size: int) -> bytes:
-    """Nothing that dump.rdb could compress."""
-    return "".join(random.Random(1).choices(string.ascii_letters + string.digits, k=size)).encode()
+TURN = "log_turn"
+PASSES, TENFOLD_PASSES = range(10), range(1, 3)  # a pass has as many writes as there are keys; these are measured
+AGING_PASSES = 2
+GROWTH_MUST, GROWTH_AIM = 1.25, 1.0  # of a figure without limits of its own, with ten times the keys
 
 
-def fill(server: Metered, keys: int, value: bytes) -> None:
-    server.load(("SET", key(i), value) for i in range(keys))
+class Trial(NamedTuple):
+    writer: Writer
+    kind: Kind
+    keys: int
+    rounds: int
+    passes: range
 
 
 # ---- restart
@@ -51,19 +60,35 @@ def restart_s(server: Metered, keys: int) -> float:
     begin = time.perf_counter()
     server.start()
     server.await_listening()
-    until(f"{server.name} has brought back {keys} keys", has_all_keys, RESTART_SECONDS_MAX, 0.005)
+    until(f"{server.name} has brought back {keys} keys", has_all_keys, WAIT_SECONDS_MAX, 0.005)
     return time.perf_counter() - begin
 
 
-def restart(ours: Kind, peer: Kind, rounds: int, keys: int) -> None:
-    value = text_of(200)
-    with ours.server(threads=2, options=LOG) as mine, peer.server() as its:
-        fill(mine, keys, value)
-        fill(its, keys, value)
-        with its.connect(RESTART_SECONDS_MAX) as client:
-            client.ok("SAVE")
-        one, other = load.medians([mine, its], rounds, lambda server: restart_s(server, keys))
-    report.rate(f"log_restart: {keys} keys, keys a second", keys / one, keys / other, 1.5, 2.0)
+def millions_a_second(server: Metered, trial: Trial) -> float:
+    return trial.keys / 1e6 / statistics.median(restart_s(server, trial.keys) for _ in range(trial.rounds))
+
+
+def restart(trial: Trial) -> list[float]:
+    with trial.kind.server(threads=2, options=LOG if trial.kind.is_cobnut else []) as server:
+        trial.writer.fill(server, set_of(200), trial.keys)
+        with server.connect(WAIT_SECONDS_MAX) as client:
+            client.ok("CONFIG SET auto-aof-rewrite-percentage 0" if server.is_cobnut else "SAVE")
+        wait_for_cycle(server)
+        server.flags += ON_REQUEST
+        return [millions_a_second(server, trial)]
+
+
+def aged(trial: Trial) -> list[float]:
+    writer, keys = trial.writer, trial.keys
+    with trial.kind.server(threads=2, options=LOG + ON_REQUEST) as server:
+        writer.fill(server, set_of(200), keys)
+        let_rewrite(server, keys)
+        writer.write(server, set_of(200), keys, AGING_PASSES * keys)
+        server.order("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)
+        wait_for_cycle(server)
+        if server.is_cobnut and not server.number("persistence", "cobnut_log_kept_files"):
+            raise server.failure("has no kept files, so this would not be the start that the row is about")
+        return [millions_a_second(server, trial)]
 
 
 # ---- constant overwriting
@@ -98,26 +123,27 @@ class Watch(threading.Thread):
             self.most = max(self.most, disk_bytes(self.folder))
 
 
-def overwrite_ratios(kind: Kind) -> tuple[float, float]:
-    keys, value = OVERWRITTEN_KEYS, text_of(64)
-    with kind.server(core=load.SERVER_CORE, options=LOG + ["--auto-aof-rewrite-percentage", "0"]) as server:
-        fill(server, keys, value)
-        one_each = server.number("persistence", "aof_current_size")
-        server.ask("CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
-        before = written_bytes(server)
-        watch = Watch(server.folder)
+def overwrite(command: Sequence[str], order: str, trial: Trial) -> list[float]:
+    writer, keys, passes = trial.writer, trial.keys, trial.passes
+    with trial.kind.server(core=load.SERVER_CORE, options=LOG + ON_REQUEST) as server:
+        writer.fill(server, command, keys)
+        until("all is written", lambda: not server.number("persistence", "aof_buffer_length"))
+        one_each = live = server.number("persistence", "aof_current_size")
+        let_rewrite(server, keys)
+        writer.write(server, command, keys, passes.start * keys, order)
+        written, cpu_ns, watch = -written_bytes(server), -cpu_ns_with_children(server), Watch(server.folder)
         watch.start()
-        operations = load.whole_rounds(OVERWRITTEN_TIMES * keys, 16)
-        load.run(server, load.benchmark(server, ["SET", f"key:{R}", value.decode()], 16, operations, keys))
+        writer.write(server, command, keys, len(passes) * keys, order)
         watch.ended.set()
         watch.join()
-        return (written_bytes(server) - before) / (one_each * operations / keys), watch.most / one_each
-
-
-def overwrite(ours: Kind, peer: Kind) -> None:
-    (written, disk), (its_written, its_disk) = (overwrite_ratios(kind) for kind in (ours, peer))
-    report.line("log_overwrite: bytes written, over those of the changes", written, its_written, 2.0, None)
-    report.line("log_overwrite: most disk used, over one change for each key", disk, its_disk, 3.1, None)
+        written += written_bytes(server)
+        wait_for_cycle(server)
+        cpu_ns += cpu_ns_with_children(server)
+        if command[0] == "INCR":  # its record is smaller than that of its value
+            server.ask("BGREWRITEAOF")
+            wait_for_cycle(server)
+            live = server.number("persistence", "aof_current_size")
+        return [written / one_each / len(passes), watch.most / live, cpu_ns / 1000 / (len(passes) * keys)]
 
 
 # ---- the longest turn
@@ -156,39 +182,109 @@ def slowest(server: Metered, phase: str, keys: int) -> Slowest:
     return Slowest(max(server.slowest_ms().values(), default=0), get_ms)
 
 
-def slowest_of_phases(kind: Kind, keys: int) -> dict[str, Slowest]:
-    # On any core: on one, the threads of a server would wait for each other.
-    options = ["--latency-monitor-threshold", "1", "--auto-aof-rewrite-percentage", "0"]
-    with kind.server(options=LOG + options) as server:
-        fill(server, keys, text_of(64))
-        words = load.benchmark(server, ["SET", f"key:{R}", text_of(64).decode()], 16, keys, keys, options=["-l"])
+@contextlib.contextmanager
+def written_to(trial: Trial) -> Iterator[Metered]:
+    """It runs on any core: on one, the threads of a server would wait for each other."""
+    with trial.kind.server(options=[*LOG, *ON_REQUEST, "--latency-monitor-threshold", "1"]) as server:
+        trial.writer.fill(server, set_of(64), trial.keys)
+        words = load.benchmark(server, set_of(64), 16, trial.keys, trial.keys, options=["-l"])
         with subprocess.Popen(["nice", "-n", "19", *words], stdin=subprocess.DEVNULL,
                               stdout=subprocess.DEVNULL) as writing:
             try:
-                found = {phase: slowest(server, phase, keys) for phase in PHASES}
-                server.load(("HSET", "large", f"field:{i}", "v") for i in range(keys))
-                found |= {f"{phase}, large hash": slowest(server, phase, keys)
-                          for phase in PHASES if PHASES[phase][0]}
+                yield server
             finally:
                 writing.terminate()
-        return found
 
 
-def turn(ours: Kind, peer: Kind, keys: int) -> None:
-    mine, its = slowest_of_phases(ours, keys), slowest_of_phases(peer, keys)
+def add_large_hash(server: Metered, trial: Trial) -> None:
+    trial.writer.fill(server, ["HSET", "large", f"field:{R}", "v"], trial.keys)
+
+
+def pause(trial: Trial) -> list[float]:
+    with written_to(trial) as server:
+        add_large_hash(server, trial)
+        return [statistics.median(slowest(server, "log written anew", trial.keys).get_ms for _ in range(trial.rounds))]
+
+
+def slowest_of_phases(trial: Trial) -> dict[str, Slowest]:
+    with written_to(trial) as server:
+        found = {phase: slowest(server, phase, trial.keys) for phase in PHASES}
+        add_large_hash(server, trial)
+        return found | {f"{phase}, large hash": slowest(server, phase, trial.keys)
+                        for phase in PHASES if PHASES[phase][0]}
+
+
+def turn(ours: Trial, peer: Trial) -> None:
+    mine, its = slowest_of_phases(ours), slowest_of_phases(peer)
     for phase, figure in mine.items():
-        report.row(f"log_turn, {phase}: ms of the slowest step, and GET", figure.shown(), its[phase].shown(), "10", "2",
+        report.row(f"{TURN}, {phase}: ms of the slowest step, and GET", figure.shown(), its[phase].shown(), "10", "2",
                    report.verdict(figure.step_ms, 10, 2))
 
 
-def run(wanted: Callable[[str], bool], ours: Kind, peer: Kind, rounds: int, keys: int,
+# ---- the rows
+
+
+class Figure(NamedTuple):
+    label: str
+    must: float | None = None
+    aim: float | None = None
+    sign: int = 1  # -1: more is better
+
+    def print(self, row: str, ours: float, other: float) -> None:
+        must, aim = (limit and self.sign * limit for limit in (self.must, self.aim))
+        report.row(f"{row}: {self.label}", report.shown(ours), report.shown(other), str(self.must or ""),
+                   str(self.aim or ""), report.verdict(self.sign * ours, must, aim))
+
+    def print_growth(self, row: str, large: float, small: float) -> None:
+        if self.must:
+            self.print(row, large, small)
+        else:
+            report.row(f"{row}: {self.label}", f"{report.shown(large)} ({large / small:.2f}x)", report.shown(small),
+                       f"{GROWTH_MUST}x", f"{GROWTH_AIM}x", report.verdict(large / small, GROWTH_MUST, GROWTH_AIM))
+
+
+class Row(NamedTuple):
+    name: str
+    measure: Callable[[Trial], list[float]]
+    figures: list[Figure]
+
+
+WRITTEN, DISK = "bytes written, over those of the changes", "most disk used, over one change for each key"
+CPU = Figure("µs of CPU for a write, with its share of the rewrites")
+START = Figure("millions of keys a second", 2.2, 2.4, -1)
+ROWS = [
+    Row("log_overwrite", functools.partial(overwrite, set_of(64), "uniform"),
+        [Figure(WRITTEN, 1.5, 1.4), Figure(DISK, 2.4, 2.2), CPU]),
+    Row("log_skewed", functools.partial(overwrite, set_of(64), "skewed"),
+        [Figure(WRITTEN, 1.4, 1.2), Figure(DISK, 2.4, 2.2), CPU]),
+    Row("log_counters", functools.partial(overwrite, ["INCR", f"counter:{R}"], "uniform"),
+        [Figure(WRITTEN, 1.8, 1.5), Figure("most disk used, over that after a full rewrite", 2.4, 2.3), CPU]),
+    Row("log_restart", restart, [START]),
+    Row("log_aged", aged, [START]),
+    Row("log_pause", pause, [Figure("ms of the slowest GET in a rewrite, with a large hash", 15, 10)]),
+]
+ROW_NAMES = [*(row.name for row in ROWS), TURN, *(tenfold(row.name) for row in ROWS)]
+
+
+def run(wanted: Callable[[str], bool], writer: Writer, ours: Kind, peer: Kind, rounds: int, keys: int,
         restart_keys: int) -> None:
-    if not any(wanted(name) for name in ROW_NAMES):
-        return
-    report.header("data on disk")
-    if wanted("log_restart"):
-        restart(ours, peer, rounds, restart_keys)
-    if wanted("log_overwrite"):
-        overwrite(ours, peer)
-    if wanted("log_turn"):
-        turn(ours, peer, keys)
+    @functools.cache
+    def measured(name: str, kind: Kind, factor: int, passes: range) -> list[float]:
+        row = next(row for row in ROWS if row.name == name)
+        usual_keys = restart_keys if START in row.figures else keys
+        return row.measure(Trial(writer, kind, factor * usual_keys, rounds, passes))
+
+    rows = [row for row in ROWS if wanted(row.name)]
+    if rows or wanted(TURN):
+        report.header("data on disk")
+    for row in rows:
+        for figure, mine, its in zip(row.figures, *(measured(row.name, kind, 1, PASSES) for kind in (ours, peer))):
+            figure.print(row.name, mine, its)
+    if wanted(TURN):
+        turn(*(Trial(writer, kind, keys, rounds, PASSES) for kind in (ours, peer)))
+    if rows := [row for row in ROWS if wanted(tenfold(row.name))]:
+        report.header("data on disk, with ten times the keys", "with the usual keys")
+    for row in rows:
+        passes = TENFOLD_PASSES if CPU in row.figures else PASSES
+        for figure, large, small in zip(row.figures, *(measured(row.name, ours, factor, passes) for factor in (10, 1))):
+            figure.print_growth(tenfold(row.name), large, small)

@@ -2,29 +2,36 @@
 
 log_everysec    µs of CPU that `appendfsync everysec` adds to a SET, 16 at a time
 log_cycle       the same while all keys are written anew, once for as many SETs as there are keys
+log_automatic   the same with the rewrites that begin by themselves
 log_always      µs that `appendfsync always` adds, and SETs a second, one and 16 at a time
+
+log_tenfold_everysec and log_tenfold_cycle repeat the first two with ten times the keys.
 """
 import contextlib
-import os
+import itertools
 import statistics
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.harness import until
-
 from . import load, report
 from .kinds import Kind, Metered
-from .load import R
+from .log_writes import ON_REQUEST, Writer, cpu_ns_with_children, let_rewrite, set_of, tenfold, wait_for_cycle
 
 OPERATIONS = {1: 40_000, 16: 400_000}  # of a run, by pipeline
 TURNS_OF_ROUND = 2
-VALUE = "x" * 64
+SET = set_of(64)
+NONE, REQUESTED, AUTOMATIC = range(3)  # rewrites
 
 
 class Setup(NamedTuple):
     fsync: str  # off: nothing is kept
     pipeline: int
-    cycle: bool = False
+    rewrites: int = NONE
+
+    @property
+    def server(self) -> tuple[str, bool]:
+        """Set-ups share a server if this is equal."""
+        return self.fsync, self.rewrites == AUTOMATIC
 
 
 class Figures(NamedTuple):
@@ -40,74 +47,72 @@ class Row(NamedTuple):
 
 
 ROWS = [
-    Row("log_everysec", Setup("everysec", 16), added=(0.30, 0.15)),
-    Row("log_cycle", Setup("everysec", 16, True), added=(0.45, 0.30)),
+    Row("log_everysec", Setup("everysec", 16), added=(0.25, 0.23)),
+    Row("log_cycle", Setup("everysec", 16, REQUESTED), added=(0.45, 0.35)),
+    Row("log_automatic", Setup("everysec", 16, AUTOMATIC), added=(0.45, 0.35)),
     Row("log_always_p1", Setup("always", 1), rate=(1.0, 1.3)),
     Row("log_always_p16", Setup("always", 16), rate=(1.5, 3.0)),
 ]
+TENFOLD_ROWS = ROWS[:2]
+ROW_NAMES = [row.name for row in ROWS] + [tenfold(row.name) for row in TENFOLD_ROWS]
 
 
 def server_of(kind: Kind, fsync: str) -> Metered:
-    """Its log is written anew only when asked."""
-    options = [] if fsync == "off" else ["--appendonly", "yes", "--appendfsync", fsync,
-                                         "--auto-aof-rewrite-percentage", "0"]
+    options = [] if fsync == "off" else ["--appendonly", "yes", "--appendfsync", fsync, *ON_REQUEST]
     return kind.server(core=load.SERVER_CORE, options=options)
 
 
-def cpu_ns_with_children(server: Metered) -> int:
-    """redis-server writes its log anew in a child, whose time counts once it has ended."""
-    with open(f"/proc/{server.pid}/stat", encoding="ascii") as file:
-        fields = file.read().rsplit(")", 1)[1].split()
-    ticks = int(fields[13]) + int(fields[14])  # cutime, cstime
-    return server.cpu_ns() + ticks * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
-
-
-def wait_for_cycle(server: Metered) -> None:
-    until(f"{server.name} has rewritten its log",
-          lambda: not server.number("persistence", "aof_rewrite_in_progress", "aof_rewrite_scheduled"), pause=0.02)
-    if server.info("persistence")["aof_last_bgrewrite_status"] != "ok":
-        raise server.failure("could not rewrite its log")
-
-
 def measure(server: Metered, setup: Setup, keys: int, operations: int) -> Figures:
-    operations = load.whole_rounds(keys if setup.cycle else operations, setup.pipeline)
+    operations = load.whole_rounds(keys if setup.rewrites else operations, setup.pipeline)
     before = cpu_ns_with_children(server)
-    if setup.cycle:
+    if setup.rewrites == REQUESTED:
         server.ask("BGREWRITEAOF")
-    output = load.run(server, load.benchmark(server, ["SET", f"key:{R}", VALUE], setup.pipeline, operations, keys))
-    if setup.cycle:
+    output = load.run(server, load.benchmark(server, SET, setup.pipeline, operations, keys))
+    if setup.rewrites:
         wait_for_cycle(server)
     return Figures((cpu_ns_with_children(server) - before) / operations / 1000, load.per_second(output))
 
 
-def measure_all(setups: list[Setup], kinds: list[Kind], turns: int, keys: int,
-                amount: Callable[[int], int]) -> dict[tuple[Kind, Setup], list[Figures]]:
+def measure_all(writer: Writer, rows: list[Row], kinds: list[Kind], turns: int, keys: int,
+                amount: Callable[[int], int]) -> dict[tuple[Kind, Row], Figures]:
+    """For each row, the µs that it adds to a SET without a log, and its SETs a second."""
+    setups = sorted({row.setup for row in rows} | {Setup("off", row.setup.pipeline) for row in rows})
     with contextlib.ExitStack() as stack:
         running = {}
-        for kind in kinds:
-            for fsync in sorted({setup.fsync for setup in setups}):
-                running[kind, fsync] = server = stack.enter_context(server_of(kind, fsync))
-                server.load_strings(keys, len(VALUE))
-        places = [(kind, setup) for kind in kinds for setup in setups]
-        figures = load.side_by_side(places, turns, lambda place: measure(
-            running[place[0], place[1].fsync], place[1], keys, amount(OPERATIONS[place[1].pipeline])))
-    return dict(zip(places, figures))
+        for kind, (fsync, is_automatic) in itertools.product(kinds, sorted({setup.server for setup in setups})):
+            running[kind, (fsync, is_automatic)] = server = stack.enter_context(server_of(kind, fsync))
+            writer.fill(server, SET, keys)
+            if is_automatic:  # until the log has its usual size and its generations
+                let_rewrite(server, keys)
+                writer.write(server, SET, keys, 2 * keys)
+                wait_for_cycle(server)
+        places = list(itertools.product(kinds, setups))
+        runs = dict(zip(places, load.side_by_side(places, turns, lambda place: measure(
+            running[place[0], place[1].server], place[1], keys, amount(OPERATIONS[place[1].pipeline])))))
+
+    def figures(kind: Kind, row: Row) -> Figures:
+        kept, lost = runs[kind, row.setup], runs[kind, Setup("off", row.setup.pipeline)]
+        return Figures(statistics.median(a.cpu_us - b.cpu_us for a, b in zip(kept, lost)),
+                       statistics.median(figure.per_second for figure in kept))
+
+    return {(kind, row): figures(kind, row) for kind in kinds for row in rows}
 
 
-def run(wanted: Callable[[str], bool], ours: Kind, peer: Kind, rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], writer: Writer, ours: Kind, peer: Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
-    rows = [row for row in ROWS if wanted(row.name)]
-    if not rows:
-        return
-    setups = sorted({row.setup for row in rows} | {Setup("off", row.setup.pipeline) for row in rows})
-    figures = measure_all(setups, [ours, peer], rounds * TURNS_OF_ROUND, keys, amount)
-    report.header("a SET that is kept on disk")
+    turns, found = rounds * TURNS_OF_ROUND, {}
+    if rows := [row for row in ROWS if wanted(row.name)]:
+        found = measure_all(writer, rows, [ours, peer], turns, keys, amount)
+        report.header("a SET that is kept on disk")
     for row in rows:
-        added, rates = [], []
-        for kind in (ours, peer):
-            kept, lost = figures[kind, row.setup], figures[kind, Setup("off", row.setup.pipeline)]
-            added.append(statistics.median(a.cpu_us - b.cpu_us for a, b in zip(kept, lost)))
-            rates.append(statistics.median(figure.per_second for figure in kept))
-        report.line(f"{row.name}: µs of CPU added", added[0], added[1], *(row.added or (None, None)))
+        mine, its = found[ours, row], found[peer, row]
+        report.line(f"{row.name}: µs of CPU added", mine.cpu_us, its.cpu_us, *(row.added or (None, None)))
         if row.rate:
-            report.rate(f"{row.name}: SETs a second", rates[0], rates[1], *row.rate)
+            report.rate(f"{row.name}: SETs a second", mine.per_second, its.per_second, *row.rate)
+    if rows := [row for row in TENFOLD_ROWS if wanted(tenfold(row.name))]:
+        found |= measure_all(writer, [row for row in rows if (ours, row) not in found], [ours], turns, keys, amount)
+        large = measure_all(writer, rows, [ours], turns, 10 * keys, amount)
+        report.header(f"the same with {10 * keys} keys", f"with {keys}")
+    for row in rows:
+        report.line(f"{tenfold(row.name)}: µs of CPU added", large[ours, row].cpu_us, found[ours, row].cpu_us,
+                    *(row.added or (None, None)))

@@ -4,8 +4,8 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 find_library(LUA_CJSON liblua5.1-cjson.a REQUIRED)
 
 # Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas, backups,
-# maps and stores.
-foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls store_misses)
+# maps, stores and the log.
+foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls store_misses log_writes)
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 target_link_libraries(store_misses PRIVATE PkgConfig::STORE_DRIVERS)
