@@ -38,7 +38,8 @@ class History(Twins):
     def play(self, event: str) -> None:
         """Most events fall into a compaction."""
         if self.dice.random() < 0.8:
-            self.client.ok("DEBUG LOG-COMPACT")
+            percentage = self.dice.choice([0, 100, 300])  # the higher, the more garbage may stay
+            self.client.ok(f"CONFIG SET auto-aof-rewrite-percentage {percentage}", "DEBUG LOG-COMPACT")
             self.write(self.dice.randrange(4))
         self.counts["events in a compaction"] += self.is_compacting()
         getattr(self, event)()
@@ -166,7 +167,7 @@ def test_deadlines(scene: Stage) -> None:
 
 def test_automatic(scene: Stage) -> str:
     """compactions that begin by themselves leave cold data where it is, and the log stays small"""
-    node = scene.logged("--auto-aof-rewrite-percentage", 100, "--auto-aof-rewrite-min-size", "10kb")
+    node = scene.logged("--auto-aof-rewrite-min-size", "10kb")
     twins = Twins(scene, node)
     for client in (twins.client, twins.twins_client):
         client.ok("SELECT 9")
@@ -186,7 +187,7 @@ def test_automatic(scene: Stage) -> str:
         if had_generations and ended >= 8:
             break
     assert had_generations, node.generations()
-    node.order("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)
+    node.order("CONFIG", "SET", "auto-aof-rewrite-min-size", "1gb")
     for _ in range(3):  # a file is chosen only when a walk has seen it and the stream begins after it
         node.compact_generations()
     size, living = node.figure("aof_current_size"), node.figure("cobnut_log_living_bytes")

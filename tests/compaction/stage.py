@@ -18,7 +18,7 @@ from tests.stores.stage import StoreNode
 Files = dict[str, bytes]  # the content of a log's directory
 
 # A compaction begins only when a scenario asks for it.
-LOGGED = [*DURABLE, *DEBUG, "--save", "", "--auto-aof-rewrite-percentage", "0"]
+LOGGED = [*DURABLE, *DEBUG, "--save", "", "--auto-aof-rewrite-min-size", "1gb"]
 FILE_BYTES = 2048
 LAYOUTS = [(1, 1), (3, 16), (2, 4), (4, 64), (1, 16)]  # threads and shards of the starts of a server, in turn
 KEPT_FULL, KEPT_WRITE_FAILS, KEPT_SYNC_FAILS, KEPT_HANGS, KEPT_NOT_MADE = range(7, 12)  # of tests/disk_fault.h

@@ -82,8 +82,9 @@ class Twins:
             self.send([request for step in steps[first:first + 16] for request in step])
 
     def age(self) -> None:
-        """Writes as much garbage as there is live data, with a few lasting changes in each file."""
-        garbage = "g" * (self.node.figure("cobnut_log_living_bytes") // AGING_STEPS)
+        """Writes up to as much garbage as there is live data, with a few lasting changes in each file."""
+        size = self.load.dice.choice([0, 0.3, 1]) * self.node.figure("cobnut_log_living_bytes")
+        garbage = "g" * int(size / AGING_STEPS)
         for _ in range(AGING_STEPS):
             self.send([*self.load.step(), ("SET", "garbage", garbage), ("DEL", "garbage")])
 
