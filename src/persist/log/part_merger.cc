@@ -26,6 +26,9 @@ Error no_memory() { return Error{"no memory for a part of a value"}; }
 struct MemberRange {
   uint64_t first, last, seed;
 
+  // Tables are in the order of the hash with the seed of the process. A start takes the seed of its
+  // log, so another one is rare. Each part then has to look at all members.
+  bool is_in_order() const { return seed == hash_seed(); }
   bool has(Bytes member) const {
     const uint64_t hash = XXH3_64bits_withSeed(member.data(), member.size(), seed);
     return hash >= first && hash <= last;
@@ -42,11 +45,11 @@ struct MergeTarget {
 
 namespace {
 
-// The names of the members in the range. Tables are in the order of the hash, if its seed is
-// that of the process. `scan`: (cursor, count, visit of a name) -> the next cursor.
+// The names of the members in the range.
+// `scan`: (cursor, count, visit of a name) -> the next cursor.
 template <typename Scan>
 std::vector<std::string> names_in(const MemberRange& range, const Scan& scan) {
-  const bool in_order = range.seed == hash_seed();
+  const bool in_order = range.is_in_order();
   const uint64_t end = in_order ? range.last >> rdb::kHashCursorShift : UINT64_MAX;
   const size_t at_once = in_order ? 100 : UINT32_MAX;
   std::vector<std::string> names;
@@ -117,7 +120,10 @@ bool merge_zset(const MergeTarget& to, const MemberRange& range, Keyspace& part_
   Zset edit(to.home, to.db, to.key, to.found);
   const std::vector<std::string> gone =
       names_in(range, [&](uint64_t cursor, size_t count, auto see) {
-        return edit.scan(cursor, count, [&](Bytes name, double) { see(name); });
+        const auto see_name = [&](Bytes name, double) { see(name); };
+        if (range.is_in_order()) return edit.scan(cursor, count, see_name);
+        edit.visit_all(see_name);  // leaf by leaf, which saves a cache miss for each member
+        return uint64_t{0};
       });
   bool has_memory = true;
   for (const std::string& name : gone) {
