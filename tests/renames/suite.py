@@ -177,6 +177,7 @@ def maps(scene: Scene) -> None:
     assert replica.ask("KEYS", "cache:*")
     replica.order("REPLICAOF", "NO", "ONE")
     replica.ask("DEL", *replica.ask("KEYS", "cache:*"))
+    master.flags += LOGGED
     restart(master, 3)
     assert digest(master) == digest(replica)
     for key in master.ask("KEYS", "timed:*"):
