@@ -232,8 +232,8 @@ class Log {
   }
   void end_cycle() {
     LogWriter::Cycle cycle;
-    while (cycle = writer.begin_cycle(), cycle.from == 0) std::this_thread::yield();
-    writer.end_cycle(cycle, 8);
+    while (cycle = writer.begin_cycle(), cycle.serial == 0) std::this_thread::yield();
+    writer.end_cycle(cycle, {.from = cycle.serial});
     while (writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
   }
   bool back_up(const std::string& name) {
@@ -275,7 +275,7 @@ TEST_CASE("log files: a kill or a power cut at any step leaves a log that a star
   CHECK(read(data.folder + "/backups/c").error == "");
   // Another log begins, and counts when it holds everything.
   Log next(folder, 50);
-  next.begin({.flags = FileHeader::kBesideData, .number = 5, .log_id = 8});
+  next.begin({.flags = FileHeader::kBesideData, .number = 6, .log_id = 8});
   const std::string record = next.append();
   next.wait_for_disk();
   watch.promise("");  // the last one until now, and then this one
@@ -292,7 +292,7 @@ TEST_CASE("log files: the same where syncs fail again and again") {
   Watch watch(folder);
   Log log(folder);
   const auto wait_for_file = [&](bool there) {
-    while ((log.writer.begin_cycle().from != 0) != there) std::this_thread::yield();
+    while (log.writer.may_begin_cycle() != there) std::this_thread::yield();
   };
   log.begin({.number = 1, .log_id = 7});
   const std::string record = log.append();
