@@ -1,6 +1,6 @@
 // The collector of the data log, on a thread of its own. A cycle sees to it that a start needs only
 // the stream from some file on, and the marked records of older files. The log's thread then
-// deletes the rest. COLLECTOR.md describes it as a whole.
+// deletes the rest. src/persist/log/COLLECTOR.md describes it as a whole.
 //
 //   G1  Each walk (log_walk.h) begins a new file, while all shards are held.
 //   G2  A full cycle copies all keys, and `from` is its own beginning. It is asked for, or follows

@@ -1,5 +1,5 @@
 // The walk of the collector over all keys, shard by shard. For each key it sees to it that a start
-// finds the value without the files that the cycle deletes. COLLECTOR.md has the reasons.
+// finds the value without the files that the cycle deletes.
 //
 //   the key's whole record is                     the walk
 //   in the stream, in `from` or later             does nothing
