@@ -239,27 +239,26 @@ def million_members(scene: Scene) -> str:
 
 # -- slot migrations
 
-def migrations(cluster: Cluster) -> None:
+def migrations(cluster: Cluster) -> str:
     """values that move while the walk is between their names arrive once"""
     source, target = cluster.form_groups([range(0, 8000), range(8000, 16384)], [])
     names = [tag_of(5) + name for name in NAMES]
-    twin = start(cluster, DEBUG)  # it gets the same requests, and stays where it is
-    with source.connect() as client:
-        client.call_all([("SET", f"{tag_of(5)}filler:{number}", number) for number in range(10_000)])
+    source.order("DEBUG", "POPULATE", 100_000, tag_of(5) + "filler")  # so that the walk outlasts many renames
     gate = Gate(cluster, target)
     gate.close_at("SNAPSHOT-EOF")
-    shufflers = [Shuffler(cluster.connect(server), names, 1) for server in (source, twin)]
-    steps = [20]
-    shufflers[0].run(20)
+    shuffler = Shuffler(cluster.connect(source), names, 1)
+    shuffler.run(20)
     moves.begin(source, target)
+    steps = 0
     while not gate.held:
-        shufflers[0].run(2)
-        steps.append(2)
-    shufflers[0].run(4)
+        shuffler.run(2)
+        steps += 2
+    shuffler.run(4)
+    wanted = source.ask("DEBUG", "DIGEST-VALUE", *names)
     gate.open()
     moves.await_end(cluster, source, b"success")
-    shufflers[1].run(sum(steps) + 4)
-    assert target.ask("DEBUG", "DIGEST-VALUE", *names) == twin.ask("DEBUG", "DIGEST-VALUE", *names)
+    assert len(set(wanted)) > 2 and target.ask("DEBUG", "DIGEST-VALUE", *names) == wanted
+    return f"{steps} pipelines during the walk"
 
 
 def evicted_at_target(cluster: Cluster) -> None:
