@@ -1,6 +1,6 @@
 // Where the append-only log has the last whole record of a key: one that alone gives the value,
 // such as SET or the first HSET. A compaction leaves that record where it is, if the value has not
-// changed since (src/persist/log/COLLECTOR.md).
+// changed since (persist/log/COLLECTOR.md).
 //
 // An entry has no room for the name of a file. So each shard numbers its whole records, and the
 // entry keeps the low bits of that number. LogPlaces knows which numbers lie in which file.

@@ -52,7 +52,7 @@ def check_comments(path: str, text: str, known: set[str]) -> Iterator[str]:
         for rule in sorted({*cited.findall(comment), *IN_PARENTHESES.findall(comment)} - known):
             yield f"{where}: no rule is called {rule}: {RULES} and the first lines of headers define them"
         for name in re.findall(r"[\w./-]+\.md\b", comment):
-            if not os.path.exists(os.path.join(files.ROOT, name)):
+            if not any(os.path.exists(os.path.join(files.ROOT, folder, name)) for folder in ("src", "")):
                 yield f"{where}: there is no {name}"
         if "§" in comment:
             yield f"{where}: cites a section by its number: say what it says"

@@ -206,7 +206,7 @@ std::optional<Inventory> LogCollector::files_before(const LogWriter::Cycle& cycl
 // A cycle frees only a part of the garbage that makes the next one due. The rest is in files that
 // are still dying, and costs less to free later.
 uint64_t LogCollector::room_for_garbage(uint64_t living) const {
-  constexpr double kLeft = 0.7;
+  constexpr double kLeft = 0.65;
   const double percent = std::min(static_cast<double>(percent_.load()), 1e4);
   return static_cast<uint64_t>(static_cast<double>(living) * kLeft * percent / 100);
 }

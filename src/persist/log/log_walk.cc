@@ -14,7 +14,8 @@ namespace {
 
 constexpr int64_t kWalkSliceUs = 50;
 constexpr size_t kWalkSliceBytes = 128 << 10;
-constexpr uint64_t kBesideKeyAndValue = 26;  // bytes of a record, on average
+// Bytes of a record, on average: those of SET, and what a copy has more.
+constexpr uint64_t kBesideKeyAndValue = 18, kMoreInCopy = 8;
 
 int swapped(int db, int a, int b) { return db == a ? b : db == b ? a : db; }
 
@@ -199,8 +200,9 @@ LogWalk::Area LogWalk::judge(int db, Entry& entry) {
     if (plan_.kept == nullptr) return Area::kStream;
     return place.area() == Area::kStream ? Area::kYoung : Area::kOld;
   }
-  const uint64_t bytes = estimate(entry);
+  uint64_t bytes = estimate(entry);
   counts_.living += bytes;
+  if (place.area() != Area::kStream) bytes += kMoreInCopy;
   // The next cycle copies a changed value, whichever files it chooses.
   if (!is_needless) keep(db, entry, spot, place.is_changed() ? 0 : bytes, bytes);
   return Area::kNone;
