@@ -230,11 +230,14 @@ class Log {
     writer.sync_soon();
     while (server_.data_log.durable.load() < stream_.appended()) std::this_thread::yield();
   }
-  void end_cycle() {
+  // Returns the one record that the cycle has copied.
+  std::string end_cycle() {
     LogWriter::Cycle cycle;
     while (cycle = writer.begin_cycle(), cycle.serial == 0) std::this_thread::yield();
+    std::string copy = append(FrameHeader::kCollector);
     writer.end_cycle(cycle, {.from = cycle.serial});
     while (writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
+    return copy;
   }
   bool back_up(const std::string& name) {
     std::promise<bool> made;
@@ -276,11 +279,10 @@ TEST_CASE("log files: a kill or a power cut at any step leaves a log that a star
   // Another log begins, and counts when it holds everything.
   Log next(folder, 50);
   next.begin({.flags = FileHeader::kBesideData, .number = 6, .log_id = 8});
-  const std::string record = next.append();
+  next.append();
   next.wait_for_disk();
   watch.promise("");  // the last one until now, and then this one
-  next.end_cycle();
-  watch.promise(record);
+  watch.promise(next.end_cycle());
   CHECK(next.back_up("d"));
   next.writer.end();
   check_states(watch);
