@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "base/clock.h"
+#include "command/record_content.h"
 #include "commands/test_effects.h"
 #include "commands/test_requests.h"
 #include "rdb/writer.h"
@@ -34,15 +35,24 @@ Words restore_request(const Record& record) {
       "ABSTTL"};
 }
 
+Words request_of(const Record& record) {
+  if (record.kind == Record::Kind::kValue) return restore_request(record);
+  const std::optional<RenameContent> rename = rename_in(record);
+  if (!rename) return {record.words.begin(), record.words.end()};
+  const bool is_move = rename->command == RenameContent::Command::kMove;
+  return {std::string(rename->command_name()), std::string(rename->from),
+          is_move ? std::to_string(rename->to_db) : std::string(rename->to)};
+}
+
 class Replica {
  public:
   explicit Replica(const ServerProcess& redis) : client_(redis.connect()) {}
 
   void take(const KeptEffects::Batch& batch) {
     testing::for_each_record(batch.records, [this](const Record& record) {
+      if (record.is_log_only) return;
       if (record.db != db_) run({"SELECT", std::to_string(db_ = record.db)});
-      run(record.kind == Record::Kind::kValue ? restore_request(record)
-                                              : Words(record.words.begin(), record.words.end()));
+      run(request_of(record));
     });
   }
   Answer run(const Words& words) {

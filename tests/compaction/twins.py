@@ -94,6 +94,7 @@ class Twins:
 
     def ripen(self) -> None:
         """Goes on until the log has both kept files and older files with marks."""
+        self.client.ok("CONFIG SET auto-aof-rewrite-percentage 100")  # with 0, hardly any file stays
         for _ in range(ROUNDS_MAX):
             self.age()
             self.node.compact_generations()

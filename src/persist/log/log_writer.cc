@@ -32,6 +32,15 @@ constexpr int64_t kSleepMs = 1000;      // and looks after the disk
 constexpr int64_t kRetryMs = 100;       // on a full or broken disk
 constexpr int64_t kGiveUpMs = 1000;     // at the end, on such a disk, which was tried before
 
+// As soon as the thread has the chunk. So a cycle shows its progress on a slow disk too.
+void count_bytes(Chunk chunk, AppendOnlyLogState& state) {
+  state.written.fetch_add(chunk.size);
+  for (StreamFrame frame; take_frame(&chunk, &frame);) {
+    if (frame.flags & FrameHeader::kCollector)
+      state.copied.fetch_add(FrameHeader::kBytes + frame.records.size());
+  }
+}
+
 }  // namespace
 
 // ---- from outside
@@ -145,7 +154,10 @@ void LogWriter::begin_missing_file() {
 
 // True: something was written.
 bool LogWriter::write_waiting() {
-  for (Chunk& chunk : reader_.take()) pending_.push_back(logged_part(std::move(chunk)));
+  for (Chunk& chunk : reader_.take()) {
+    pending_.push_back(logged_part(std::move(chunk)));
+    count_bytes(pending_.back(), server_.data_log);
+  }
   bool worked = false;
   while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
     written_ = pending_.front().end;
@@ -195,7 +207,6 @@ bool LogWriter::write_chunk(const Chunk& chunk) {
 void LogWriter::seal(const Chunk& chunk) {
   uint64_t offset = file_->size();
   has_changes_ = false;
-  server_.data_log.written.fetch_add(chunk.size);
   for (size_t at = 0; at < chunk.size;) {
     char* const place = chunk.bytes + at;
     LogStream::Frame frame;
@@ -208,8 +219,6 @@ void LogWriter::seal(const Chunk& chunk) {
     complete(place, header, file_->header().salt, offset);
     has_changes_ |=
         (frame.flags & FrameHeader::kCollector) == 0 && (frame.note & LogStream::kExpiry) == 0;
-    if (frame.flags & FrameHeader::kCollector)
-      server_.data_log.copied.fetch_add(sizeof frame + frame.bytes);
     at += sizeof frame + frame.bytes;
     offset += sizeof frame + frame.bytes;
   }

@@ -204,8 +204,12 @@ Status LogWriter::link_all(const std::string& name) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
   }
-  stream_.begin_file();
   if (Status settled = settle(); !settled.ok()) return settled;
+  stream_.begin_file();
+  if (!settle().ok()) {
+    return Error{std::string("cannot begin a file of the data log: ") +
+                 strerror(disk_full_ ? ENOSPC : EIO)};
+  }
   const uint32_t last = file_->header().number - 1;
   std::vector<FileName> names;
   for (const auto& [file, facts] : files_.all()) {
