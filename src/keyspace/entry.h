@@ -95,6 +95,7 @@ class Entry {
   Bytes bytes() const;
   // The size of the block outside of the entry that has bytes(). 0: the entry has them.
   size_t block_bytes() const;
+  bool has_block() const { return (flags() & kLargeValue) != 0; }
   // A collection in its scalable form; nullptr: it is a blob (or a string).
   Collection* collection() const;
   // The text of a string of any encoding; an int is written into `buffer` (kIntTextMax bytes).

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/random.h"
+#include "memory/loan.h"
 
 namespace cobnut {
 
@@ -110,7 +111,7 @@ char* EntryStore::allocate_large(size_t bytes) {
 void EntryStore::release_large(char* block, size_t bytes) {
   if (block == nullptr) return;  // forget_value()
   large_bytes_ -= large_.held_bytes(block, bytes);
-  heap_.discard(block, bytes);
+  if (!leave_to_borrowers(block, bytes, large_)) heap_.discard(block, bytes);
 }
 
 bool EntryStore::touch(Entry* entry) const {
@@ -279,7 +280,7 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
     const EntryOutside outside = entry->outside_at(value_at);
     const bool fits =
         content.value_bytes <= outside.bytes && content.value_bytes >= outside.bytes / 2;
-    if (!fits) return false;
+    if (!fits || is_lent(outside.block, outside.bytes)) return false;
     copy_value(outside.block, content.value, content.value_bytes);
   } else {
     if (Pool::block_bytes(value_at + content.value_bytes) !=
@@ -328,6 +329,18 @@ Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   memcpy(out + shape.key_at, old + old_shape.key_at, shape.key_stored + shape.value_stored);
   if (!same_block) pool_.release(handle);  // what lies outside has moved along
   return to;
+}
+
+// Gives `entry` a copy of its value, if the block is lent. False: no memory.
+bool EntryStore::stop_sharing(Entry* entry) {
+  const EntryOutside lent = entry->outside_at(entry->value_offset());
+  if (!is_lent(lent.block, lent.bytes)) return true;
+  const EntryOutside own{allocate_large(lent.bytes), lent.bytes};
+  if (own.block == nullptr) return false;
+  memcpy(own.block, lent.block, entry->value_length());
+  memcpy(entry->raw() + entry->value_offset(), &own, sizeof(own));
+  release_large(lent.block, lent.bytes);
+  return true;
 }
 
 // Makes the block outside of `entry` hold `bytes`, with room for more where memory allows it; what
@@ -388,7 +401,7 @@ char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) 
     return entry->raw() + entry->value_offset();
   }
   if (bytes > kInlineValueMax && (entry->flags() & kLargeValue)) {
-    if (!grow_outside(entry, bytes)) return nullptr;
+    if (!stop_sharing(entry) || !grow_outside(entry, bytes)) return nullptr;
     set_value_length(entry->raw(), entry->flags(), bytes);
   } else {
     const EntryContent content{.type = entry->type(),
@@ -447,7 +460,8 @@ void EntryStore::forget_value(Handle handle) {
 bool EntryStore::move_long_value(Handle handle) {
   const size_t value_at = at(handle)->value_offset();
   EntryOutside outside = at(handle)->outside_at(value_at);
-  if (!large_.should_move(outside.block, outside.bytes)) return false;
+  if (!large_.should_move(outside.block, outside.bytes) || is_lent(outside.block, outside.bytes))
+    return false;
   char* const moved = large_.allocate(outside.bytes);
   if (moved == nullptr) return false;
   memcpy(moved, outside.block, outside.bytes);

@@ -151,6 +151,7 @@ class EntryStore {
   void write(char* block, const struct EntryShape& shape, const EntryContent& content,
              EntryOutside key_outside, EntryOutside value_outside) const;
   Entry* resize_inline(Handle* handle, size_t bytes);
+  bool stop_sharing(Entry* entry);
   bool grow_outside(Entry* entry, size_t bytes);
   void set_access(Entry* entry) const;
   uint32_t frequency_word(const Entry& entry) const;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "keyspace/keyspace_parts.h"
+#include "memory/loan.h"
 
 namespace cobnut {
 namespace {
@@ -116,6 +117,37 @@ TEST_CASE("a long value is freed in slices, and counts no longer once it is dele
   s.keyspace.flush(0);
   s.free_all();
   CHECK(s.keyspace.entry_bytes() <= empty);
+}
+
+TEST_CASE("a lent block stays as it is, and counts no longer once its key has left it") {
+  Shard s;
+  const Key key("key");
+  for (const size_t bytes : {Loan::kLeastBytes, 3 * kMiB}) {
+    const std::string before(bytes, 'a'), after(bytes, 'b');
+    const auto check_kept = [&](const auto& change) {
+      REQUIRE(s.put("key", block_value(s, bytes, 'a')) == Written::kOk);
+      const size_t used = s.keyspace.entry_bytes();
+      const Bytes lent = s.found("key")->bytes();
+      const Loan loan(lent.data(), s.found("key")->block_bytes());
+      change();
+      s.free_all();
+      CHECK((lent == before));
+      CHECK(s.keyspace.entry_bytes() <= used);
+    };
+    check_kept([&] { REQUIRE(s.put("key", string_value(after)) == Written::kOk); });
+    check_kept([&] { s.remove("key"); });
+    check_kept([&] { s.keyspace.flush(0); });
+    for (const size_t resized : {bytes, bytes + 50, bytes - 50, size_t{50}}) {
+      check_kept([&] {
+        Found found = s.found("key");
+        char* const data = s.keyspace.resize_string(0, key, found, resized);
+        std::string wanted = before;
+        wanted.resize(resized);
+        CHECK((Bytes(data, resized) == wanted));
+        memset(data, 'b', resized);
+      });
+    }
+  }
 }
 
 TEST_CASE("a string grows and shrinks between 1 byte and 20 MiB: what is new is zero") {
