@@ -20,10 +20,6 @@ constexpr size_t kHeapKept = 64 * 1024;  // bytes: a larger one that is mostly e
 // Buffers of MiB grow without being copied.
 LargeAllocator& blocks() { return large_allocator(AllocatorKind::kPooled); }
 
-// Taken words stay readable while their command is shown to MONITOR and SLOWLOG, whatever becomes
-// of the values meanwhile.
-static_assert(RequestParser::kLongWord > DiscardedBlocks::kSliceBytes);
-
 }  // namespace
 
 Input::~Input() { free_buffer(); }
@@ -51,7 +47,7 @@ const char* Input::land(size_t wanted, size_t arriving) {
   const size_t bytes = wanted - arriving - 2;
   const size_t came = have - arriving;
   if (came >= bytes || came > kLandAfter) return nullptr;
-  char* const block = blocks().allocate(bytes);
+  char* const block = blocks().allocate_to_fill(bytes);
   if (block == nullptr) return nullptr;
   memcpy(block, data_ + begin_ + arriving, came);
   end_ = begin_ + arriving;

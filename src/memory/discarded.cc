@@ -9,6 +9,7 @@ DiscardedBlocks::~DiscardedBlocks() {
 
 void DiscardedBlocks::add(char* block, size_t bytes) {
   if (bytes <= kSliceBytes) return allocator_.release(block, bytes);
+  if (allocator_.recycle(block, bytes)) return;
   held_bytes_ += allocator_.held_bytes(block, bytes);
   blocks_.push_back({block, bytes});
 }

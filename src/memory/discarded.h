@@ -12,7 +12,7 @@ namespace cobnut {
 
 class DiscardedBlocks {
  public:
-  // A block of more bytes than this waits for its turn, and is readable until then.
+  // A block of more bytes than this waits for its turn, unless the allocator recycles it.
   static constexpr size_t kSliceBytes = 1 << 20;
 
   explicit DiscardedBlocks(LargeAllocator& allocator) : allocator_(allocator) {}

@@ -13,6 +13,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
+
+#include "memory/spare_mappings.h"
 #endif
 
 namespace cobnut {
@@ -117,6 +119,24 @@ char* remap(char* block, size_t old_bytes, size_t bytes) {
   return mapped == MAP_FAILED ? nullptr : static_cast<char*>(mapped);
 }
 
+SpareMappings& spare_mappings() {
+  static auto& spare = *new SpareMappings;  // never destroyed, as the allocators
+  return spare;
+}
+
+// nullptr: there is none.
+char* map_spare(size_t bytes) {
+  const SpareMappings::Mapping spare = spare_mappings().take(bytes);
+  if (spare.data == nullptr) return nullptr;
+  char* const block = remap(spare.data, spare.bytes, bytes);
+  if (block == nullptr) {
+    unmap(spare.data, spare.bytes);
+    return nullptr;
+  }
+  memset(block + bytes, 0, mapping_bytes(bytes) - bytes);  // for zero_behind()
+  return block;
+}
+
 // What jemalloc tells about a block: its slab, which is a run of pages for blocks of one size, and
 // all slabs of that size. `next_slab` is where a new block would lie.
 struct SlabUse {
@@ -142,6 +162,10 @@ class PooledAllocator final : public LargeAllocator {
   char* allocate(size_t bytes) override {
     return is_mapped(bytes) ? map(bytes) : heap_.allocate(bytes);
   }
+  char* allocate_to_fill(size_t bytes) override {
+    char* const block = is_mapped(bytes) ? map_spare(bytes) : nullptr;
+    return block != nullptr ? block : allocate(bytes);
+  }
   char* reallocate(char* block, size_t old_bytes, size_t bytes) override {
     ASSERT(block != nullptr);
     if (is_mapped(old_bytes) && is_mapped(bytes)) return remap(block, old_bytes, bytes);
@@ -155,12 +179,12 @@ class PooledAllocator final : public LargeAllocator {
     return moved;
   }
   void release(char* block, size_t bytes) override {
-    if (!is_mapped(bytes)) return heap_.release(block, bytes);
-    // Fails when it would need one memory map more than the process may have. The pages at least go
-    // back.
-    if (munmap(block, mapping_bytes(bytes)) != 0) {
-      madvise(block, mapping_bytes(bytes), MADV_DONTNEED);
-    }
+    is_mapped(bytes) ? unmap(block, mapping_bytes(bytes)) : heap_.release(block, bytes);
+  }
+  bool recycle(char* block, size_t bytes) override {
+    if (is_mapped(bytes)) return spare_mappings().keep({block, mapping_bytes(bytes)});
+    heap_.release(block, bytes);
+    return true;
   }
   size_t release_part(char* block, size_t bytes, size_t part) override {
     const size_t mapped = is_mapped(bytes) ? mapping_bytes(bytes) : 0;
@@ -257,6 +281,7 @@ std::string heap_report() {
 void decay_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("decay");
+  spare_mappings().decay();
 #endif
 }
 
@@ -266,13 +291,15 @@ void relieve_heap([[maybe_unused]] size_t rest) {
   char name[48];
   snprintf(name, sizeof name, "stats.arenas.%u.pdirty", MALLCTL_ARENAS_ALL);
   const size_t resting = heap_stat(name) * heap_stat("arenas.page");
-  if (resting > rest) purge_heap();
+  if (resting > rest) return purge_heap();
+  spare_mappings().shrink_to(rest - resting);
 #endif
 }
 
 void purge_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("purge");
+  spare_mappings().shrink_to(0);
 #endif
 }
 

@@ -5,7 +5,8 @@
 //              without thread caches, since these would keep some MiB for each thread; that costs
 //              120 ns for allocating and releasing a block, instead of 32.
 //              Each larger block is a memory mapping of its own. It grows without being copied, and
-//              its memory goes back to the operating system at once.
+//              its memory goes back to the operating system at once, unless long arguments are
+//              arriving that can use it (spare_mappings.h).
 //   standard   All blocks come from the malloc of the process, which is jemalloc too.
 //
 // Only memory/ uses jemalloc. The sanitizers bring their own malloc, which checks more, so their
@@ -34,9 +35,15 @@ class LargeAllocator {
  public:
   virtual ~LargeAllocator() = default;
   virtual char* allocate(size_t bytes) = 0;  // nullptr: no memory. REQUIRES: bytes > 0
+  // The same for a block that the caller will fill to its end. It is resident already if possible,
+  // so zero_behind() holds only for what it grows by.
+  virtual char* allocate_to_fill(size_t bytes) { return allocate(bytes); }
   // The same content at a new size; may move. nullptr: no memory, the old block is untouched.
   virtual char* reallocate(char* block, size_t old_bytes, size_t bytes) = 0;
   virtual void release(char* block, size_t bytes) = 0;  // bytes: as asked for
+  // Releases the block if its pages can stay for the next one, which takes no time to speak of.
+  // False: the block is still the caller's.
+  virtual bool recycle(char* /*block*/, size_t /*bytes*/) { return false; }
   // Frees about `part` bytes at the end of the block. Returns how many bytes are left; 0: the block
   // is gone. A block that cannot be freed in parts is freed at once.
   virtual size_t release_part(char* block, size_t bytes, size_t part) {
