@@ -1,6 +1,5 @@
 #include "clients/owned_words.h"
 
-#include <algorithm>
 #include <cstring>
 
 namespace cobnut {
@@ -27,10 +26,6 @@ OwnedWords::OwnedWords(Args args) {
   }
   args_ = args.moved_to({words, args.size()}, positions_);
   if (!long_words_.empty()) args_.set_long_words(&long_words_);
-}
-
-bool OwnedWords::any_taken() const {
-  return std::ranges::any_of(long_words_, [](const LongWord& word) { return word.is_taken(); });
 }
 
 }  // namespace cobnut

@@ -17,8 +17,6 @@ class OwnedWords {
 
   Args args() const { return args_; }
   size_t bytes() const { return bytes_total_; }
-  // Whether the command has kept the block of a word, which can then no longer be looked at.
-  bool any_taken() const;
 
  private:
   std::unique_ptr<char[]> block_;  // the views, and then the bytes

@@ -30,8 +30,7 @@ size_t request_bytes(Args args) {
   return bytes;
 }
 
-}  // namespace
-
+// A request as SLOWLOG keeps it: its first words and their first bytes, and how much is missing.
 std::vector<std::string> slow_log_words(const CommandSpec& spec, Args args) {
   constexpr size_t kWordsMax = 32, kBytesMax = 128;
   std::vector<std::string> kept;
@@ -46,6 +45,8 @@ std::vector<std::string> slow_log_words(const CommandSpec& spec, Args args) {
   }
   return kept;
 }
+
+}  // namespace
 
 CommandClock::CommandClock(Server& server, size_t loop_index)
     : server_(server),
@@ -138,22 +139,18 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
                         moment_at(monotonic_clock_ms()), took_ms);
   if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than &&
       !(spec.flags & kSkipSlowlog)) {
-    server_.command_logs.slow.add(logged(request, took_us, verdict.slow_log_words),
+    server_.command_logs.slow.add(logged(request, took_us),
                                   static_cast<size_t>(options.slowlog_max_len));
   }
-  // A client that began to monitor while the command ran does not see it: put_string()
-  // (command/arguments.h) may have taken its words.
-  if (verdict.slow_log_words == nullptr && !verdict.after_wait &&
-      !(spec.flags & (kAdmin | kSkipMonitor)))
+  if (!verdict.after_wait && !(spec.flags & (kAdmin | kSkipMonitor)))
     show_to_monitors(request, verdict.in_script);
 }
 
-LoggedCommand CommandClock::logged(const Request& request, int64_t amount,
-                                   const std::vector<std::string>* words) const {
+LoggedCommand CommandClock::logged(const Request& request, int64_t amount) const {
   const ClientInfo& client = request.session->info();
   return {.time_s = wall_clock_ms() / 1000,
           .amount = amount,
-          .words = words != nullptr ? *words : slow_log_words(*request.spec, request.args),
+          .words = slow_log_words(*request.spec, request.args),
           .address = client.address,
           .client_name = server_.clients.name(client)};
 }
@@ -168,16 +165,14 @@ void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
   slots_.count_bytes(request, bytes, reply_bytes);
 }
 
-void CommandClock::weigh(const Request& request, size_t reply_bytes,
-                         const std::vector<std::string>* words) {
+void CommandClock::weigh(const Request& request, size_t reply_bytes) {
   if (request.spec == nullptr) return;
   weigh_for_slot(request, reply_bytes);
   if (request.spec->flags & kSkipSlowlog) return;
   const Options& options = server_.options.current();
   const auto look = [&](CommandLog& log, size_t bytes, int64_t least, int64_t most) {
     const auto amount = static_cast<int64_t>(bytes);
-    if (least >= 0 && amount >= least)
-      log.add(logged(request, amount, words), static_cast<size_t>(most));
+    if (least >= 0 && amount >= least) log.add(logged(request, amount), static_cast<size_t>(most));
   };
   look(server_.command_logs.large_requests, request_bytes(request.args),
        options.commandlog_request_larger_than, options.commandlog_large_request_max_len);

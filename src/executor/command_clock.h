@@ -10,7 +10,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
 #include "command/request.h"
@@ -22,16 +21,11 @@ namespace cobnut {
 // How the execution of a request ended, for the statistics.
 struct Verdict {
   Outcome outcome = Outcome::kRan;
-  uint64_t ns = 0;   // how long it took
-  Bytes error_code;  // of its error reply; empty: none
-  // Its words as SLOWLOG keeps them, if the request no longer has them; else nullptr.
-  const std::vector<std::string>* slow_log_words = nullptr;
+  uint64_t ns = 0;          // how long it took
+  Bytes error_code;         // of its error reply; empty: none
   bool after_wait = false;  // MONITOR has seen it when it began to wait
   bool in_script = false;   // a script has called it
 };
-
-// A request as SLOWLOG keeps it: its first words and their first bytes, and how much is missing.
-std::vector<std::string> slow_log_words(const CommandSpec& spec, Args args);
 
 class CommandClock {
  public:
@@ -61,9 +55,7 @@ class CommandClock {
   // Whether weigh() wants to know of each command how large it was.
   bool weighs() const { return weighs_; }
   // Keeps a command with a large request or reply for COMMANDLOG, and counts both for its slot.
-  // `words`: as in Verdict.
-  void weigh(const Request& request, size_t reply_bytes,
-             const std::vector<std::string>* words = nullptr);
+  void weigh(const Request& request, size_t reply_bytes);
   void weigh_for_slot(const Request& request, size_t reply_bytes);  // only the latter
   // account() does this for all commands except those with kSkipMonitor. Scripts call it
   // themselves, so that they are seen ahead of the commands that they call.
@@ -75,8 +67,7 @@ class CommandClock {
  private:
   uint64_t lap_ns();
   void observe(const Request& request, const Verdict& verdict);
-  LoggedCommand logged(const Request& request, int64_t amount,
-                       const std::vector<std::string>* words) const;
+  LoggedCommand logged(const Request& request, int64_t amount) const;
 
   // fixed after construction
   Server& server_;

@@ -144,8 +144,6 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
     count_lease_loss(server.cluster);
   took_ns_ = call.took_ns();
   error_code_ = call.reply.error_code();
-  // A word that was taken is a value now. Its bytes may not be read after the shards are left.
-  if (words_.any_taken()) shown_words_ = slow_log_words(*spec_, words_.args());
   output_.close();
   for (Shard* shard : shards) shard->publish_memory();
   log_needs_.raise(effects.finish_records(), effects.take_awaits(request));
@@ -216,9 +214,8 @@ void Completion::reply() {
   owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
   const Request request = this->request();
-  const std::vector<std::string>* const words = shown_words_ ? &*shown_words_ : nullptr;
-  home_.clock.account(request, {outcome_, took_ns_, error_code_, words});
-  if (home_.clock.weighs()) home_.clock.weigh(request, output_.bytes(), words);
+  home_.clock.account(request, {outcome_, took_ns_, error_code_});
+  if (home_.clock.weighs()) home_.clock.weigh(request, output_.bytes());
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))

@@ -87,8 +87,7 @@ class Completion final : public Message {
   std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
   bool withdrawn_ = false;
   bool must_wait_ = false;
-  uint32_t lease_losses_ = 0;                            // before it ran (reply_gate.h)
-  std::optional<std::vector<std::string>> shown_words_;  // for SLOWLOG, if words_ may not be read
+  uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
   Output output_;
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
