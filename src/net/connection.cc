@@ -17,7 +17,8 @@ constexpr size_t kReadLeast = 16 * 1024;  // bytes: smallest room for a read
 constexpr size_t kReadMost = 256 * 1024;  // bytes: most; 32 of them, then the next socket's turn
 constexpr size_t kRoomMost = 4 * 1024 * 1024;  // bytes made room for, whatever a client announces
 constexpr size_t kPiecesMax = 64;              // iovecs of one write: more than one is rare
-constexpr size_t kWriteMost = 1024 * 1024;     // bytes: then the next socket has its turn
+// Bytes: then the next socket has its turn. A value of 1 MiB still leaves in one write.
+constexpr size_t kWriteMost = 1024 * 1024 + 1024;
 
 }  // namespace
 
@@ -49,13 +50,21 @@ void Connection::refuse(Bytes reply) {
   loop_.home().sessions.touch(*this);
 }
 
-Stream::Owner::Room Connection::on_room() {
+// What the parser knows to be missing of the word that is arriving, with its line end.
+size_t Connection::missing_bytes() const {
   const size_t have = input.unread().size();
-  const size_t wanted = parser.wanted();
-  const size_t missing = std::max(input.long_word_missing(), wanted > have ? wanted - have : 0);
+  if (have == 0 || parser.wanted() <= have) return 0;
+  return input.long_word_missing() + parser.wanted() - have;
+}
+
+Stream::Owner::Room Connection::on_room() {
+  const size_t missing = missing_bytes();
   const Arena::Window window =
       input.window(loop_.home().arena, std::clamp(missing, kReadLeast, kRoomMost));
   const auto room = static_cast<size_t>(window.end - window.begin);
+  // What comes with the header of a long word has to be copied into its block.
+  if (expects_long_word_ && missing <= kReadLeast) [[unlikely]]
+    return {window.begin, std::min(room, kReadLeast)};
   return {window.begin, std::min(room, kReadMost)};
 }
 
@@ -66,7 +75,17 @@ void Connection::on_read(size_t bytes) {
   home.counters.reads.add();
   info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
   home.sessions.ready(*this);
+  if (bytes >= kReadLeast) [[unlikely]]
+    look_for_long_word();
   if (home.arena.used() > Executor::kTurnBytes) loop_.run_early_turn();
+}
+
+// A long word gets its block at the end of a turn. Without an early turn, the next reads would take
+// all of the word into the input.
+void Connection::look_for_long_word() {
+  const bool may_have_begun = expects_long_word_ || input.unread().size() >= kReadMost;
+  if (may_have_begun && missing_bytes() == 0 && state() == State::kReady) loop_.run_early_turn();
+  expects_long_word_ = input.has_long_words();
 }
 
 void Connection::on_end(int error) {

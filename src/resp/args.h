@@ -52,6 +52,7 @@ class Args {
 
  private:
   LongWord* find_long_word(Bytes word) const {
+    if (word.size() < LongWord::kLeastBytes) return nullptr;
     for (LongWord& long_word : *long_words_) {
       if (long_word.bytes().data() == word.data() && !long_word.is_taken()) return &long_word;
     }

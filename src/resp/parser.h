@@ -21,6 +21,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "resp/long_word.h"
 
 namespace cobnut {
 
@@ -61,7 +62,7 @@ class RequestParser {
   size_t heap_bytes() const;              // held for a partial request
 
   static constexpr size_t kResumeBytes = 16 * 1024;
-  static constexpr size_t kLongWord = 1024 * 1024 + 1;  // bytes; to copy fewer takes 0.1 ms
+  static constexpr size_t kLongWord = LongWord::kLeastBytes;
 
  private:
   enum class Line : uint8_t { kValue, kIncomplete, kTooLong, kMalformed };
