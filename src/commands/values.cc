@@ -1,7 +1,10 @@
 #include "commands/values.h"
 
+#include <algorithm>
+
 #include "command/arguments.h"
 #include "memory/large.h"
+#include "memory/loan.h"
 #include "process/server.h"
 #include "types/list/list_value.h"
 
@@ -22,13 +25,21 @@ Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes wo
   LongWord* const kept = args.long_word(word);
   if (kept == nullptr) [[likely]]
     return cx.keys.put(key, found, value, expiry_ms, event);
-  // MONITOR shows all of it afterwards, when another word of the command may have overwritten it.
-  const bool takes = cx.keys.at(key).takes_blocks_of(large_allocator(AllocatorKind::kPooled)) &&
-                     !cx.server.monitors.any();
+  const bool takes = cx.keys.at(key).takes_blocks_of(large_allocator(AllocatorKind::kPooled));
   if (takes) value.block_bytes = word.size();
   const Written result = cx.keys.put(key, found, value, expiry_ms, event);
   if (takes && result == Written::kOk) kept->take();
   return result;
+}
+
+// The client is charged only for the text, though it keeps all of the block alive.
+bool may_lend(const Entry& entry, Bytes text) {
+  return text.size() >= std::max(Loan::kLeastBytes, entry.block_bytes() / 2);
+}
+
+void reply_from_block(Context& cx, const Entry& entry, Bytes text) {
+  if (!may_lend(entry, text)) return cx.reply.bulk(text);
+  cx.reply.bulk(text, Loan(entry.bytes().data(), entry.block_bytes()));
 }
 
 bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }

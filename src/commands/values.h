@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/numbers.h"
 #include "command/command.h"
 
 namespace cobnut {
@@ -16,6 +17,20 @@ std::optional<int> database_argument(Context& cx, Bytes text);
 // the value (resp/long_word.h).
 Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
                    int64_t expiry_ms, Event event);
+
+// `text` is the string of `entry`, or a part of it. True: a reply may borrow the block of the value
+// instead of copying the text (memory/loan.h).
+bool may_lend(const Entry& entry, Bytes text);
+// Replies with such a text, and borrows it if it may.
+void reply_from_block(Context& cx, const Entry& entry, Bytes text);
+// The same for the whole string, of any encoding.
+inline void reply_string(Context& cx, const Entry& entry) {
+  char digits[kIntTextMax];
+  if (entry.encoding() == Encoding::kInt) return cx.reply.bulk(entry.text(digits));
+  if (entry.has_block()) [[unlikely]]
+    return reply_from_block(cx, entry, entry.bytes());
+  cx.reply.bulk(entry.bytes());
+}
 
 // Commands whose reply can be of any length call this now and then. False: the output is cut
 // (resp/output.h), so the command may return without the rest of its reply.

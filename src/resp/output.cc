@@ -1,8 +1,10 @@
 #include "resp/output.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
+#include <new>
 #include <utility>
 
 #include "base/assert.h"
@@ -22,6 +24,23 @@ constexpr size_t kHeader = sizeof(Output::Segment);
 static_assert(kHeader % alignof(Output::Segment) == 0);
 static_assert(Output::kArenaReplyMax + kHeader + alignof(Output::Segment) < Arena::kBlockBytes);
 
+// What all outputs have borrowed. It may take memory later, when nobody can refuse it any more.
+std::atomic<size_t> borrowed_bytes{0};
+
+struct LentSegment : Output::Segment {
+  LentSegment(Bytes text, Loan of_text) : Segment{}, bytes(text.size()), loan(std::move(of_text)) {
+    data = const_cast<char*>(text.data());
+    size = bytes;
+    limit = data + size;  // so there is never room to write
+    heap = lent = true;
+    borrowed_bytes.fetch_add(bytes, std::memory_order_relaxed);
+  }
+  ~LentSegment() { borrowed_bytes.fetch_sub(bytes, std::memory_order_relaxed); }
+
+  const size_t bytes;  // `size` before any was consumed
+  const Loan loan;
+};
+
 // A block that is given back in slices.
 bool is_long(size_t bytes) { return bytes > DiscardedBlocks::kSliceBytes; }
 
@@ -32,7 +51,7 @@ bool is_spared(size_t bytes) {
     unasked += bytes;
     return true;
   }
-  const bool spared = can_spare_memory(bytes);
+  const bool spared = can_spare_memory(bytes + borrowed_bytes.load(std::memory_order_relaxed));
   if (spared) unasked = 0;
   return spared;
 }
@@ -44,13 +63,15 @@ size_t block_bytes(const Output::Segment* segment) {
 // A long block is freed in slices, later.
 void free_segment(Output::Segment* segment) {
   if (!segment->heap) return;
+  if (segment->lent) return delete static_cast<LentSegment*>(segment);
   auto* const block = reinterpret_cast<char*>(segment);
   const size_t bytes = block_bytes(segment);
   is_long(bytes) ? discarded_blocks().add(block, bytes) : free(block);
 }
 
 void free_segment_now(Output::Segment* segment) {
-  if (!segment->heap || !is_long(block_bytes(segment))) return free_segment(segment);
+  if (!segment->heap || segment->lent || !is_long(block_bytes(segment)))
+    return free_segment(segment);
   large_allocator(AllocatorKind::kPooled)
       .release(reinterpret_cast<char*>(segment), block_bytes(segment));
 }
@@ -96,6 +117,21 @@ void Output::append(Bytes bytes) {
   commit(to + bytes.size());
 }
 
+void Output::append(Bytes bytes, Loan loan) {
+  ASSERT(is_open_);
+  if (is_cut() || bytes.size() <= static_cast<size_t>(end_ - cursor_)) return append(bytes);
+  finish_segment();
+  if (bytes_ + bytes.size() > limit_) {
+    cut(Cut::kOverLimit);
+  } else if (!may_take(bytes.size())) {
+    cut(Cut::kNoMemory);
+  } else {
+    Segment* const segment = new (std::nothrow) LentSegment(bytes, std::move(loan));
+    segment != nullptr ? link(segment) : cut(Cut::kNoMemory);
+  }
+  bytes_ += bytes.size();  // also if they were refused, as in refill()
+}
+
 char* Output::refill(size_t n) {
   ASSERT(is_open_);
   if (is_cut()) return nullptr;
@@ -133,6 +169,8 @@ void Output::start_segment(size_t least) {
 }
 
 size_t Output::capacity_for(size_t least) const {
+  // Often only a line end and the header of the next value follow.
+  if (tail_ != nullptr && tail_->lent) return std::max(least, kHeapLeast - kHeader);
   if (bytes_ >= kLongOutput) return std::max(least, kMappedLeast - kHeader);
   if (least > kArenaReplyMax) return least;  // exactly one large reply
   const size_t last =
@@ -160,10 +198,14 @@ void Output::finish_segment() {
   if (!segment->heap) arena_->advance(end);
 }
 
+bool Output::may_take(size_t bytes) const {
+  return !leaves_spare_ || bytes_ + bytes <= kAlwaysSpared || is_spared(bytes);
+}
+
 // nullptr: no memory.
 Output::Segment* Output::new_heap_segment(size_t capacity) {
   const size_t bytes = kHeader + capacity;
-  if (leaves_spare_ && bytes_ + bytes > kAlwaysSpared && !is_spared(bytes)) return nullptr;
+  if (!may_take(bytes)) return nullptr;
   void* const block =
       is_long(bytes) ? large_allocator(AllocatorKind::kPooled).allocate(bytes) : malloc(bytes);
   if (block == nullptr) return nullptr;
@@ -301,6 +343,7 @@ void Output::join() {
 
 size_t Output::held_bytes() const {
   if (head_ == nullptr || !head_->heap) return bytes_;
+  if (head_->lent) return bytes_ + static_cast<const LentSegment*>(head_)->bytes - head_->size;
   return bytes_ + static_cast<size_t>(head_->data - reinterpret_cast<const char*>(head_ + 1));
 }
 

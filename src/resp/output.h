@@ -4,10 +4,14 @@
 // ones, and all beyond kArenaShare, lie in heap blocks. Owner: the loop of the connection, or the
 // thread that runs the command elsewhere.
 //
+// A long value is not copied: its segment points into the block of the value, and has a loan of it
+// (memory/loan.h). These bytes count for every limit as a copy would, because the key may lose the
+// block at any time.
+//
 // An output that would grow beyond its limit, or that gets no memory, is cut: it frees what it has,
 // and ignores what is written to it. The command does not notice, so a transaction or a script
 // still runs whole. The client is disconnected afterwards. Both are checked only when a new heap
-// block is needed.
+// block or a loan is needed.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +20,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "memory/loan.h"
 
 namespace cobnut {
 
@@ -54,6 +59,8 @@ class Output {
   }
   void commit(const char* to) { cursor_ = const_cast<char*>(to); }
   void append(Bytes bytes);
+  // The same for bytes in the block of `loan`. They are copied only if there is room already.
+  void append(Bytes bytes, Loan loan);
 
   // For an output whose size a client decides: it may have so many bytes, or kNoLimit. It also
   // leaves the rest of the process some memory (memory/process_memory.h).
@@ -73,6 +80,7 @@ class Output {
     size_t size;
     char* limit;  // end of the block, after which nothing of ours lies (heap only)
     bool heap;    // ours to free (the segment lies before its data); else both are the arena's
+    bool lent = false;  // heap too, but the data is borrowed, and only to be read
   };
   const Segment* segments() const { return head_; }
   size_t bytes() const { return bytes_; }  // of closed segments
@@ -104,6 +112,7 @@ class Output {
   char* refill(size_t n);
   void start_segment(size_t least);
   void finish_segment();
+  bool may_take(size_t bytes) const;
   Segment* new_heap_segment(size_t capacity);
   size_t capacity_for(size_t least) const;
   void join();

@@ -5,6 +5,7 @@
 #include <cstdarg>
 #include <cstdio>
 #include <string>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/numbers.h"
@@ -96,6 +97,12 @@ void Reply::error_format(const char* format, ...) {
       text.find_first_not_of("\r\n");  // Redis trims line breaks at the ends, blanks the others
   const size_t last = text.find_last_not_of("\r\n");
   error(first == Bytes::npos ? Bytes() : text.substr(first, last - first + 1));
+}
+
+void Reply::bulk(Bytes bytes, Loan loan) {
+  header('$', bytes.size());
+  out_.append(bytes, std::move(loan));
+  raw("\r\n");
 }
 
 void Reply::bulk_integer(int64_t value) {

@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "memory/loan.h"
 #include "resp/output.h"
 
 namespace cobnut {
@@ -51,7 +52,8 @@ class Reply {
     to = line_end(put_unsigned(to, bytes.size()));
     out_.commit(line_end(put(to, bytes)));
   }
-  void bulk_integer(int64_t value);  // the decimal text as a bulk
+  void bulk(Bytes bytes, Loan loan);  // of the block that has `bytes`, which are not copied
+  void bulk_integer(int64_t value);   // the decimal text as a bulk
   void null() { raw(resp_ == 2 ? Bytes("$-1\r\n") : Bytes("_\r\n")); }
   void null_array() { raw(resp_ == 2 ? Bytes("*-1\r\n") : Bytes("_\r\n")); }
   void array(size_t count) { header('*', count); }  // then `count` replies

@@ -221,6 +221,59 @@ TEST_CASE("output: a long one can be joined, and counts a block until all of it 
   CHECK(out.held_bytes() == 0);
 }
 
+TEST_CASE("output: borrowed bytes are not copied, and count until all of them have left") {
+  const std::string value(100'000, 'v');
+  const std::string expected = "$100000\r\n" + value + "\r\n";
+  const auto is_borrowed = [&] { return is_lent(value.data(), value.size()); };
+  Arena arena;
+  Output apart, out;
+  apart.open(&arena);
+  for (int i = 0; i < 2; i++) Reply(apart, 2).bulk(value, Loan(value.data(), value.size()));
+  apart.close();
+  apart.detach_from_arena();
+  arena.reset();
+  out.take(apart);
+  CHECK((text_of(out) == expected + expected));
+  CHECK(out.segments()->next->data == value.data());
+  out.consume(2 * expected.size() - 3);
+  CHECK(out.held_bytes() == value.size() + 2);
+  CHECK(is_borrowed());
+  out.consume(1);
+  CHECK(!is_borrowed());
+  CHECK(text_of(out) == "\r\n");
+}
+
+TEST_CASE("output: loans end when it is joined, cleared or cut, and waste no blocks") {
+  const std::string value(100'000, 'v');
+  Output out;
+  const auto write = [&](int times) {
+    out.open(nullptr);
+    for (; times > 0; times--) Reply(out, 2).bulk(value, Loan(value.data(), value.size()));
+    out.close();
+  };
+  SUBCASE("joined") {
+    write(1);
+    CHECK((out.joined() == "$100000\r\n" + value + "\r\n"));
+  }
+  SUBCASE("cleared") {
+    write(1000);
+    size_t own_bytes = 0;
+    for (auto* s = out.segments(); s != nullptr; s = s->next)
+      own_bytes += s->lent ? 0 : static_cast<size_t>(s->limit - s->data);
+    CHECK(own_bytes < 1000 * 1000);
+    out.clear();
+  }
+  SUBCASE("cut") {
+    out.set_limit(250'000);
+    write(2);
+    CHECK(!out.is_cut());
+    write(2);
+    CHECK(out.why_cut() == Output::Cut::kOverLimit);
+    CHECK(out.bytes() > 300'000);
+  }
+  CHECK(!is_lent(value.data(), value.size()));
+}
+
 TEST_CASE("output: an unused opening takes nothing") {
   Arena arena;
   Output out;

@@ -16,8 +16,7 @@ namespace {
 
 void reply_value(Context& cx, Found found) {
   if (!found) return cx.reply.null();
-  char digits[kIntTextMax];
-  cx.reply.bulk(found->text(digits));
+  reply_string(cx, *found.entry);
 }
 
 void cmd_get(Context& cx, Args args) {
@@ -68,8 +67,9 @@ void cmd_getrange(Context& cx, Args args) {
   if (!last) return;
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
+  if (!found) return cx.reply.bulk(Bytes());
   char digits[kIntTextMax];
-  cx.reply.bulk(found ? slice(found->text(digits), *first, *last) : Bytes());
+  reply_from_block(cx, *found.entry, slice(found->text(digits), *first, *last));
 }
 
 // False: offset + bytes goes beyond proto-max-bulk-len, the error is replied.

@@ -1,5 +1,6 @@
 // Strings: what writes a whole value, with its conditions and its time to live.
 #include <string>
+#include <utility>
 
 #include "base/numbers.h"
 #include "base/text.h"
@@ -7,6 +8,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/values.h"
+#include "memory/loan.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -125,12 +127,20 @@ bool store(Context& cx, Args args, const Key& key, Found found, Bytes value, int
 
 // SET with GET: the old value is the reply, whether or not the condition holds.
 void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, int64_t expiry_ms) {
+  // The old value is borrowed or copied, since put() voids the entry, and may yet fail.
+  const auto stored = [&] {
+    return !holds || store(cx, args, args.key(), found, value, expiry_ms);
+  };
+  if (found && found->has_block() && may_lend(*found.entry, found->bytes())) {
+    const Bytes old = found->bytes();
+    Loan loan(old.data(), found->block_bytes());
+    if (stored()) cx.reply.bulk(old, std::move(loan));
+    return;
+  }
   char digits[kIntTextMax];
   const bool existed = static_cast<bool>(found);
-  const std::string old(existed ? found->text(digits)
-                                : Bytes());  // put() voids the entry, and may yet fail
-  if (holds && !store(cx, args, args.key(), found, value, expiry_ms)) return;
-  existed ? cx.reply.bulk(old) : cx.reply.null();
+  const std::string old(existed ? found->text(digits) : Bytes());
+  if (stored()) existed ? cx.reply.bulk(old) : cx.reply.null();
 }
 
 void cmd_set(Context& cx, Args args) {
@@ -199,18 +209,17 @@ void cmd_getex(Context& cx, Args args) {
   std::optional<int64_t> expiry_ms = kNoExpiry;
   if (options.ttl == Ttl::kExpiry) expiry_ms = expiry_argument(cx, options.expiry);
   if (!expiry_ms) return;
-  char digits[kIntTextMax];
   if (options.ttl == Ttl::kNone ||
       (options.ttl == Ttl::kPersist && found->expiry_ms() == kNoExpiry)) {
-    return cx.reply.bulk(found->text(digits));
+    return reply_string(cx, *found.entry);
   }
   if (options.ttl == Ttl::kExpiry && *expiry_ms <= cx.keys.now_ms()) {
-    cx.reply.bulk(found->text(digits));
+    reply_string(cx, *found.entry);
     return cx.keys.remove(key, found, Event::kDel);
   }
   const Event event = options.ttl == Ttl::kPersist ? Event::kPersist : Event::kExpire;
   if (!written(cx, cx.keys.at(key).set_expiry(cx.keys.db(), key, found, *expiry_ms, event))) return;
-  cx.reply.bulk(cx.keys.peek(key)->text(digits));
+  reply_string(cx, *cx.keys.peek(key).entry);
 }
 
 // -- several keys
