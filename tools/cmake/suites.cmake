@@ -91,6 +91,10 @@ endif()
 add_test(NAME tls COMMAND ${suite} tls --binary $<TARGET_FILE:cobnut> --peers redis)
 set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Large values change and go while slow readers get them, with and without TLS.
+add_test(NAME large_values COMMAND ${suite} large_values --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(large_values PROPERTIES TIMEOUT 300 LABELS integration)
+
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)

@@ -1,0 +1,18 @@
+"""Large values change and go while slow readers get them, with and without TLS.
+
+A long reply is written from the value itself. Each reader must get the bytes of the moment at which its command ran.
+"""
+import os
+
+from tests.harness import ROOT, Runner
+from tests.harness.runner import tests_in
+from tests.tls.secured import Place
+
+from . import slow_readers
+
+
+def main() -> int:
+    runner = Runner(__doc__, tests_in(slow_readers), jobs=2)
+    runner.parse()
+    os.environ["TSAN_OPTIONS"] = f"{os.environ.get('TSAN_OPTIONS', '')} suppressions='{ROOT}/tests/tls/tsan.txt'"
+    return runner.run(runner.plays(lambda binary, folder: Place(binary, binary, folder)))
