@@ -23,7 +23,7 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, comparison, exchanges, hits, load, log_disk, log_rename, log_rows, maps, memory,
+from . import (backups, cluster, comparison, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps, memory,
                observe, pages, replicas, report, snapshot, stores, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
@@ -69,7 +69,7 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
-            stores.ROW_NAMES)
+            stores.ROW_NAMES + large.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -186,6 +186,7 @@ class Bench:
                            [("16 shards", {"shards": 16}), ("1 shard", {"shards": 1})], 16, True, 0)
         exchanges.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds,
                       self.keys, self.amount, self.row)
+        large.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         memory.run(self.wanted, self.ours, self.peer, self.keys)
         if self.ours.is_cobnut:
             hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)
