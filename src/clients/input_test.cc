@@ -77,9 +77,9 @@ TEST_CASE("a long word is received into a block of its own, wherever it stands")
                              Words{word}, Words{"MSET", "a", word, "b", word}, Words{word, word}}) {
     Sender client;
     const std::string sent = encoded(words) + encoded({"PING"});
-    for (size_t at = 0; at < sent.size(); at += 400'000) {
-      client.receive(Bytes(sent).substr(at, 400'000));
-      const size_t have = std::min(sent.size(), at + 400'000);
+    for (size_t at = 0; at < sent.size(); at += 50'000) {
+      client.receive(Bytes(sent).substr(at, 50'000));
+      const size_t have = std::min(sent.size(), at + 50'000);
       if (have < sent.size()) CHECK(!client.parse());
       CHECK(client.session.input.bytes() == have);
       if (have < sent.size()) client.end_turn();
@@ -174,7 +174,7 @@ TEST_CASE("requests with long words, cut and consumed at random, come out as the
     }
   };
   for (size_t at = 0; at < sent.size();) {
-    const size_t piece = 1 + below(below(3) == 0 ? 5 : below(2) == 0 ? 5000 : 600'000);
+    const size_t piece = 1 + below(below(3) == 0 ? 5 : below(2) == 0 ? 5000 : kLong / 2);
     client.receive(Bytes(sent).substr(at, piece));
     at += piece;
     if (below(3) != 0) run();
