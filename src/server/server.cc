@@ -390,6 +390,10 @@ void start_loops(Loops loops, const Options& options, const Background& backgrou
 
 }  // namespace
 
+Status prepare_shards(Server& server, const Options& options, size_t threads) {
+  return build_shards(server, options, shard_count(options, threads));
+}
+
 int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users) {
   const sigset_t signals = block_signals();
   Options options = line.options;
@@ -412,7 +416,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
   server.supervised = background.supervised();
-  if (Status built = build_shards(server, options, shard_count(options, threads)); !built.ok())
+  if (Status built = prepare_shards(server, options, threads); !built.ok())
     return fail_start(options, built.error());
   const std::vector<std::unique_ptr<LoopThread>> loops = make_loops(server, threads);
   Acceptor acceptor(server, loops);
