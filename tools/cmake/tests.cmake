@@ -14,6 +14,11 @@ target_link_libraries(store_misses PRIVATE PkgConfig::STORE_DRIVERS)
 add_compile_options(-O1 -fno-lto)
 add_link_options(-fno-lto)
 
+# The bench of several threads without sockets. It is linked like a test, which takes much less time than with LTO.
+add_executable(cores tools/bench/cores.cc)
+target_compile_options(cores PRIVATE $<$<CONFIG:Release>:-O3>)
+target_link_libraries(cores PRIVATE server)
+
 add_custom_target(unit_tests)    # every test program and fuzz smoke that needs no server
 add_custom_target(shared_tests)  # those of the folders whose state several threads share
 

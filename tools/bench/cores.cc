@@ -1,0 +1,204 @@
+// How many commands the server's executors run in a second on several threads, without sockets.
+//
+//   cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS [options of cobnut]
+//
+// `--threads` is the number of threads. Each has 50 clients with pipelines of 16 commands. All KEYS
+// keys are there before, with values of 64 bytes. mget reads 10 keys, and script reads and writes
+// one. zipf chooses keys by Zipf's law with exponent 0.99, and hot always chooses the same.
+//
+// Prints the commands of a second, and the percentage of them that had to wait for a busy shard.
+#include <chrono>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <numeric>
+#include <random>
+
+#include "base/log.h"
+#include "base/numbers.h"
+#include "command/table.h"
+#include "commands/families.h"
+#include "config/flags.h"
+#include "cores_loop.h"
+#include "executor/held_shards.h"
+#include "persist/change_feed.h"
+#include "persist/dump/dump_saver.h"
+#include "persist/log/log_keeper.h"
+#include "process/user_sources.h"
+#include "resp/request_encoder.h"
+#include "script/script_running.h"
+#include "server/server.h"
+
+namespace cobnut::bench {
+namespace {
+
+constexpr size_t kDepth = 16;
+constexpr size_t kMgetKeys = 10;
+constexpr size_t kDrawsPerKey = 4;  // so that the keys of a load repeat seldom
+constexpr int64_t kKeysMax = 100'000'000;
+constexpr Bytes kKeyPrefix = "key:";
+constexpr Bytes kScript = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
+constexpr char kUsage[] =
+    "usage: cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS [options of cobnut]";
+
+[[noreturn]] void fail(const std::string& what) {
+  fprintf(stderr, "cores: %s\n", what.c_str());
+  _exit(1);  // threads may run
+}
+
+template <typename Value>
+Value checked(Result<Value> result) {
+  if (!result.ok()) fail(result.error());
+  return std::move(*result);
+}
+
+// ---- loads
+
+std::string repeated(const std::string& text, size_t times) {
+  std::string all;
+  while (times-- > 0) all += text;
+  return all;
+}
+
+Load pipeline_of(const std::vector<Bytes>& words, const std::string& reply) {
+  Load load{.depth = kDepth,
+            .requests = repeated(encode_request(words), kDepth),
+            .replies = repeated(reply, kDepth)};
+  for (size_t at = 0; (at = load.requests.find(kKeyPrefix, at)) != std::string::npos;)
+    load.key_at.push_back(at += kKeyPrefix.size());
+  return load;
+}
+
+Load load_of(Bytes command) {
+  const std::string key = std::string(kKeyPrefix) + std::string(kKeyDigits, '0');
+  const std::string value(64, 'x'), found = "$64\r\n" + value + "\r\n";
+  if (command == "get") return pipeline_of({"GET", key}, found);
+  if (command == "set") return pipeline_of({"SET", key, value}, "+OK\r\n");
+  if (command == "script")
+    return pipeline_of({"EVALSHA", script_sha(kScript), "1", key}, "+OK\r\n");
+  if (command != "mget") fail(kUsage);
+  std::vector<Bytes> words(1 + kMgetKeys, key);
+  words[0] = "MGET";
+  return pipeline_of(words, "*" + std::to_string(kMgetKeys) + "\r\n" + repeated(found, kMgetKeys));
+}
+
+std::vector<uint32_t> draw_keys(Bytes choice, size_t keys) {
+  if (choice == "hot") return {0};
+  if (choice != "uniform" && choice != "zipf") fail(kUsage);
+  std::mt19937_64 random(1);
+  std::vector<uint32_t> drawn(keys * kDrawsPerKey);
+  if (choice == "uniform") {
+    std::ranges::generate(drawn, [&] { return random() % keys; });
+    return drawn;
+  }
+  std::vector<double> weights(keys);
+  for (size_t rank = 0; rank < keys; rank++)
+    weights[rank] = std::pow(static_cast<double>(rank + 1), -0.99);
+  std::discrete_distribution<uint32_t> zipf(weights.begin(), weights.end());
+  std::ranges::generate(drawn, [&] { return zipf(random); });
+  return drawn;
+}
+
+// ---- the server
+
+// What src/server/server.cc builds, without listeners and without replication.
+class Process {
+ public:
+  Process(const Options& options, acl::UserList users)
+      : server_(options, static_cast<size_t>(options.threads)) {
+    server_.lifecycle.enter(Phase::kReading);
+    server_.users.replace(nullptr, std::move(users));
+    checked(prepare_shards(server_, options, server_.counters.size()));
+    for (size_t i = 0; i < server_.counters.size(); i++) {
+      loops_.push_back(std::make_unique<BenchLoop>(server_, i));
+      server_.loops.push_back(loops_.back().get());
+    }
+    keep_functions(server_.saving);
+    saver_.emplace(server_);
+    keeper_.emplace(server_, feed_);
+    for (const auto& loop : loops_) loop->start();
+    checked(keeper_->load_at_start(*saver_));
+    saver_->end_loading();
+    server_.lifecycle.enter(Phase::kServing);
+    script_store().add(checked(make_script(kScript)), true);
+  }
+  ~Process() {
+    saver_->end();
+    keeper_->begin_stop();
+    for (const auto& loop : loops_) loop->end();
+    keeper_->end();
+  }
+  Process(const Process&) = delete;
+  Process& operator=(const Process&) = delete;
+
+  void fill(size_t keys) {
+    Load load = load_of("set");
+    load.keys.resize(keys);
+    std::iota(load.keys.begin(), load.keys.end(), 0);
+    run(load, keys / loops_.size() / kDepth + 1, INT64_MAX);
+    constexpr int64_t kSliceUs = 500;
+    for (size_t i = 0; i < server_.shards.size(); i++) {
+      for (bool more = true; more;)  // tables finish growing
+        with_shard(server_, i, [&] { more = server_.shards[i]->keyspace.background(kSliceUs); });
+    }
+  }
+
+  // Returns the number of commands. `pipelines`: of each loop.
+  uint64_t run(const Load& load, uint64_t pipelines, int64_t until_ms) {
+    constexpr std::chrono::milliseconds kTick{100};
+    std::vector<std::future<uint64_t>> results;
+    results.reserve(loops_.size());
+    for (const auto& loop : loops_) results.push_back(loop->send(load, pipelines, until_ms));
+    uint64_t commands = 0;
+    for (std::future<uint64_t>& result : results) {
+      while (result.wait_for(kTick) != std::future_status::ready) keeper_->tick();
+      commands += result.get();
+    }
+    return commands;
+  }
+
+  uint64_t waited() const {
+    return server_.sum(&LoopCounters::commands_queued) +
+           server_.sum(&LoopCounters::transactions_queued);
+  }
+
+ private:
+  Server server_;
+  std::vector<std::unique_ptr<BenchLoop>> loops_;
+  data_log::ChangeFeed feed_{server_};
+  std::optional<DumpSaver> saver_;  // these two need the shards
+  std::optional<data_log::LogKeeper> keeper_;
+};
+
+void measure(std::span<const char* const> words) {
+  constexpr size_t kOwnWords = 4;
+  if (words.size() < kOwnWords) fail(kUsage);
+  const int64_t keys = parse_int(words[2]).value_or(0), run_ms = parse_int(words[3]).value_or(0);
+  if (keys <= 0 || keys > kKeysMax || run_ms <= 0 || run_ms > INT32_MAX) fail(kUsage);
+  Load load = load_of(words[0]);
+  load.keys = draw_keys(words[1], static_cast<size_t>(keys));
+
+  static const CommandTable table(command_families());
+  set_command_table(&table);
+  log::set_level(log::Level::kWarning);
+  CommandLine line = checked(parse_command_line(words.subspan(kOwnWords)));
+  Options& options = line.options;
+  options.threads = std::max<int64_t>(options.threads, 1);
+  if (options.dir.empty()) options.dir = ".";
+  Process process(options, checked(configured_users(table, options, line.users)));
+  process.fill(static_cast<size_t>(keys));
+
+  const uint64_t waited_before = process.waited();
+  const int64_t began_us = monotonic_clock_us();
+  const auto commands =
+      static_cast<double>(process.run(load, UINT64_MAX, monotonic_clock_ms() + run_ms));
+  printf("%.0f %.1f\n", 1e6 * commands / static_cast<double>(monotonic_clock_us() - began_us),
+         100 * static_cast<double>(process.waited() - waited_before) / commands);
+}
+
+}  // namespace
+}  // namespace cobnut::bench
+
+int main(int argc, char** argv) {
+  cobnut::bench::measure({argv + 1, static_cast<size_t>(argc - 1)});
+}
