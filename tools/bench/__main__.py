@@ -3,7 +3,8 @@ on disk, replicas, clusters, TLS, maps and stores. The peer is Debian's redis-se
 8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
-rows. `--compare` measures the figures of the front page instead, beside several peers at once.
+rows. `--compare` measures the figures of the front page instead, and the targets beside the newest
+peers, with several peers at once.
 
 The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
 a shared machine says more about the neighbours. The server is pinned to core 0 and the load
@@ -23,8 +24,8 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, comparison, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps, memory,
-               observe, pages, replicas, report, snapshot, stores, tls, upkeep)
+from . import (backups, cluster, comparison, cores, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps,
+               memory, observe, pages, replicas, report, snapshot, stores, targets, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
@@ -69,7 +70,7 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
-            stores.ROW_NAMES + large.ROW_NAMES)
+            stores.ROW_NAMES + large.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -209,6 +210,7 @@ class Bench:
         maps.run(self.wanted, self.options.client, self.options.steady_writes, self.ours, self.options.rounds,
                  self.keys, self.amount)
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
+        cores.run(self.wanted, self.options.steady_writes, self.options.rounds, self.keys, self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -224,9 +226,10 @@ def command_of(options: argparse.Namespace) -> str:
 
 def compare(options: argparse.Namespace) -> None:
     kinds = [cobnut(options.binary), *map(Kind, options.compare)]
-    result = comparison.measure(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options),
-                                command_of(options))
-    print(pages.details(result))
+    run = targets.Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options),
+                      options.steady_writes)
+    result = comparison.measure(run, command_of(options))
+    print(f"{pages.details(result)}\n\n{pages.scaling_table(result.scaling)}")
     if options.write_docs:
         print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
 
@@ -238,9 +241,9 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--peer", default="",
                         help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
-                        help="in place of the rows: GET, SET and bytes per key beside all these servers")
+                        help="in place of the rows: the front page's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
-                        help="with --compare: draw the plot, and rewrite the tables of README.md and BENCHMARKS.md")
+                        help="with --compare: draw the plot, and rewrite the marked tables of the manual")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",

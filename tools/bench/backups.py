@@ -13,11 +13,13 @@ from tests.harness import until
 from tests.harness.slots import tag_of
 
 from . import cluster, load, report
+from .figures import Limits
 from .kinds import Kind, Metered
 from .replicas import MASTER_OPTIONS
 
 SET, ALONE = ROW_NAMES = ["backup_set", "backup_alone"]
 WRITES = {load.CLIENTS: 200_000, 1: 20_000}  # of a round, by the number of clients
+LATENCY_LIMITS = Limits(1.0, 0.80)  # of one client, beside every peer
 ALONE_SECONDS_MAX = 3
 
 
@@ -60,6 +62,8 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kin
                                              lambda kind: rate_and_ms(kind, program, clients, amount(writes)))
             report.line(f"{SET}: SETs a second, {clients} at a time", mine[0], its[0], None, None)
             report.line(f"{SET}: ms of a SET, 99th percentile", mine[1], its[1], None, None)
+            if clients == 1:
+                report.beside_any(f"{SET}: ms of a SET, mean", 1000 / mine[0], 1000 / its[0], LATENCY_LIMITS)
     if wanted(ALONE) and ours.is_cobnut:
         times = [alone_seconds(ours) for _ in range(rounds)]
         for label, seconds in (("median", statistics.median(times)), (f"the slowest of {rounds}", max(times))):

@@ -1,4 +1,4 @@
-"""Cobnut beside several peers in one run: the figures of the front page.
+"""Cobnut beside several peers in one run: the figures of the front page, and all that have targets.
 
 Each server has one thread on one core, and redis-benchmark has the other core. The servers take turns in short runs.
 """
@@ -7,8 +7,8 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from . import load, memory, report
-from .figures import Comparison, Figure, Metric
+from . import cores, load, memory, report, targets
+from .figures import Comparison, Figure, Limits, Metric
 from .kinds import KEY_BYTES, Kind, Metered
 
 VALUE_BYTES = 64
@@ -22,6 +22,7 @@ class Workload(NamedTuple):
     pipeline: int
     operations: int  # of one run
     large: bool = False
+    limits: Limits | None = None  # of its CPU
 
     def case(self) -> str:
         pipeline = "no pipeline" if self.pipeline == 1 else f"pipeline depth {self.pipeline}"
@@ -34,9 +35,10 @@ class Speed(NamedTuple):
     busy_percent: float  # of the server's core
 
 
+UNPIPELINED, PIPELINED = Limits(0.90, 0.85), Limits(0.65, 0.55)
 # Those with large values come last, because they replace some of the small values.
-WORKLOADS = [Workload("GET", 1, 24_000), Workload("SET", 1, 24_000),
-             Workload("GET", 16, 400_000), Workload("SET", 16, 400_000),
+WORKLOADS = [Workload("GET", 1, 24_000, limits=UNPIPELINED), Workload("SET", 1, 24_000, limits=UNPIPELINED),
+             Workload("GET", 16, 400_000, limits=PIPELINED), Workload("SET", 16, 400_000, limits=PIPELINED),
              Workload("SET", 1, 200, large=True), Workload("GET", 1, 200, large=True)]
 
 
@@ -72,7 +74,8 @@ def speed_metrics(running: Sequence[Metered], rounds: int, keys: int, amount: Ca
     for workload in WORKLOADS:
         speeds = speeds_of(running, workload, rounds, keys, amount)
         case, small = workload.case(), not workload.large
-        cpu.append(Figure(case, [speed.cpu_us for speed in speeds], small, in_readme=small))
+        cpu.append(Figure(case, [speed.cpu_us for speed in speeds], small, in_readme=small,
+                          limits=workload.limits))
         throughput.append(Figure(case, [speed.per_second for speed in speeds], small,
                                  in_readme=small and workload.command == "GET"))
         busy.append(Figure(case, [speed.busy_percent for speed in speeds], in_plot=False))
@@ -81,22 +84,26 @@ def speed_metrics(running: Sequence[Metered], rounds: int, keys: int, amount: Ca
             Metric("Utilization", "% of the server's core in use", "", busy)]
 
 
-def memory_metric(kinds: Sequence[Kind], keys: int) -> Metric:
-    figures = []
+def memory_metrics(run: targets.Run) -> list[Metric]:
+    figures = {}
     for size in MEMORY_VALUE_BYTES:
         case = f"{size}-byte value"
         print(case, file=sys.stderr, flush=True)
-        figures.append(Figure(case, [memory.bytes_per_key(kind, keys, size) for kind in kinds],
-                              in_readme=size in (VALUE_BYTES, MEMORY_VALUE_BYTES[-1])))
-    return Metric("Memory", "bytes of resident memory per key", "lower", figures)
+        figures[size] = Figure(case, [memory.bytes_per_key(kind, run.keys, size) for kind in run.kinds],
+                               in_readme=size in (VALUE_BYTES, MEMORY_VALUE_BYTES[-1]))
+    return [Metric("Memory", "bytes of resident memory per key", "lower", list(figures.values())),
+            targets.overhead(run, {size: figure.values for size, figure in figures.items()})]
 
 
-def measure(kinds: Sequence[Kind], rounds: int, keys: int, amount: Callable[[int], int], command: str) -> Comparison:
+def measure(run: targets.Run, command: str) -> Comparison:
+    kinds, rounds, keys, amount, steady_writes = run
     with contextlib.ExitStack() as stack:
         running = [stack.enter_context(kind.server(core=load.SERVER_CORE)) for kind in kinds]
         metrics = speed_metrics(running, rounds, keys, amount)
-    metrics.append(memory_metric(kinds, keys))
+    metrics[0].figures.extend(targets.cpu_figures(run))
+    metrics += [*memory_metrics(run), targets.hit_ratios(run), targets.replication(run)]
+    scaling = cores.measure(lambda _: True, steady_writes, rounds, keys, amount)
     conditions = (f"One server thread, {load.CLIENTS} clients, {keys:,} keys of {KEY_BYTES} bytes with "
                   f"{VALUE_BYTES}-byte values unless stated, no persistence. Medians of interleaved runs on "
                   f"{report.machine()}.")
-    return Comparison([kind.name for kind in kinds], metrics, conditions, command)
+    return Comparison([kind.name for kind in kinds], metrics, conditions, command, scaling, report.machine())

@@ -3,11 +3,19 @@ import math
 from typing import NamedTuple
 
 
+class Limits(NamedTuple):
+    """What Cobnut must reach, and what it aims at."""
+    must: float
+    aim: float
+    is_ratio: bool = True  # to the best of the other figures
+
+
 class Figure(NamedTuple):
     case: str  # such as "GET, no pipeline"
     values: list[float]  # one for each server
     in_plot: bool = True
     in_readme: bool = False
+    limits: Limits | None = None
 
 
 class Metric(NamedTuple):
@@ -23,11 +31,18 @@ class Metric(NamedTuple):
         return [figure for figure in self.figures if figure.in_plot]
 
 
+class Scaling(NamedTuple):
+    threads: list[int]  # rising from 1
+    figures: list[Figure]  # commands per second, for each number of threads
+
+
 class Comparison(NamedTuple):
     servers: list[str]  # names with versions; Cobnut is the first
     metrics: list[Metric]
     conditions: str  # sentences that name the load and the machine
     command: str
+    scaling: Scaling
+    machine: str
 
 
 def rounded(value: float) -> str:

@@ -32,11 +32,11 @@ def small_hash(number: int) -> list[object]:
 
 KEY_ROWS = [
     KeyRow("memory_8", 8, 0, 22, 18),
-    KeyRow("memory_64", 64, 0, 28, 20),
+    KeyRow("memory_64", 64, 0, 28, 22),
     KeyRow("memory_200", 200, 0, 24, 18),
     KeyRow("memory_64_ttl", 64, 100_000, None, None),
 ]
-TTL_MUST, TTL_AIM = 6, 5  # bytes per key on top of memory_64
+TTL_MUST, TTL_AIM = 6, 3  # bytes per key on top of memory_64
 ELEMENT_ROWS = [
     ElementRow("element_zset", lambda i: ["ZADD", "big", i, f"{i:012d}"], 55, 42),
     ElementRow("element_hash", lambda i: ["HSET", "big", f"{i:012d}", f"{i:08d}"], 42, 32),

@@ -1,10 +1,11 @@
-"""Writes a comparison into the manual: the plot, and the marked tables of README.md and docs/BENCHMARKS.md."""
+"""Writes a comparison into the manual: the plot, and the marked tables of README.md and of the benchmarks."""
 import textwrap
 from collections.abc import Iterable
 from pathlib import Path
 
 from . import plot
-from .figures import Comparison, rounded
+from .figures import Comparison, Limits, Scaling, rounded
+from .report import verdict
 
 BEGIN, END = "<!-- comparison -->", "<!-- /comparison -->"
 PLOT = "docs/comparison.svg"
@@ -28,14 +29,55 @@ def summary(comparison: Comparison) -> str:
     return f"{table('', comparison.servers, rows)}\n\n{caption(comparison)}"
 
 
+def judged(figure: float, limits: Limits, better: str) -> str:
+    """The cells of the limits and of the verdict."""
+    sign = 1 if better == "lower" else -1
+    return f"{limits.must:g} | {limits.aim:g} | {verdict(sign * figure, sign * limits.must, sign * limits.aim)}"
+
+
+def targets(comparison: Comparison) -> str:
+    """The figures that have limits."""
+    lines = ["| target | in | Cobnut | must | aim | verdict |", "|---|---|--:|--:|--:|---|"]
+    for metric in comparison.metrics:
+        best = min if metric.better == "lower" else max
+        for figure in metric.figures:
+            if figure.limits is None:
+                continue
+            ours, *peers = figure.values
+            value, unit = ours, metric.unit
+            if figure.limits.is_ratio:
+                value, unit = ours / best(peers), f"{metric.title}, as a ratio to the best peer"
+            limits = judged(value, figure.limits, metric.better)
+            lines.append(f"| {figure.case} | {unit} | {rounded(value)} | {limits} |")
+    return "\n".join(lines)
+
+
+def scaling_table(scaling: Scaling) -> str:
+    """A machine with one core has no ratios."""
+    counts = [f"{count} thread{'s' * (count > 1)}" for count in scaling.threads]
+    lines = [f"| commands per second | {' | '.join(counts)} | two against one | must | aim | verdict |",
+             "|---|" + "--:|" * (len(counts) + 3) + "---|"]
+    for figure in scaling.figures:
+        gain = figure.values[1] / figure.values[0] if len(counts) > 1 else None
+        limits = judged(gain, figure.limits, "higher") if gain is not None and figure.limits else " |  | "
+        lines.append(f"| {figure.case} | {' | '.join(map(rounded, figure.values))} | "
+                     f"{'' if gain is None else rounded(gain)} | {limits} |")
+    return "\n".join(lines)
+
+
+def cores(comparison: Comparison) -> str:
+    return (f"{scaling_table(comparison.scaling)}\n\nMedians of interleaved runs on {comparison.machine}.\n\n"
+            f"    {comparison.command}")
+
+
 def details(comparison: Comparison) -> str:
-    """Every figure, in a table for each metric."""
+    """Every figure, in a table for each metric, and then the targets."""
     tables = [table(metric.legend(), comparison.servers,
                     [(figure.case, figure.values) for figure in metric.figures]) for metric in comparison.metrics]
-    return "\n\n".join([*tables, caption(comparison)])
+    return "\n\n".join([*tables, targets(comparison), caption(comparison)])
 
 
-TABLES = {"README.md": summary, "docs/BENCHMARKS.md": details}
+TABLES = {"README.md": summary, "docs/BENCHMARKS.md": details, "docs/BENCHMARKS_CORES.md": cores}
 
 
 def around_marks(page: Path) -> tuple[str, str]:

@@ -7,15 +7,16 @@ from xml.etree import ElementTree
 
 from tests.harness import ROOT
 
-from . import pages, plot
-from .figures import Comparison, Figure, Metric, rounded
+from . import cores, pages, plot
+from .figures import Comparison, Figure, Limits, Metric, Scaling, rounded
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
     Metric("Server CPU", "µs", "lower", [Figure("GET", [2.0, 8.0], in_readme=True), Figure("SET", [0.3, 0.1]),
                                          Figure("large", [300, 200], in_plot=False)]),
     Metric("Utilization", "%", "", [Figure("GET", [90, 100], in_plot=False)]),
-], "On some machine.", "make bench")
+], "On some machine.", "make bench", Scaling([1, 2, 4], [Figure("SET", [100, 185, 300], limits=Limits(1.8, 1.9))]),
+    "some machine")
 
 
 class Plot(unittest.TestCase):
@@ -37,6 +38,27 @@ class Plot(unittest.TestCase):
     def test_rounding(self) -> None:
         self.assertEqual([rounded(value) for value in (0.704, 9.996, 27.54, 99.96, 1043.2, 123_456, 1_234_567)],
                          ["0.70", "10.0", "27.5", "100", "1,043", "123,000", "1,230,000"])
+
+
+class Targets(unittest.TestCase):
+    def test_a_ratio_is_to_the_best_peer(self) -> None:
+        metrics = [Metric("CPU", "µs", "lower", [Figure("GET", [2, 8, 4], limits=Limits(0.45, 0.3)),
+                                                 Figure("SET", [1, 1, 1])]),
+                   Metric("Rate", "1/s", "higher", [Figure("GET", [8, 2, 4], limits=Limits(1.5, 2.5))]),
+                   Metric("Hits", "%", "higher", [Figure("Zipf", [84, 1, 1], limits=Limits(82.5, 83.6, False))])]
+        self.assertEqual(pages.targets(COMPARISON._replace(metrics=metrics)).splitlines()[2:], [
+            "| GET | CPU, as a ratio to the best peer | 0.50 | 0.45 | 0.3 | MISSED |",
+            "| GET | Rate, as a ratio to the best peer | 2.00 | 1.5 | 2.5 | must |",
+            "| Zipf | % | 84.0 | 82.5 | 83.6 | aim |"])
+
+    def test_two_threads_are_judged_against_one(self) -> None:
+        self.assertIn("| SET | 100 | 185 | 300 | 1.85 | 1.8 | 1.9 | must |", pages.cores(COMPARISON))
+        alone = Scaling([1], [Figure("SET", [100], limits=Limits(1.8, 1.9))])
+        self.assertIn("| SET | 100 |  |  |  |  |", pages.scaling_table(alone))
+
+    def test_thread_counts_end_with_the_cores(self) -> None:
+        self.assertEqual([cores.thread_counts(count) for count in (1, 2, 6, 8)],
+                         [[1], [1, 2], [1, 2, 4, 6], [1, 2, 4, 8]])
 
 
 class Pages(unittest.TestCase):

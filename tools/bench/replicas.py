@@ -13,12 +13,14 @@ from typing import NamedTuple
 from tests.harness import HOST, until
 
 from . import load, report, snapshot
+from .figures import Limits
 from .kinds import Kind, Metered
 
 CPU, LAG, SYNC = ROW_NAMES = ["replica_cpu", "replica_lag", "replica_sync"]
 SET = ["SET", f"key:{load.R}", "x" * 64]
 LAG_WRITES_A_SECOND = 50_000
 LAG_PROBES = 2000
+LAG_LIMITS = Limits(1.2, 1.0)  # beside every peer
 WAIT_SECONDS_MAX = 600
 # redis-server would wait five seconds for further replicas.
 MASTER_OPTIONS = ["--repl-diskless-sync-delay", "0"]
@@ -116,8 +118,8 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kin
     if wanted(LAG):
         with synced(ours, keys, False) as one, synced(peer, keys, False) as other:
             mine, its = load.medians_of_each([one, other], rounds, lambda pair: lag_ms(pair, steady_writes, keys))
-        report.line(f"{LAG}: ms, median", mine[0], its[0], None, None)
-        report.cost(f"{LAG}: ms, 99th percentile", mine[1], its[1], 1.0, 0.5)
+        report.beside_any(f"{LAG}: ms, median", mine[0], its[0], LAG_LIMITS)
+        report.beside_any(f"{LAG}: ms, 99th percentile", mine[1], its[1], LAG_LIMITS)
     if wanted(SYNC):
         mine, its = (full_sync(kind, steady_writes, sync_keys) for kind in (ours, peer))
         report.cost(f"{SYNC}: seconds for {sync_keys} keys", mine[0], its[0], 1.0, 0.7)

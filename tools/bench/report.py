@@ -4,6 +4,8 @@ import platform
 import re
 from pathlib import Path
 
+from .figures import Limits
+
 peer_name = ""  # heads the column of the other server
 judges_ratios = True  # must and aim were chosen for ratios to Debian's redis-server, and say nothing beside others
 
@@ -45,6 +47,12 @@ def cost(label: str, ours: float, peer: float, must: float, aim: float) -> None:
     """Less is better; the limits are ratios to the peer's figure."""
     limits = (f"{must}x", f"{aim}x", verdict(ours / peer, must, aim)) if judges_ratios else ("", "", "")
     row(label, f"{shown(ours)} ({ours / peer:.2f}x)", shown(peer), *limits)
+
+
+def beside_any(label: str, ours: float, peer: float, limits: Limits) -> None:
+    """Like `cost`, for limits that hold beside every peer."""
+    row(label, f"{shown(ours)} ({ours / peer:.2f}x)", shown(peer), f"{limits.must}x", f"{limits.aim}x",
+        verdict(ours / peer, limits.must, limits.aim))
 
 
 def rate(label: str, ours: float, peer: float, must: float, aim: float) -> None:

@@ -1,0 +1,81 @@
+"""What further threads gain, without sockets: rows of `make bench`. The program is cores.cc.
+
+cores_get, cores_set            over uniform keys
+cores_zipf_get, cores_zipf_set  over keys by Zipf's law
+cores_hot_set                   over one key
+cores_mget                      of 10 uniform keys
+cores_script                    a script that reads and writes its key, with `script-keys declared`
+cores_log_set                   with the append-only log
+cores_shards_get, cores_shards_set  as the first two, with 1,024 shards
+"""
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from typing import NamedTuple
+
+from . import load, pages
+from .figures import Figure, Limits, Scaling
+
+RUN_MS = 2000
+UNIFORM, ZIPF = Limits(1.8, 1.9), Limits(1.5, 1.7)  # two threads against one
+MANY_SHARDS = ("--shards", "1024")
+
+
+class Row(NamedTuple):
+    name: str
+    case: str
+    command: str
+    choice: str  # of keys
+    limits: Limits | None = None
+    options: tuple[str, ...] = ()
+
+
+ROWS = [
+    Row("cores_get", "GET, uniform keys", "get", "uniform", UNIFORM),
+    Row("cores_set", "SET, uniform keys", "set", "uniform", UNIFORM),
+    Row("cores_zipf_get", "GET, Zipf 0.99", "get", "zipf", ZIPF),
+    Row("cores_zipf_set", "SET, Zipf 0.99", "set", "zipf", ZIPF),
+    Row("cores_hot_set", "SET, one hot key", "set", "hot"),
+    Row("cores_mget", "MGET of 10 uniform keys", "mget", "uniform"),
+    Row("cores_script", "EVALSHA, `script-keys declared`", "script", "uniform", None, ("--script-keys", "declared")),
+    Row("cores_log_set", "SET with the AOF", "set", "uniform", None, ("--appendonly", "yes")),
+    Row("cores_shards_get", "GET, uniform keys, `shards 1024`", "get", "uniform", None, MANY_SHARDS),
+    Row("cores_shards_set", "SET, uniform keys, `shards 1024`", "set", "uniform", None, MANY_SHARDS),
+]
+ROW_NAMES = [row.name for row in ROWS]
+
+
+def thread_counts(cores: int) -> list[int]:
+    """The powers of two below the number of cores, and that number."""
+    return [1 << power for power in range((cores - 1).bit_length())] + [cores]
+
+
+def per_second(program: str, row: Row, threads: int, keys: int, run_ms: int) -> float:
+    with tempfile.TemporaryDirectory() as folder:
+        words = [program, row.command, row.choice, str(keys), str(run_ms), "--threads", str(threads), "--dir", folder,
+                 *row.options]
+        done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, check=False, text=True)
+    if done.returncode != 0:
+        raise RuntimeError(f"{' '.join(words)}: {done.stderr[-500:]}")
+    return float(done.stdout.splitlines()[-1].split()[0])
+
+
+def measure(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,
+            amount: Callable[[int], int]) -> Scaling:
+    program = os.path.join(os.path.dirname(steady_writes), "cores")
+    counts = thread_counts(len(os.sched_getaffinity(0)))
+    run_ms = min(amount(RUN_MS), RUN_MS)
+    figures = []
+    for row in filter(lambda row: wanted(row.name), ROWS):
+        print(row.name, file=sys.stderr, flush=True)
+        rates = load.medians(counts, rounds, lambda threads: per_second(program, row, threads, keys, run_ms))
+        figures.append(Figure(row.case, rates, limits=row.limits))
+    return Scaling(counts, figures)
+
+
+def run(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,
+        amount: Callable[[int], int]) -> None:
+    if any(map(wanted, ROW_NAMES)):
+        print(f"\n{pages.scaling_table(measure(wanted, steady_writes, rounds, keys, amount))}", flush=True)
