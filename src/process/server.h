@@ -50,7 +50,7 @@ struct Server {
       : pages(initial.memory_page_size),
         options(std::move(initial), loop_count),
         counters(loop_count),
-        stats(loop_count) {}
+        stats(loop_count + 1) {}
 
   PagePool pages;  // any thread; first, since the shards give their pages back to it
 
@@ -77,7 +77,7 @@ struct Server {
   SetDueling dueling;
   Maps maps{*this};
   std::vector<LoopCounters> counters;  // one a loop, written by it
-  std::vector<LoopStats> stats;        // one a loop, written by it
+  std::vector<LoopStats> stats;        // the same; the last is for the commands of a master
   Samples samples;
   CommandLogs command_logs;
   LatencyMonitor latency;
