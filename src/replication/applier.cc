@@ -12,8 +12,11 @@
 #include "base/text.h"
 #include "base/ticks.h"
 #include "command/record_content.h"
+#include "command/request.h"
+#include "command/table.h"
 #include "executor/held_shards.h"
 #include "executor/key_serving.h"
+#include "memory/discarded.h"
 #include "persist/dump/aof_dialect.h"
 #include "replication/converter.h"
 
@@ -50,7 +53,47 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
   purge_.reset();
   epoch_ = epoch;
   problem_.clear();
-  server_.loops[0]->post(this);
+  is_short() ? home_.enqueue(&short_run_) : server_.loops[0]->post(this);
+}
+
+// ---- the short way, on the replication thread
+
+// Scripts and commands over many keys stay on the loops. They may take long, and this thread must
+// answer its peers meanwhile.
+bool Applier::is_short() {
+  const auto is_plain = [this](const StreamPart::Request& request) {
+    const std::span<const Bytes> words = part_.words_of(request);
+    const CommandSpec* const spec = replay_.row_of(words);
+    if (spec == nullptr) return false;
+    if (spec->route == Route::kKeys)
+      return !(spec->flags & kRests) && routable(spec, words) && key_range(*spec, words).count == 1;
+    return spec->name == "select" || spec->name == "multi" || spec->name == "exec" ||
+           spec->name == "ping" || spec->name == "replconf";
+  };
+  return part_.bytes->size() <= kShortBytesMax && std::ranges::all_of(part_.requests, is_plain);
+}
+
+void Applier::run_here() {
+  if (!try_slice_here()) return server_.loops[0]->post(this);
+  while (!discarded_blocks().empty()) discarded_blocks().step();  // of long replies
+  if (const uint64_t errors = std::exchange(errors_, 0); errors > 0)
+    server_.loops[0]->post_call(
+        [&counters = server_.counters[0], errors] { counters.errors.add(errors); });
+  is_over() ? end_part() : server_.loops[0]->post(this);
+}
+
+// False: a shard is busy, or has blocked clients, whom a loop is to serve.
+bool Applier::try_slice_here() {
+  const std::span<Shard* const> shards = server_.shards.all();
+  if (!try_enter_shards(server_, shards)) return false;
+  const bool nobody_waits =
+      std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
+  if (nobody_waits) {
+    const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
+    apply_slice();
+  }
+  leave_shards(server_, shards);
+  return nobody_waits;
 }
 
 // ---- on a loop
@@ -63,9 +106,17 @@ bool Applier::is_over() const {
 }
 
 void Applier::execute(LoopPort& me) {
+  apply_slice();
+  const auto loop =
+      static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
+  ASSERT_OP(loop, <, server_.loops.size());
+  server_.counters[loop].errors.add(std::exchange(errors_, 0));
+}
+
+// ---- all shards are held
+
+void Applier::apply_slice() {
   if (is_over()) return;
-  loop_ = static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
-  ASSERT_OP(loop_, <, server_.loops.size());
   const std::span<Shard* const> shards = server_.shards.all();
   advance_clocks(shards);
   Effects effects;
@@ -175,7 +226,7 @@ void Applier::failed(std::span<const Bytes> words, Bytes reply) {
 }
 
 void Applier::count(std::span<const Bytes> words, uint64_t ns) {
-  LoopStats& stats = server_.stats[loop_];
+  LoopStats& stats = server_.stats.back();
   const CommandSpec* const spec = replay_.row_of(words);
   if (spec != nullptr) {
     stats.ran(spec->number, std::min(ns, DurationHistogram::kMostNs),
@@ -184,7 +235,7 @@ void Applier::count(std::span<const Bytes> words, uint64_t ns) {
   if (error_code_.empty()) return;
   if (spec != nullptr) stats.command(spec->number).failed.add();
   stats.errors.add(std::exchange(error_code_, {}));
-  server_.counters[loop_].errors.add();
+  errors_++;
 }
 
 void Applier::finished(LoopPort& me) {

@@ -2,11 +2,14 @@
 // and then lets clients have their turn. So a client sees each transaction of the master as a whole
 // or not at all.
 //
+// A few commands with one key each need no job if all shards are free. The replication thread runs
+// them by itself, which saves it and a loop a wake-up.
+//
 // Each command is applied, or is known to change no data, or counts as a failure.
 //
 // Nothing is due for these commands: a replica deletes a key only when its master says so. Their
 // changes go to the data log, to notifications and to client tracking, as those of clients do.
-// INFO counts them with the commands of the loop on which they ran.
+// INFO counts them with the commands of clients.
 //
 // Owner: the replication thread. The job runs on a loop; the two hand the part to each other.
 #pragma once
@@ -59,12 +62,26 @@ class Applier final : private MultiShardJob {
   static constexpr int64_t kSliceUs = 200;
   static constexpr size_t kToldMax = 10;  // failures that the log names, of one part
 
+  // Bytes of a part that needs no job: about 38 SETs of 64 bytes.
+  static constexpr size_t kShortBytesMax = 4096;
+
+  // In the run queue of the replication thread, so that apply() never calls `done` itself.
+  struct ShortRun final : Runnable {
+    explicit ShortRun(Applier& owner) : applier(owner) {}
+    void run(LoopPort&) override { applier.run_here(); }
+    Applier& applier;
+  };
+
+  bool is_short();
+  void run_here();
+  bool try_slice_here();
   void deliver() override;
   void discard() override {}
   void execute(LoopPort& me) override;
   void finished(LoopPort& me) override;
   bool is_over() const;
   void end_part();
+  void apply_slice();
   void run_slice(Effects* effects);
   void take(std::span<const Bytes> words, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
@@ -77,6 +94,7 @@ class Applier final : private MultiShardJob {
   LoopPort& home_;
   const Done done_;
   bool idle_ = true;  // replication thread
+  ShortRun short_run_{*this};
 
   // who holds all shards
   Replay replay_;
@@ -86,7 +104,7 @@ class Applier final : private MultiShardJob {
   bool in_transaction_ = false;
   std::optional<SlotPurge> purge_;  // of the request next_, which has begun
   uint64_t epoch_ = 0;
-  size_t loop_ = 0;         // on which the slice runs
+  uint64_t errors_ = 0;     // that no loop has counted yet
   std::string error_code_;  // of the request that has just run; empty: it has not failed
   std::vector<std::string> told_;
   std::string problem_;

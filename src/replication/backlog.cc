@@ -22,7 +22,7 @@ Backlog::~Backlog() { ASSERT(readers_.empty()); }
 
 void Backlog::append(Bytes bytes) {
   while (!bytes.empty()) {
-    if (end_ - start_ == blocks_.size() * kBlockBytes) begin_block();
+    if (room() == 0) begin_block();
     const uint64_t at = (end_ - start_) % kBlockBytes;
     const size_t piece = std::min<uint64_t>(bytes.size(), kBlockBytes - at);
     memcpy(blocks_.back().bytes.get() + at, bytes.data(), piece);

@@ -71,6 +71,8 @@ class Backlog final : public ByteSink {
   uint64_t end() const { return end_; }
   bool has(uint64_t offset) const { return begin() <= offset && offset <= end_; }
   uint64_t memory() const { return (blocks_.size() - on_file_) * kBlockBytes; }  // bytes
+  // Bytes that append() takes before it begins a block, for which it may wait for the disk.
+  uint64_t room() const { return start_ + blocks_.size() * kBlockBytes - end_; }
   const BlockFile& file() const { return file_; }
 
   // A place in the backlog. All bytes after it are kept, unless it is lost.

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "command/table.h"
 #include "config/option_table.h"
@@ -16,6 +17,12 @@ namespace cobnut::replication {
 namespace {
 
 constexpr size_t kMarksMax = 4096;
+// What a borrower takes on. Each replica costs it a system call of about 10 us.
+constexpr uint64_t kLightBytesMax = 2048;  // of the feed: about 14 SETs of 64 bytes
+constexpr int64_t kLightPauseUs = 30;      // since changes were last sent
+constexpr size_t kLightReplicasMax = 3;
+// Bytes in the backlog's last block. Commands are a few times as long as their records at most.
+constexpr uint64_t kLightRoomLeast = 8 * kLightBytesMax;
 
 uint64_t epoch_of(const Server& server) { return server.replication.epoch.load(); }
 
@@ -43,7 +50,7 @@ struct ChangeSender::LastFacts {
 ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
     : parts_(parts),
       on_news_(std::move(on_news)),
-      reader_(parts.feed.stream(), parts.port, Hold::kReplicasBehind),
+      reader_(parts.feed.stream(), parts.short_way, Hold::kReplicasBehind),
       backlog_(Backlog::Limits(), 0, "."),
       converter_(backlog_, Renames::of(command_table())),
       replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
@@ -84,17 +91,41 @@ void ChangeSender::read_changes() {
   const uint64_t before = backlog_.end(), memory_before = backlog_.memory();
   const std::vector<data_log::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
+  convert_all(chunks);
+  if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
+  const bool owes_send = std::exchange(owes_send_, false);
+  if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
+  if (!chunks.empty()) sent_us_ = monotonic_clock_us();
+  if (backlog_.memory() != memory_before) on_news_();
+}
+
+bool ChangeSender::may_lend() const {
+  return converts_ && counts_ && !syncing_ && !asks_ &&
+         replicas_.links().size() <= kLightReplicasMax && replicas_.are_level();
+}
+
+bool ChangeSender::is_traffic_light() const {
+  return reader_.waiting() <= kLightBytesMax && backlog_.room() >= kLightRoomLeast &&
+         monotonic_clock_us() - sent_us_ >= kLightPauseUs;
+}
+
+bool ChangeSender::try_read_changes() {
+  convert_all(reader_.take());
+  show_durable();
+  const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
+  owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
+  sent_us_ = monotonic_clock_us();
+  return !owes_send_;
+}
+
+void ChangeSender::convert_all(const std::vector<data_log::Chunk>& chunks) {
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
   for (const data_log::Chunk& chunk : chunks) convert(chunk);
   if (is_begun_at(position_)) begin_sync();
-  if (!chunks.empty()) {
-    reader_.release(chunks.back().end);
-    parts_.feed.end_pause(reader_);
-    note_mark();
-  }
-  if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
-  if (show_durable() || backlog_.end() != before) replicas_.send();
-  if (backlog_.memory() != memory_before) on_news_();
+  if (chunks.empty()) return;
+  reader_.release(chunks.back().end);
+  parts_.feed.end_pause(reader_);
+  note_mark();
 }
 
 // If there are too many marks, every other one goes. So the old ones are still there for a replica

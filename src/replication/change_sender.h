@@ -36,6 +36,7 @@
 #include "replication/converter.h"
 #include "replication/listed_peer.h"
 #include "replication/replicas.h"
+#include "replication/short_way.h"
 
 namespace cobnut::replication {
 
@@ -48,6 +49,7 @@ class ChangeSender final : private Replicas::Host {
     Applier& applier;
     Loop& loop;
     LoopPort& port;
+    ShortWay& short_way;
   };
   // `on_news`: a replica has come, has told its offset or has gone, or the backlog has another
   // size.
@@ -62,8 +64,14 @@ class ChangeSender final : private Replicas::Host {
   bool has_ended() const { return replicas_.is_empty() && !syncing_; }
 
   // -- a master
-  void read_changes();               // of clients: in each turn
-  void nudge() { reader_.nudge(); }  // a turn is needed. Any thread
+  void read_changes();  // of clients: in each turn
+  // Whether the thread may lend its turn while it sleeps (short_way.h).
+  bool may_lend() const;
+  // For a borrower: whether the changes that wait are worth no wake-up. Under load the thread takes
+  // them, so that it sends many at once, and the loops have their time for clients.
+  bool is_traffic_light() const;
+  // read_changes() for a borrower. False: the thread has to do the rest.
+  bool try_read_changes();
   // A command without a record, as PUBLISH, after all changes that were made before.
   void send(std::span<const Bytes> words);
   void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
@@ -106,6 +114,7 @@ class ChangeSender final : private Replicas::Host {
   struct LastFacts;
 
   void order_snapshot(const Snapshot::Order& order) override;
+  void on_event() override { parts_.short_way.take_back(); }
   void on_replicas_changed() override;
   void list_replicas();
   void close_killed();
@@ -115,6 +124,7 @@ class ChangeSender final : private Replicas::Host {
   bool is_begun_at(uint64_t position) const;
   void begin_sync();
   void drop_begun();
+  void convert_all(const std::vector<data_log::Chunk>& chunks);
   void convert(data_log::Chunk chunk);
   void note_mark();
   bool show_durable();
@@ -137,6 +147,8 @@ class ChangeSender final : private Replicas::Host {
   std::deque<Mark> marks_;
   uint64_t shown_ = UINT64_MAX;  // the offset up to which replicas get the bytes
   bool asks_ = false;
+  bool owes_send_ = false;  // a borrower has left bytes in the backlog
+  int64_t sent_us_ = 0;     // monotonic: when changes were last sent
   int64_t pinged_ms_ = 0;
   int64_t used_ms_ = 0;  // when there was a replica
 

@@ -1,7 +1,8 @@
 // What replication asks and tells a node of a cluster, whose group may have backups.
 // cluster/runtime/local_copy.h implements it. Replication itself knows no rosters and no promises.
 //
-// The replication thread calls every function.
+// The replication thread calls every function, or a thread that has borrowed its turn and holds no
+// shard (short_way.h).
 #pragma once
 
 #include <cstdint>

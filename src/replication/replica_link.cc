@@ -141,9 +141,29 @@ bool ReplicaLink::write_some() {
   return true;
 }
 
+// A TLS session changes before on_event() is called, so another thread cannot use it.
+bool ReplicaLink::is_level() const {
+  return state_ == State::kOnline && !stream_.closing() && !stream_.awaits_writable() &&
+         !stream_.has_tls() && !translator_ && text_at_ == text_.size() && reader_->behind() == 0;
+}
+
+bool ReplicaLink::try_send() {
+  if (reader_->is_lost()) return false;
+  iovec pieces[kPiecesMax];
+  const size_t count = reader_->next(pieces);
+  int error = 0;  // send() fails too, and closes the link
+  const int64_t wrote = count == 0 ? 0 : stream_.try_write({pieces, count}, &error);
+  if (wrote > 0) {
+    reader_->advance(static_cast<uint64_t>(wrote));
+    owner_.on_sent(static_cast<uint64_t>(wrote));
+  }
+  return reader_->left() == 0;
+}
+
 // -- what comes in
 
 void ReplicaLink::on_read(size_t bytes) {
+  owner_.on_event();
   in_size_ += bytes;
   heard_ms_ = loop_->now_ms();
   size_t at = 0;
@@ -204,6 +224,7 @@ void ReplicaLink::acknowledge(std::span<const Bytes> words) {
 }
 
 void ReplicaLink::on_end(int error) {
+  owner_.on_event();
   close(error == 0 ? "it has closed the connection" : stream_.reason(error));
 }
 

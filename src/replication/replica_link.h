@@ -33,6 +33,7 @@ class ReplicaLink final : private Stream::Owner {
   class Owner {
    public:
     virtual ~Owner() = default;
+    virtual void on_event() = 0;  // of the socket, before the link changes for it
     virtual void on_sent(uint64_t bytes) = 0;
     virtual void on_acknowledged(ReplicaLink& link) = 0;
     virtual void on_closed(ReplicaLink& link) = 0;  // it may be destroyed now
@@ -61,6 +62,11 @@ class ReplicaLink final : private Stream::Owner {
   void refuse(Bytes line);  // "-NOMASTERLINK ..": it tries again on another connection
 
   void send();  // what the socket takes, after the backlog or the snapshot has grown
+  // Whether it has got the whole backlog, and the next bytes can go to its socket as they are.
+  bool is_level() const;
+  // Like send(), but it leaves the loop alone, so another thread may call it. False: send() has to
+  // do the rest. REQUIRES: it was level, and only the backlog has changed since.
+  bool try_send();
   void tick(int64_t timeout_ms);  // about once a second: repl-timeout
   void close(const std::string& why);
 

@@ -119,6 +119,14 @@ void Replicas::send() {
   for (const auto& link : links_) link->send();
 }
 
+bool Replicas::are_level() const {
+  return std::ranges::all_of(links_, [](const auto& link) { return link->is_level(); });
+}
+
+bool Replicas::try_send() {
+  return std::ranges::all_of(links_, [](const auto& link) { return link->try_send(); });
+}
+
 void Replicas::tick(int64_t timeout_ms, uint64_t free_disk_least) {
   constexpr int64_t kSecondMs = 1000;
   drop_useless_sync();

@@ -32,6 +32,8 @@ class Replicas final : private ReplicaLink::Owner {
     // Somebody waits for a snapshot in this form. Each call is answered once, by begin_sync(). The
     // order has no last_facts and no on_change yet.
     virtual void order_snapshot(const Snapshot::Order& order) = 0;
+    // A replica's socket has something to read. Nothing has changed for it yet.
+    virtual void on_event() = 0;
     // A replica has come, has told its offset, or has gone.
     virtual void on_replicas_changed() = 0;
   };
@@ -66,6 +68,9 @@ class Replicas final : private ReplicaLink::Owner {
   void begin_sync(std::shared_ptr<Snapshot> snapshot);
 
   void send();  // the backlog or a snapshot has grown
+  // Their namesakes in ReplicaLink, for all replicas.
+  bool are_level() const;
+  bool try_send();
   // Ten times a second: repl-timeout, and the room that the disk has to keep for others.
   void tick(int64_t timeout_ms, uint64_t free_disk_least = 0);
   void close_all(const char* why);  // they come back, and ask anew
@@ -96,6 +101,7 @@ class Replicas final : private ReplicaLink::Owner {
   void choose_dialect(ReplicaLink& link, bool by_sync);
   void drop_useless_sync();
   void give_snapshots();
+  void on_event() override { host_.on_event(); }
   void on_sent(uint64_t bytes) override { counts_.sent_bytes += bytes; }
   void on_acknowledged(ReplicaLink&) override { host_.on_replicas_changed(); }
   void on_closed(ReplicaLink& link) override;

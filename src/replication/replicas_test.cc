@@ -78,6 +78,7 @@ class Master final : private Replicas::Host {
 
  private:
   void order_snapshot(const Snapshot::Order& order) override { orders.push_back(order); }
+  void on_event() override {}
   void on_replicas_changed() override {}
 
   const CommandTable table_{{}};  // none is known
@@ -159,6 +160,38 @@ TEST_CASE("replicas: a short break is mended from the backlog") {
   CHECK(master.orders.size() == 1);
   CHECK(master.holds([&] { return master.replicas.counts().partial == 2; }));
   CHECK(master.holds([&] { return master.replicas.counts().partial_refused == 2; }));
+}
+
+TEST_CASE("replicas: try_send() leaves to send() what the socket does not take") {
+  Master master;
+  Sockets replica;
+  master.adopt(replica, {"PSYNC", master.id, "6"}, {"capa", "psync2", "capa", "cobnut"});
+  CHECK(replica.read_line() == "+CONTINUE " + master.id);
+  const auto try_send = [&](const std::string& text) {
+    return master.holds([&] { return master.backlog.append(text), master.replicas.try_send(); });
+  };
+  const auto is_level = [&] { return master.replicas.are_level(); };
+  CHECK(master.holds(is_level));
+  CHECK(try_send("678"));
+  CHECK(replica.read(3) == "678");
+  std::string sent;
+  for (bool takes_all = true; takes_all;) {
+    const std::string text = std::to_string(sent.size()) + std::string(1000, ' ');
+    sent += text;
+    takes_all = try_send(text);
+  }
+  CHECK(!master.holds(is_level));
+  master.send();
+  CHECK(replica.read(sent.size()) == sent);
+  master.wait(is_level);
+}
+
+TEST_CASE("replicas: one that needs a translation or a snapshot is never level") {
+  Master master;
+  Sockets replica;
+  SUBCASE("Redis") { master.adopt(replica, {"PSYNC", master.id, "6"}); }
+  SUBCASE("a full sync") { master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut"}); }
+  CHECK(master.holds([&] { return !master.replicas.are_level(); }));
 }
 
 TEST_CASE("replicas: those of one kind share a snapshot, and others wait for the next one") {

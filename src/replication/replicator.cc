@@ -32,7 +32,8 @@ Replicator::Replicator(Server& server, data_log::ChangeFeed& feed, DumpSaver& sa
           [this](uint64_t epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
             if (link_ != nullptr && link_->master().epoch == epoch) link_->loaded(outcome, why);
           }),
-      sender_({server, feed, saver, applier_, loop_, *this}, [this] { acknowledged(); }) {
+      sender_({server, feed, saver, applier_, loop_, *this, short_way_},
+              [this] { acknowledged(); }) {
   facts_.id = random_hex(kIdDigits);
   facts_.second_id = std::string(kIdDigits, '0');
   tell_history();
@@ -104,10 +105,12 @@ bool Replicator::before_poll() {
     loop_.stop();
     return false;
   }
-  return prepare_sleep();
+  const bool lends = link_ == nullptr && !next_role_ && !with_final_offset_ && !ends_;
+  return prepare_sleep() && short_way_.sleep(lends && sender_.may_lend());
 }
 
 void Replicator::after_poll() {
+  short_way_.begin_turn();
   awake();
   deliver_all();
   run_all();
@@ -115,8 +118,19 @@ void Replicator::after_poll() {
     sender_.read_changes();
     offset_.store(sender_.offset());
   }
-  if (copy_keeper_ != nullptr && (copy_keeper_->is_ruled() || server_.backups.holds.load()))
-    look_at_copy();
+  if (looks_in_each_turn()) look_at_copy();
+}
+
+// What a master's turn does for new changes, on the thread that has made them (short_way.h).
+bool Replicator::borrowed_turn() {
+  if (!sender_.is_traffic_light()) return false;
+  const bool looks = looks_in_each_turn();
+  const uint64_t gate = looks ? copy_keeper_->begin_look() : 0;
+  if (server_.replication.is_replica.load() || !sender_.try_read_changes()) return false;
+  offset_.store(sender_.offset());
+  sender_.publish_counts();
+  if (looks) report_copies(gate);
+  return true;
 }
 
 void Replicator::on_timer() {
@@ -216,7 +230,7 @@ void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
 
 void Replicator::disk_moved() {
   const bool sends = server_.data_log.holds.load() && server_.replication.has_replicas.load();
-  if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) sender_.nudge();
+  if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) look_soon();
 }
 
 class Replicator::MessageLetter final : public Message {

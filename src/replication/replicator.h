@@ -29,6 +29,7 @@
 #include "replication/handover.h"
 #include "replication/master_link.h"
 #include "replication/own_keys.h"
+#include "replication/short_way.h"
 
 namespace cobnut::replication {
 
@@ -64,7 +65,7 @@ class Replicator final : public Replication,
 
   // -- for a node of a cluster
   void set_copy_keeper(CopyKeeper& keeper) { copy_keeper_ = &keeper; }  // before start()
-  void look_soon() { sender_.nudge(); }       // the keeper wants something else now. Any thread
+  void look_soon();                           // the keeper wants something else now. Any thread
   void master_answered(MasterAnswer answer);  // on the cluster bus. Any thread
   // Returns the position after it. The stream stays on from then on. REQUIRES: all shards are held.
   uint64_t write_group_record(Bytes name, Bytes value);
@@ -107,6 +108,7 @@ class Replicator final : public Replication,
   void after_poll() override;
   void on_timer() override;
   void on_alarm() override {}
+  bool borrowed_turn();
 
   // -- for the link to the master
   Options options() override;
@@ -145,7 +147,9 @@ class Replicator final : public Replication,
   void adopt_now(const ConnectedSocket& socket, const std::vector<std::string>& said,
                  const std::vector<std::string>& request);
   void acknowledged();
+  bool looks_in_each_turn() const;
   void look_at_copy();
+  void report_copies(uint64_t gate);
   void wake_waiting();
   void end_wait(ClientInfo& client);
   void publish_facts();
@@ -165,8 +169,9 @@ class Replicator final : public Replication,
   CopyKeeper* copy_keeper_ = nullptr;  // nullptr: this server is no node of a cluster
   Thread thread_;
   Loop loop_;
+  ShortWay short_way_{[this] { return borrowed_turn(); }, [this] { wake(); }};
 
-  // the replication thread
+  // the replication thread, or the one that has borrowed its turn
   Applier applier_;
   SnapshotLoader loader_;
   ChangeSender sender_;
@@ -180,7 +185,8 @@ class Replicator final : public Replication,
   Bookmark bookmarked_;  // the last one that the log took
 
   // any thread
-  std::atomic<int64_t> offset_{0};  // of a master
+  std::atomic<int64_t> offset_{0};       // of a master
+  std::atomic<bool> looks_soon_{false};  // the message of look_soon() is on its way
   std::atomic<bool> awaits_replicas_{false};
   std::atomic<int64_t> stops_at_ms_{0};  // monotonic: when that wait ends; 0: there is none
   mutable Mutex mutex_;

@@ -13,6 +13,11 @@ uint64_t Replicator::write_group_record(Bytes name, Bytes value) {
   return feed_.write_group_record(name, value);
 }
 
+// Each turn looks, so the message only has to wake the thread.
+void Replicator::look_soon() {
+  if (!looks_soon_.exchange(true)) post_call([this] { looks_soon_.exchange(false); });
+}
+
 void Replicator::master_answered(MasterAnswer answer) {
   post_call([this, answer = std::move(answer)] {
     if (link_ != nullptr) link_->master_answered(answer);
@@ -41,6 +46,10 @@ void Replicator::with_final_offset(std::function<void(int64_t)> then) {
   });
 }
 
+bool Replicator::looks_in_each_turn() const {
+  return copy_keeper_ != nullptr && (copy_keeper_->is_ruled() || server_.backups.holds.load());
+}
+
 // The offset is read after the gate, so it covers all that was acknowledged under earlier gates.
 void Replicator::look_at_copy() {
   const uint64_t gate = copy_keeper_->begin_look();
@@ -54,13 +63,18 @@ void Replicator::look_at_copy() {
   }
   sender_.read_changes();
   offset_.store(sender_.offset());
+  report_copies(gate);
+  if (with_final_offset_ &&
+      server_.backups.fate_of(sender_.position()) != BackupState::Fate::kWaits)
+    std::exchange(with_final_offset_, nullptr)(sender_.offset());
+}
+
+// Ends the look of a master.
+void Replicator::report_copies(uint64_t gate) {
   sender_.tell(copies_);
   copy_keeper_->take_reports(copies_);
   copy_keeper_->end_look(gate, sender_.counts() ? std::optional(sender_.offset()) : std::nullopt,
                          true);
-  if (with_final_offset_ &&
-      server_.backups.fate_of(sender_.position()) != BackupState::Fate::kWaits)
-    std::exchange(with_final_offset_, nullptr)(sender_.offset());
 }
 
 }  // namespace cobnut::replication

@@ -12,12 +12,12 @@ import os
 from tests.harness import Runner, programs
 from tests.harness.runner import tests_in
 
-from . import link_bounds, link_cluster, link_reports
+from . import link_bounds, link_cluster, link_reports, link_short_way
 from .link_scene import LinkScene
 
 
 def main() -> int:
-    runner = Runner(__doc__, tests_in(link_cluster, link_bounds, link_reports))
+    runner = Runner(__doc__, tests_in(link_cluster, link_bounds, link_reports, link_short_way))
     runner.add_argument("--disk-faults", default="build/libdisk_faults.so", help="built from tests/disk_faults.cc")
     runner.add_argument("--peers", nargs="*", default=["redis"], metavar="PROGRAM")
     options = runner.parse()

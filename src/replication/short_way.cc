@@ -1,0 +1,41 @@
+#include "replication/short_way.h"
+
+namespace cobnut::replication {
+
+bool ShortWay::sleep(bool lends) {
+  if (!prepare_sleep()) return false;
+  if (!lends) return true;
+  const MutexLock lock(mutex_);
+  has_lent_ = is_lent_ = true;
+  return true;
+}
+
+void ShortWay::take_back() {
+  if (!std::exchange(has_lent_, false)) return;
+  const MutexLock lock(mutex_);
+  is_lent_ = false;
+}
+
+void ShortWay::begin_turn() {
+  take_back();
+  awake();
+  deliver_all();
+}
+
+void ShortWay::wake() {
+  if (!borrow()) wake_thread_();
+}
+
+// A borrower keeps the sleep protocol (I10) in the thread's place.
+bool ShortWay::borrow() {
+  if (HeldCount::of_this_thread() != 0 || !mutex_.try_lock()) return false;  // I2
+  if (is_lent_) {
+    deliver_all();
+    is_lent_ = turn_() && prepare_sleep();
+  }
+  const bool is_done = is_lent_;
+  mutex_.unlock();
+  return is_done;
+}
+
+}  // namespace cobnut::replication

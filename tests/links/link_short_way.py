@@ -1,0 +1,50 @@
+"""Single small writes, which take the short way on both sides, where they have to leave it."""
+from tests.harness import until
+
+from .link_scene import LinkScene, Linked
+
+
+def linked_pair(scene: LinkScene) -> tuple[Linked, Linked]:
+    master, replica = scene.start("master"), scene.start("replica")
+    replica.follow(master)
+    client = scene.connect(master)
+    assert client.call("SET", "k", "first") == b"OK"
+    assert client.call("WAIT", 1, 0) == 1
+    return master, replica
+
+
+def test_single_writes_fill_socket(scene: LinkScene) -> None:
+    """The socket of a paused replica takes a part of a write. The rest follows, in order."""
+    master, replica = linked_pair(scene)
+    client = scene.connect(master)
+    replica.pause()
+    written = 0
+    while master.number("master_repl_offset") - master.number("total_net_repl_output_bytes") < 100_000:
+        for _ in range(200):
+            written += 1
+            assert client.call("RPUSH", "list", f"{written:01500d}") == written
+    replica.resume()
+    assert client.call("WAIT", 1, 0) == 1
+    assert list(map(int, replica.ask("LRANGE", "list", 0, -1))) == list(range(1, written + 1))
+    assert master.number("sync_full") == 1 and master.number("sync_partial_ok") == 0
+
+
+def test_single_write_after_kill(scene: LinkScene) -> None:
+    """A replica that was killed gets no further write over its old link."""
+    master, replica = linked_pair(scene)
+    replica.order("CONFIG", "SET", "masterauth", "wrong")  # so that it cannot come back
+    client = scene.connect(master)
+    assert client.call("CLIENT", "KILL", "TYPE", "replica") == 1
+    assert client.call("SET", "k", "second") == b"OK"
+    until("the link is down", lambda: replica.info("replication")["master_link_status"] == "down")
+    assert replica.ask("GET", "k") == b"first"
+
+
+def test_single_write_serves_reader(scene: LinkScene) -> None:
+    """A client that is blocked at the replica gets the entry."""
+    master, replica = linked_pair(scene)
+    reader = scene.connect(replica)
+    reader.send_requests([("XREAD", "BLOCK", 0, "STREAMS", "stream", "$")])
+    until("the client is blocked", lambda: replica.number("blocked_clients") == 1)
+    assert master.ask("XADD", "stream", "1-1", "field", "value") == b"1-1"
+    assert reader.read() == [[b"stream", [[b"1-1", [b"field", b"value"]]]]]
