@@ -72,7 +72,8 @@ class BusState::Parts {
   Backups backups_;
   Ownership ownership_;
   Scaling scaling_;
-  std::optional<action::Serve> serve_;  // as it was last told
+  std::optional<action::Serve> serve_;    // as it was last told
+  std::optional<NodeStanding> standing_;  // the same
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
 };
@@ -277,6 +278,8 @@ void BusState::Parts::settle() {
   duties_.update_slots(bus);
   const action::Serve serve = serving_.judge(bus);
   if (serve != serve_) bus.actions->serve = serve_ = serve;
+  const NodeStanding standing = scaling_.standing(bus);
+  if (standing != standing_) bus.actions->standing = standing_ = standing;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);
   bus.has_changed = false;
 }

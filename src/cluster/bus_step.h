@@ -17,6 +17,7 @@
 #include "process/backup_state.h"
 #include "process/cluster_view.h"
 #include "process/slot_migrations.h"
+#include "process/standing.h"
 #include "replication/master_identity.h"
 #include "shard/slot_states.h"
 
@@ -191,7 +192,8 @@ struct Actions {
   std::vector<LinkId> closes;
   std::vector<action::Deliver> deliveries;
   std::vector<Seed> look_ups;
-  std::optional<BackupStats> backups;  // for INFO
+  std::optional<BackupStats> backups;    // for INFO
+  std::optional<NodeStanding> standing;  // for /health/ready
   std::optional<replication::MasterAnswer> master_answer;
   bool changes_view = false;  // in more than times, offsets and counters
 

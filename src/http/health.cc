@@ -22,6 +22,42 @@ bool awaits_first_sync(const Server& server, const ReplicationStats& facts) {
   return !server.cluster.enabled() || facts.link == LinkState::kSync;
 }
 
+Readiness readiness_in_cluster(NodeStanding standing) {
+  switch (standing) {
+    case NodeStanding::kJoining:
+      return Readiness::kJoining;
+    case NodeStanding::kSyncing:
+      return Readiness::kSyncing;
+    case NodeStanding::kStranded:
+      return Readiness::kStranded;
+    case NodeStanding::kLeft:
+      return Readiness::kLeft;
+    case NodeStanding::kPlaced:
+      break;
+  }
+  return Readiness::kReady;
+}
+
+const char* status_of(Readiness readiness) {
+  switch (readiness) {
+    case Readiness::kLoading:
+      return "loading";
+    case Readiness::kSyncing:
+      return "syncing";
+    case Readiness::kJoining:
+      return "joining";
+    case Readiness::kStranded:
+      return "stranded";
+    case Readiness::kLeft:
+      return "left";
+    case Readiness::kStopping:
+      return "stopping";
+    case Readiness::kReady:
+      break;
+  }
+  return "ready";
+}
+
 uint64_t percent_loaded(const Saving& saving) {
   const uint64_t all = saving.loading_bytes.load();
   return all == 0 ? 0 : std::min(saving.loaded_bytes.load(), all) * 100 / all;
@@ -52,7 +88,9 @@ Readiness readiness_of(const Server& server) {
   if (!server.lifecycle.has_data()) return Readiness::kLoading;
   const ReplicationStats facts = server.replication.replication->facts();
   if (facts.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
-  return awaits_first_sync(server, facts) ? Readiness::kSyncing : Readiness::kReady;
+  if (awaits_first_sync(server, facts)) return Readiness::kSyncing;
+  return server.cluster.enabled() ? readiness_in_cluster(server.cluster.standing.load())
+                                  : Readiness::kReady;
 }
 
 HttpAnswer answer_live(const LoopWatch& watch) {
@@ -61,15 +99,15 @@ HttpAnswer answer_live(const LoopWatch& watch) {
   return probe_answer(HttpStatus::kUnavailable, {{"status", "stalled"}, {"loop", *loop}});
 }
 
-HttpAnswer answer_ready(const Server& server) {
-  const Readiness readiness = readiness_of(server);
-  if (readiness == Readiness::kReady) return probe_answer(HttpStatus::kOk, {{"status", "ready"}});
+HttpAnswer answer_ready(const Server& server, bool is_strict) {
+  Readiness readiness = readiness_of(server);
+  if (readiness == Readiness::kStranded && !is_strict) readiness = Readiness::kReady;
   if (readiness == Readiness::kLoading) {
-    return probe_answer(HttpStatus::kUnavailable,
-                        {{"status", "loading"}, {"percent", percent_loaded(server.saving)}});
+    return probe_answer(HttpStatus::kUnavailable, {{"status", status_of(readiness)},
+                                                   {"percent", percent_loaded(server.saving)}});
   }
-  return probe_answer(HttpStatus::kUnavailable,
-                      {{"status", readiness == Readiness::kSyncing ? "syncing" : "stopping"}});
+  return probe_answer(readiness == Readiness::kReady ? HttpStatus::kOk : HttpStatus::kUnavailable,
+                      {{"status", status_of(readiness)}});
 }
 
 }  // namespace cobnut::http

@@ -34,7 +34,10 @@ class LoopWatch {
 enum class Readiness : uint8_t {
   kReady,
   kLoading,
-  kSyncing,  // a replica that has no data yet
+  kSyncing,  // a replica that has no data yet, or a node that does not count as a copy yet
+  kJoining,  // these three are those of NodeStanding
+  kStranded,
+  kLeft,
   kStopping,
 };
 
@@ -43,6 +46,8 @@ enum class Readiness : uint8_t {
 Readiness readiness_of(const Server& server);
 
 HttpAnswer answer_live(const LoopWatch& watch);
-HttpAnswer answer_ready(const Server& server);
+// A stranded node passes unless `is_strict`. Where nodes start one after the other, the nodes that
+// it waits for start only when it is ready.
+HttpAnswer answer_ready(const Server& server, bool is_strict);
 
 }  // namespace cobnut::http

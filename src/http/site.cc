@@ -65,7 +65,8 @@ HttpAnswer Site::answer(const HttpRequest& request) {
   const ReadsOptions reads(server_.options, PublishedOptions::Other::kHttp);
   const Options& options = server_.options.current();
   if (request.path == "/health/live") return answer_live(watch_);
-  if (request.path == "/health/ready") return answer_ready(server_);
+  if (request.path == "/health/ready")
+    return answer_ready(server_, request.query.contains("strict"));
   if (request.path == "/metrics") {
     const std::optional<HttpAnswer> refusal = refuse_metrics(request, options);
     return refusal ? *refusal : answer_metrics(server_);

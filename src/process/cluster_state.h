@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "process/standing.h"
 #include "shard/slot_states.h"
 
 namespace cobnut {
@@ -26,6 +27,7 @@ struct ClusterState {
 
   // -- any thread
   std::atomic<bool> is_down{true};
+  std::atomic<NodeStanding> standing{NodeStanding::kJoining};
   // The lease: until this time no other node can have taken over this master's slots (I24).
   std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
   // How often a slot was lost, or the cluster went down, after the lease had run out.

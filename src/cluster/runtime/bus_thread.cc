@@ -282,6 +282,7 @@ Status BusThread::perform(const BusWork& work) {
 void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
   if (actions.backups) server_.backups.set_facts(*actions.backups);
+  if (actions.standing) server_.cluster.standing.store(*actions.standing);
   if (actions.master_answer) replicator_.master_answered(*actions.master_answer);
   for (const action::Connect& to : actions.connects) sockets_.connect(to);
   for (const LinkId link : actions.closes) sockets_.close(link);

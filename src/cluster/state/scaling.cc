@@ -1,6 +1,7 @@
 #include "cluster/state/scaling.h"
 
 #include "cluster/backups/group.h"
+#include "cluster/state/standing.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -25,6 +26,10 @@ std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
   return std::nullopt;
 }
 
+NodeStanding Scaling::standing(const BusContext& bus) const {
+  return has_left_ ? NodeStanding::kLeft : standing_of(bus, search_.finds_only_empty_nodes());
+}
+
 std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Received& received) {
   search_.take(bus, received);
   if (received.message == nullptr || !handover_.accepts(bus, *received.message))
@@ -34,6 +39,7 @@ std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Recei
 
 std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
   const bool leaves = bus.myself().shows(scaling_flag::kLeaves);
+  has_left_ &= bus.members.others().empty() && !bus.myself().is_voter();
   bus.show(scaling_flag::kBalances, balances(bus));
   show_moves(bus);
   search_.tick(bus);
@@ -51,6 +57,7 @@ std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
   if (!leaves || !leaving_.advance(bus)) return std::nullopt;
   bus.myself().scaling_flags = 0;
   search_.stay_alone();
+  has_left_ = true;
   return cluster_order::Reset{.is_hard = true};
 }
 

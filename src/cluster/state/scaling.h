@@ -16,6 +16,7 @@ class Scaling {
   // For each input, after the other rules have had it. Returns an order that this node gives
   // itself.
   std::optional<ClusterOrder> take(BusContext& bus, const Input& input);
+  NodeStanding standing(const BusContext& bus) const;
 
  private:
   std::optional<ClusterOrder> receive(BusContext& bus, const input::Received& received);
@@ -30,6 +31,7 @@ class Scaling {
   Handover handover_;
   Stopping stopping_;
   int64_t met_ms_ = kNever;  // the last CLUSTER MEET
+  bool has_left_ = false;    // and it has met no node and got no slot since
 };
 
 }  // namespace cobnut::cluster

@@ -97,6 +97,8 @@ void SeedSearch::take(BusContext& bus, const input::Received& received) {
   bus.actions->closes.push_back(received.link);
   const BusMessage& pong = *received.message;
   const NodeAddress& address = probe.mapped().address;
+  has_answer_ = true;
+  has_seen_slots_ |= pong.slots.find_first_not_of('\0') != Bytes::npos;
   if (Node* node = bus.members.find(pong.sender)) {
     if (node == &bus.myself() || node->is_connected) return;
     NodeAddress moved = {.ip = pong.ip.empty() ? address.ip : std::string(pong.ip),
