@@ -36,6 +36,7 @@
 #include "base/version.h"
 #include "cluster/migrate/migrator.h"
 #include "cluster/runtime/bus_thread.h"
+#include "cluster/runtime/nodes_file.h"
 #include "command/table.h"
 #include "config/config_command.h"
 #include "config/option_checks.h"
@@ -343,7 +344,8 @@ Status load(const sigset_t& signals, const Background& background, const Options
 Status take_role(Server& server, Services& services, const Options& options) {
   if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
   services.replicator.take_role();
-  if (!options.cluster_enabled) return Ok{};
+  if (!options.cluster_enabled)
+    return cluster::check_start_outside_cluster(options.cluster_config_file);
   auto opened = cluster::BusThread::open(server, services.replicator, options);
   if (!opened.ok()) return Error{opened.error()};
   services.bus = std::move(*opened);

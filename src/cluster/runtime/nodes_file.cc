@@ -4,10 +4,12 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
 #include "base/current_folder.h"
+#include "base/log.h"
 #include "cluster/nodes_text.h"
 #include "config/config_file.h"
 #include "persist/log/log_files.h"
@@ -65,6 +67,26 @@ Status NodesFile::save(const ClusterView& view) const {
   int error = data_log::replace_file(AT_FDCWD, path_, write_nodes_conf(view));
   if (error == 0) error = data_log::sync_parent(path_);
   if (error != 0) return Error{"cannot write " + path_ + ": " + strerror(error)};
+  return Ok{};
+}
+
+// A file that cannot be read says nothing. A cluster of one node has all of its keys here.
+Status check_start_outside_cluster(const std::string& path) {
+  Result<std::string> text = read_small_file(path);
+  if (!text.ok()) return Ok{};
+  Result<ClusterView> view = read_nodes_conf(*text);
+  const auto has_slots = [](const NodeView& node) { return !node.slots.empty(); };
+  if (!view.ok() || std::ranges::none_of(view->nodes, has_slots)) return Ok{};
+  if (view->nodes.size() > 1) {
+    return Error{
+        path +
+        " says that this server is a node of a cluster with slots, but cluster-enabled is no. Set "
+        "it to yes. To run this node's keys as a single server, move that file away"};
+  }
+  log::warning(
+      "cluster",
+      "%s gives slots to this server, but cluster-enabled is no: it starts as a single server",
+      path.c_str());
   return Ok{};
 }
 

@@ -32,4 +32,8 @@ class NodesFile {
   int lock_ = -1;
 };
 
+// For a start with cluster-enabled no. An error: the file says that this server is one of several
+// nodes with slots. Writes to it would be lost when it returns to them.
+Status check_start_outside_cluster(const std::string& path);
+
 }  // namespace cobnut::cluster
