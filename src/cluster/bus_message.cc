@@ -75,7 +75,8 @@ void write_header(const BusMessage& message, size_t bytes, MessageWriter& out) {
   out.number(static_cast<uint8_t>((message.lacks_data ? kLacksData : 0) |
                                   (message.syncs ? kSyncs : 0) | message.scaling_flags));
   out.number(static_cast<uint8_t>(message.backup_count ? *message.backup_count + 1 : 0));
-  out.text({}, kReservedBytes - kOwnMark.size() - 2);
+  out.number(message.zone);
+  out.text({}, kReservedBytes - kOwnMark.size() - 2 - sizeof(message.zone));
   out.number(message.other_port);
   out.number(message.bus_port);
   out.number(message.flags);
@@ -93,6 +94,7 @@ void read_own_fields(Bytes reserved, BusMessage* message) {
   message->scaling_flags = flags & scaling_flag::kAll;
   const auto count = number_at<uint8_t>(reserved, kOwnMark.size() + 1);
   if (count != 0) message->backup_count = count - 1;
+  message->zone = number_at<uint64_t>(reserved, kOwnMark.size() + 2);
 }
 
 ReadError read_heartbeat(Bytes raw, uint16_t gossip, uint16_t extensions, BusMessage* message) {

@@ -112,6 +112,7 @@ struct BusMessage {
   bool syncs = false;       // the same: it receives or loads a snapshot
   uint8_t scaling_flags = 0;
   std::optional<uint8_t> backup_count;  // Cobnut says it if it keeps a SlotRecord; at most 254
+  uint64_t zone = 0;                    // a checksum of Cobnut's availability-zone; 0: none
 
   std::vector<Gossip> gossip;         // in heartbeats
   std::vector<Extension> extensions;  // the same

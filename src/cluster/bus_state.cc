@@ -95,6 +95,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.name = is_name_text(settings.name) ? settings.name : "";
   myself.set(node_flag::kNoFailover, settings.replica_no_failover);
   myself.backup_count = std::min<int64_t>(settings.backup_count, UINT8_MAX - 1);
+  myself.zone = settings.zone;
 }
 
 void BusState::Parts::take(const BusSettings& settings) {
@@ -104,7 +105,7 @@ void BusState::Parts::take(const BusSettings& settings) {
   bus.changed_view();
   if (before.address == after.address && before.hostname == after.hostname &&
       before.name == after.name && before.flags == after.flags &&
-      before.backup_count == after.backup_count)
+      before.backup_count == after.backup_count && before.zone == after.zone)
     return;
   bus.changed();
   bus.announces = true;
@@ -200,6 +201,7 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.make = message.is_cobnut ? Node::Make::kCobnut : Node::Make::kOther;
   sender.scaling_flags = message.scaling_flags;
   sender.syncs = message.syncs;
+  sender.zone = message.zone;
   if (std::exchange(sender.backup_count, message.backup_count) != message.backup_count)
     bus.changed_view();
   // The flag means more for a master, so it does not count in a message from its time as a replica.

@@ -33,6 +33,7 @@ struct BusSettings {
   std::string announced_ip;  // empty: the node learns its IP from its links
   std::string hostname, name;
   std::vector<Seed> seeds;
+  uint64_t zone = 0;                              // as in BusMessage
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // as they are announced
   bool has_tls = false, replicates_with_tls = false;
   int64_t node_timeout_ms = 15'000;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/option_checks.h"
+#include "rdb/crc64.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -29,6 +30,7 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .hostname = options.cluster_announce_hostname,
           .name = options.cluster_announce_human_nodename,
           .seeds = std::move(*seeds),
+          .zone = rdb::crc64(0, options.availability_zone),
           .port = announced(options.cluster_announce_port, options.port),
           .bus_port = announced(options.cluster_announce_bus_port, bus_port),
           .tls_port = announced(options.cluster_announce_tls_port, options.tls_port),

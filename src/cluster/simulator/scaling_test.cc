@@ -2,8 +2,10 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/simulator/test_network.h"
+#include "cluster/state/groups.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -64,6 +66,21 @@ class SeededCluster : public Network {
 
   size_t slots_of(size_t machine) {
     return std::ranges::count((*this)[machine].process.slots, SlotState::kServed);
+  }
+
+  void set_zones(const std::vector<uint64_t>& zones) {
+    for (size_t i = 0; i < zones.size(); i++) (*this)[i].settings.zone = zones[i];
+  }
+
+  size_t replicas_in_zone_of_master() {
+    size_t count = 0;
+    for (const size_t master : with_role(true)) {
+      const BusSettings& its = (*this)[master].settings;
+      for (const size_t replica : with_role(false))
+        count += (*this)[replica].process.role.master_port == its.port &&
+                 (*this)[replica].settings.zone == its.zone;
+    }
+    return count;
   }
 
   size_t moved_slots = 0, failed_moves = 0;
@@ -170,6 +187,52 @@ TEST_CASE("joining: nodes that come at once fill the groups, and no slot moves t
   cluster.begin(7);
   CHECK(cluster.comes_to_rest({3, 3, 1}));
   CHECK(cluster.moved_slots == kSlots - cluster.slots_of(0));
+}
+
+TEST_CASE("zones: a master and its replica are in different zones, and so are the masters") {
+  for (uint64_t seed = 1; seed <= 4; seed++) {
+    CAPTURE(seed);
+    const size_t zones = 2 + seed % 2;
+    SeededCluster cluster(6, 1, seed);
+    for (size_t i = 0; i < cluster.size(); i++) cluster[i].settings.zone = 1 + i % zones;
+    cluster.begin(6);
+    REQUIRE(cluster.comes_to_rest({2, 2, 2}));
+    CHECK(cluster.replicas_in_zone_of_master() == 0);
+    std::set<uint64_t> of_masters;
+    for (const size_t master : cluster.with_role(true))
+      of_masters.insert(cluster[master].settings.zone);
+    CHECK(of_masters.size() == zones);
+  }
+}
+
+TEST_CASE("zones: of two replicas, that one leaves for another group which adds a zone there") {
+  for (const uint64_t zone_of_orphan : {2, 3}) {
+    SeededCluster cluster(5, 1);
+    cluster.set_zones({1, 2, zone_of_orphan, 1, 3});
+    cluster.begin(2);
+    REQUIRE(cluster.comes_to_rest({2}));
+    for (const size_t machine : {2, 3}) cluster.start(machine);
+    REQUIRE(cluster.comes_to_rest({2, 2}));
+    cluster.start(4);
+    const BusSettings& first = cluster[0].settings;
+    cluster.order(4, cluster_order::Meet{cluster[0].ip, first.port, first.bus_port});
+    cluster.pass(3000);
+    REQUIRE(cluster.order(4, cluster_order::Replicate{cluster[0].id}) == "OK");
+    cluster.kill(3);
+    REQUIRE(cluster.comes_to_rest({2, 2}));
+    cluster.pass(2 * kRegroupMs);
+    CHECK(cluster.comes_to_rest({2, 2}));
+    CHECK(cluster.replicas_in_zone_of_master() == 0);
+  }
+}
+
+TEST_CASE("zones: groups also fill if all nodes share a zone, or if one tells none") {
+  for (const uint64_t last_zone : {0, 1}) {
+    SeededCluster cluster(4, 1);
+    cluster.set_zones({1, 1, 1, last_zone});
+    cluster.begin(4);
+    CHECK(cluster.comes_to_rest({2, 2}));
+  }
 }
 
 TEST_CASE("joining: after CLUSTER MEET the operator picks the role") {

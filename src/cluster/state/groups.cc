@@ -11,6 +11,10 @@ bool stays(const Node& node) { return !node.is_failing() && !node.shows(scaling_
 
 }  // namespace
 
+int64_t wanted_copies(const BusContext& bus) {
+  return 1 + bus.settings.backup_count + bus.settings.async_backup_count;
+}
+
 std::vector<GroupCount> staying_groups(const BusContext& bus) {
   std::unordered_map<const Node*, int64_t> replicas;
   for (const auto& node : bus.members.all())

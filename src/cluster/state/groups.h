@@ -17,6 +17,8 @@ struct GroupCount {
   int64_t copies;  // the master, and its replicas that neither fail nor leave
 };
 
+int64_t wanted_copies(const BusContext& bus);
+
 // The groups whose master neither fails nor leaves, in the order of the masters' ids.
 std::vector<GroupCount> staying_groups(const BusContext& bus);
 // Those of them whose master balances.

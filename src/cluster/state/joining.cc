@@ -3,20 +3,18 @@
 #include "cluster/backups/group.h"
 #include "cluster/state/groups.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
 namespace {
 
 using Groups = std::vector<GroupCount>;
+using Movers = std::vector<Node*>;  // one of them is to follow another master; in the order of ids
 
 struct Placement {
   Node* node = nullptr;  // nullptr: there is none
   Node* master = nullptr;
 };
-
-int64_t wanted_copies(const BusContext& bus) {
-  return 1 + bus.settings.backup_count + bus.settings.async_backup_count;
-}
 
 // The group has no slots, and none are on their way.
 bool is_idle(const GroupCount& group) {
@@ -55,10 +53,16 @@ Node* smallest_voter(const Groups& groups) {
 }
 
 // The smallest group with too few copies. Those with slots come first, and an empty master on its
-// own comes last. nullptr: there is none.
-Node* lacking_master(const BusContext& bus, const Groups& groups) {
-  const auto rank = [](const GroupCount& group) {
-    return std::tuple(!group.master->is_voter(), is_spare(group), group.copies);
+// own comes last. Among equals, a group comes first to which a mover would add a zone, and a new
+// group begins in the zone with the fewest masters. nullptr: there is none.
+Node* lacking_master(const BusContext& bus, const Groups& groups, const Zones& zones,
+                     const Movers& movers) {
+  const auto rank = [&](const GroupCount& group) {
+    const Node& master = *group.master;
+    const auto adds_zone = [&](const Node* node) { return zones.mates_in(master, *node) == 0; };
+    return std::tuple(!master.is_voter(), is_spare(group), group.copies,
+                      std::ranges::none_of(movers, adds_zone),
+                      is_spare(group) ? zones.masters(master) : 0, -zones.unplaced(master));
   };
   const bool may_begin = may_begin_group(bus, groups);
   const GroupCount* best = nullptr;
@@ -75,40 +79,58 @@ Node* host_of_extra_node(const BusContext& bus, const Groups& groups) {
   return bus.members.failing().empty() ? smallest_voter(groups) : nullptr;
 }
 
-// If all groups are whole, the first empty master begins a new one.
-Placement place_spare(const BusContext& bus, const Groups& groups) {
-  if (wanted_copies(bus) == 1) return {};
-  Node* master = lacking_master(bus, groups);
-  if (master == nullptr) master = host_of_extra_node(bus, groups);
-  for (const GroupCount& group : groups)
-    if (master != nullptr && is_spare(group) && group.master != master)
-      return {group.master, master};
-  return {};
+// The mover that spreads the copies best: over the zones of the group that it joins, and of the one
+// that it leaves. The fullest zone goes first, or its last nodes would be left with each other.
+// nullptr: there is none.
+Node* first_mover(const Zones& zones, Movers movers, const Node* master) {
+  std::erase(movers, master);
+  if (master == nullptr || movers.empty()) return nullptr;
+  return *std::ranges::min_element(movers, {}, [&](const Node* node) {
+    return std::tuple(zones.mates_in(*master, *node) - zones.mates_in(node->head(), *node),
+                      -zones.unplaced(*node), -zones.masters(*node));
+  });
 }
 
-// The master that this replica should follow in place of its own. nullptr: it stays. The smallest
-// id goes first, from a group that cannot become whole, or else from the largest if that has too
+// If all groups are whole, an empty master begins a new one.
+Placement place_spare(const BusContext& bus, const Groups& groups) {
+  Movers spares;
+  for (const GroupCount& group : groups)
+    if (is_spare(group)) spares.push_back(group.master);
+  if (wanted_copies(bus) == 1 || spares.empty()) return {};
+  const Zones zones(bus, groups);
+  Node* master = lacking_master(bus, groups, zones, spares);
+  if (master == nullptr) master = host_of_extra_node(bus, groups);
+  return {first_mover(zones, spares, master), master};
+}
+
+Movers replicas_of(const BusContext& bus, const Node& master) {
+  Movers replicas;
+  for (const auto& node : bus.members.all())
+    if (node->master == &master && node->shows(scaling_flag::kBalances) && !node->is_failing())
+      replicas.push_back(node.get());
+  std::ranges::sort(replicas, {}, [](const Node* node) { return node->id.bytes(); });
+  return replicas;
+}
+
+// The master that this replica should follow in place of its own. nullptr: it stays. One replica
+// goes at a time, from a group that cannot become whole, or else from the largest if that has too
 // many.
 Node* better_master(const BusContext& bus, const Groups& groups) {
   const Node& myself = bus.myself();
   const auto own = std::ranges::find(groups, myself.master, &GroupCount::master);
-  const auto goes_before = [&](const auto& node) {
-    return node->master == myself.master && node->shows(scaling_flag::kBalances) &&
-           !node->is_failing() && node->id < myself.id;
-  };
-  if (own == groups.end() || !bus.settings.allows_replica_migration ||
-      std::ranges::any_of(bus.members.others(), goes_before))
-    return nullptr;
-  if (is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups)) {
-    Node* const lacking = lacking_master(bus, groups);
-    return lacking != nullptr ? lacking : host_of_extra_node(bus, groups);
-  }
+  if (own == groups.end() || !bus.settings.allows_replica_migration) return nullptr;
+  const bool is_stunted =
+      is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups);
   const bool has_surplus = own == std::ranges::max_element(groups, {}, &GroupCount::copies) &&
                            own->copies > wanted_copies(bus);
-  if (!has_surplus) return nullptr;
+  if (!is_stunted && !has_surplus) return nullptr;
   Groups takers = groups;
   if (!needs_backed_takers(bus)) std::erase_if(takers, is_spare);  // it gets slots as it is
-  return lacking_master(bus, takers);
+  const Zones zones(bus, groups);
+  const Movers replicas = replicas_of(bus, *own->master);
+  Node* master = lacking_master(bus, takers, zones, replicas);
+  if (master == nullptr && is_stunted) master = host_of_extra_node(bus, groups);
+  return first_mover(zones, replicas, master) == &myself ? master : nullptr;
 }
 
 // While a master is failing, nobody knows which of its replicas will remain one.

@@ -42,6 +42,7 @@ struct Node {
   enum class Make : uint8_t { kUnknown, kCobnut, kOther } make = Make::kUnknown;  // until heard
   uint8_t scaling_flags = 0;
   std::optional<uint8_t> backup_count;  // its option, if it tells that
+  uint64_t zone = 0;                    // as in BusMessage
   Node* master = nullptr;               // nullptr: it is a master, or its master is not known
 
   LinkId outbound = 0, inbound = 0;   // 0: none

@@ -108,6 +108,7 @@ BusMessage own_message(BusContext& bus, MessageType type, Bytes data) {
       .syncs = bus.replication.syncs,
       .scaling_flags = myself.scaling_flags,
       .backup_count = myself.backup_count,
+      .zone = myself.zone,
       .data = data};
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster/backups/group.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -28,6 +29,14 @@ bool is_chosen(const BusContext& bus, const ReplicaCounts& counts) {
   });
 }
 
+// Joining fills that group too, and may pick another replica for its zone. Only one may go.
+bool is_left_to_joining(const BusContext& bus, const Node& orphan) {
+  const auto balances = [](const Node& node) { return node.shows(scaling_flag::kBalances); };
+  const Node& myself = bus.myself();
+  return wanted_copies(bus) > 1 && balances(myself) && balances(*myself.master) &&
+         balances(orphan) && places_by_zone(bus);
+}
+
 }  // namespace
 
 void ReplicaMigration::review(BusContext& bus) {
@@ -41,7 +50,7 @@ void ReplicaMigration::review(BusContext& bus) {
     if (is_working_replica(*node)) counts[node->master]++;
   for (const auto& node : bus.members.others()) {
     if (!node->is_voter() || node->is_failing() || !node->has(node_flag::kGetsReplicas) ||
-        counts.contains(node.get()))
+        counts.contains(node.get()) || is_left_to_joining(bus, *node))
       continue;
     orphans_[node->id] = before.contains(node->id) ? before.at(node->id) : bus.now_ms;
   }

@@ -2,6 +2,7 @@
 
 #include "cluster/backups/group.h"
 #include "cluster/state/standing.h"
+#include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -43,6 +44,7 @@ std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
   bus.show(scaling_flag::kBalances, balances(bus));
   show_moves(bus);
   search_.tick(bus);
+  warn_of_one_zone(bus);
   let_others_leave(bus);
   if (stopping_.is_waiting()) {
     stopping_.advance(bus, handover_);
@@ -65,6 +67,14 @@ std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
 void Scaling::show_moves(BusContext& bus) const {
   const bool takes_part = bus.myself().shows(scaling_flag::kLeaves) || !bus.settings.seeds.empty();
   bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
+}
+
+void Scaling::warn_of_one_zone(const BusContext& bus) {
+  const bool is_confined = is_confined_to_zone(bus);
+  if (!std::exchange(was_confined_, is_confined) && is_confined)
+    bus.warn(
+        "All replicas of this master are in its own zone. Exchange one for a replica of another "
+        "group with CLUSTER REPLICATE");
 }
 
 // An empty master offers itself as a replica or for slots. It cannot while it has stray keys,

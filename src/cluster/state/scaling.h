@@ -22,6 +22,7 @@ class Scaling {
   std::optional<ClusterOrder> receive(BusContext& bus, const input::Received& received);
   std::optional<ClusterOrder> tick(BusContext& bus);
   void show_moves(BusContext& bus) const;
+  void warn_of_one_zone(const BusContext& bus);
   bool balances(const BusContext& bus) const;
 
   SeedSearch search_;
@@ -32,6 +33,7 @@ class Scaling {
   Stopping stopping_;
   int64_t met_ms_ = kNever;  // the last CLUSTER MEET
   bool has_left_ = false;    // and it has met no node and got no slot since
+  bool was_confined_ = false;
 };
 
 }  // namespace cobnut::cluster
