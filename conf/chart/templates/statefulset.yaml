@@ -1,3 +1,4 @@
+{{- include "cobnut.refusals" . -}}
 {{- $name := include "cobnut.name" . -}}
 {{- $cluster := .Values.cluster.enabled -}}
 {{- /* `helm upgrade --reuse-values` of an older release has no `stores`. */ -}}

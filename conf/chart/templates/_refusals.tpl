@@ -1,0 +1,55 @@
+{{/*
+Upgrades that would harm the running release. They fail while Helm renders, so nothing has changed yet. `lookup` finds
+nothing in `helm template`.
+*/}}
+{{- define "cobnut.refusals" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cobnut.name" .) -}}
+{{- include "cobnut.refuseOtherMode" (dict "running" .spec "values" $.Values) -}}
+{{- include "cobnut.refuseOtherVolume" (dict "running" .spec "root" $) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "cobnut.refuse" -}}
+{{- fail (printf "%s. Nothing was changed. Without --reuse-values, helm upgrade forgets the values that you gave before" .) -}}
+{{- end -}}
+
+{{- define "cobnut.refuseOtherMode" -}}
+{{- $isCluster := false -}}
+{{- range .running.template.spec.containers -}}
+{{- if eq .name "cobnut" -}}
+{{- range .ports -}}
+{{- $isCluster = or $isCluster (eq (toString .name) "bus") -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if ne $isCluster .values.cluster.enabled -}}
+{{- include "cobnut.refuse" (printf "this release runs with cluster.enabled=%t, and its data do not fit the other mode" $isCluster) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Kubernetes refuses these changes too, but only after Helm has replaced the ConfigMap. */}}
+{{- define "cobnut.refuseOtherVolume" -}}
+{{- $wanted := .root.Values.persistence -}}
+{{- $claims := .running.volumeClaimTemplates | default list -}}
+{{- $running := "" -}}
+{{- if eq (empty $claims) $wanted.enabled -}}
+{{- $running = printf "enabled=%t" (not $wanted.enabled) -}}
+{{- else if $claims -}}
+{{- $size := (first $claims).spec.resources.requests.storage -}}
+{{- $class := (first $claims).spec.storageClassName | default "" -}}
+{{- if ne (include "cobnut.bytes" $size) (include "cobnut.bytes" $wanted.size) -}}
+{{- $running = printf "size=%s" $size -}}
+{{- else if ne $class $wanted.storageClass -}}
+{{- $running = printf "storageClass=%q" $class -}}
+{{- end -}}
+{{- end -}}
+{{- with $running -}}
+{{- include "cobnut.refuse" (printf "this release runs with persistence.%s, which Kubernetes does not let an upgrade change" .) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* A quantity as a number. Kubernetes rewrites quantities: 1.5Gi comes back as 1536Mi. */}}
+{{- define "cobnut.bytes" -}}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 -}}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .)) | printf "%.0f" -}}
+{{- end -}}
