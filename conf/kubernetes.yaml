@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 4c2df506f192a11a
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: cb951babd7ccae75
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -7,3 +7,6 @@ metadata:
 data:
   cobnut.toml: |
     {{- include "cobnut.toml" . | trim | nindent 4 }}
+  {{- if .Values.cluster.enabled }}
+  pods: {{ include "cobnut.podCount" . | quote }}  # for the Job that runs before the next upgrade
+  {{- end }}

@@ -47,6 +47,8 @@ spec:
             - {name: NAME, value: {{ include "cobnut.name" . }}}
             - {name: DOMAIN, value: {{ include "cobnut.podsDomain" . }}}
             - {name: PODS, value: {{ include "cobnut.podCount" . | quote }}}
+            - name: PODS_BEFORE
+              valueFrom: {configMapKeyRef: {name: {{ include "cobnut.name" . }}, key: pods, optional: true}}
             - {name: MASTERS, value: {{ quote .Values.cluster.masters }}}
             - {name: BACKUPS, value: {{ quote .Values.cluster.backupCount }}}
             - {name: ASYNC_BACKUPS, value: {{ quote .Values.cluster.asyncBackupCount }}}
