@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: cb951babd7ccae75
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: fea9681dc585dfe9
 ---
 apiVersion: v1
 kind: ConfigMap

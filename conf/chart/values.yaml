@@ -1,4 +1,5 @@
 # docs/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
+# `helm upgrade --reuse-values` leaves out the values that an older chart lacked, so the templates work without them.
 
 # The image that conf/Containerfile builds.
 image:
@@ -18,6 +19,7 @@ config:
     maxmemory-policy: noeviction  # allkeys-lru makes a cache
   # map:
   #   "page:*": {max-size: 40%, eviction: lru, ttl: 5m}
+checkConfig: true  # a Job runs `cobnut --check-config` before each upgrade
 
 # A volume for each pod, with the data log. The log takes up to five times the size of the data.
 persistence:

@@ -61,3 +61,23 @@ securityContext:
   emptyDir: {}
   {{- end }}
 {{- end -}}
+
+{{- define "cobnut.serverMounts" -}}
+- {name: config, mountPath: /etc/cobnut, readOnly: true}
+- {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
+- {name: data, mountPath: /var/lib/cobnut}
+{{- if (.Values.stores).secret }}
+- {name: stores, mountPath: /run/secrets/stores, readOnly: true}
+{{- end }}
+{{- end -}}
+
+{{/* The volumes of those mounts, except `data`. */}}
+{{- define "cobnut.serverVolumes" -}}
+- name: config
+  configMap: {name: {{ .configMap }}}
+{{ include "cobnut.secretsVolume" .root }}
+{{- with (.root.Values.stores).secret }}
+- name: stores
+  secret: {secretName: {{ quote . }}, defaultMode: 288}  # 0440
+{{- end }}
+{{- end -}}

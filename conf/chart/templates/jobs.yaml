@@ -5,19 +5,12 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "cobnut.name" . }}-{{ $job }}
-  labels:
-    {{- include "cobnut.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ $hooks }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "cobnut.hookMetadata" (dict "root" . "name" $job "events" $hooks) | nindent 2 }}
 spec:
   activeDeadlineSeconds: {{ int .Values.cluster.jobSeconds }}
   template:
     metadata:
-      labels:
-        {{- include "cobnut.labels" . | nindent 8 }}
-        app.kubernetes.io/component: job
+      {{- include "cobnut.jobPodMetadata" . | nindent 6 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
       restartPolicy: OnFailure
@@ -53,8 +46,7 @@ spec:
             - {name: BACKUPS, value: {{ quote .Values.cluster.backupCount }}}
             - {name: ASYNC_BACKUPS, value: {{ quote .Values.cluster.asyncBackupCount }}}
           resources:
-            requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 64Mi}
+            {{- include "cobnut.jobResources" . | nindent 12 }}
           volumeMounts:
             - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
       volumes:

@@ -1,8 +1,6 @@
 {{- include "cobnut.refusals" . -}}
 {{- $name := include "cobnut.name" . -}}
 {{- $cluster := .Values.cluster.enabled -}}
-{{- /* `helm upgrade --reuse-values` of an older release has no `stores`. */ -}}
-{{- $storesSecret := (.Values.stores).secret -}}
 {{- $annotations := dict "checksum/config" (include "cobnut.toml" . | sha256sum) -}}
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
@@ -100,20 +98,9 @@ spec:
             requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
             limits: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
           volumeMounts:
-            - {name: config, mountPath: /etc/cobnut, readOnly: true}
-            - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
-            - {name: data, mountPath: /var/lib/cobnut}
-            {{- if $storesSecret }}
-            - {name: stores, mountPath: /run/secrets/stores, readOnly: true}
-            {{- end }}
+            {{- include "cobnut.serverMounts" . | nindent 12 }}
       volumes:
-        - name: config
-          configMap: {name: {{ $name }}}
-        {{- include "cobnut.secretsVolume" . | nindent 8 }}
-        {{- if $storesSecret }}
-        - name: stores
-          secret: {secretName: {{ quote $storesSecret }}, defaultMode: 288}  # 0440
-        {{- end }}
+        {{- include "cobnut.serverVolumes" (dict "root" . "configMap" $name) | nindent 8 }}
   {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}

@@ -1,0 +1,21 @@
+{{/* The metadata of a hook. Helm runs the hooks of one event by rising weight. */}}
+{{- define "cobnut.hookMetadata" -}}
+name: {{ include "cobnut.name" .root }}-{{ .name }}
+labels:
+  {{- include "cobnut.labels" .root | nindent 2 }}
+annotations:
+  helm.sh/hook: {{ .events }}
+  helm.sh/hook-weight: {{ .weight | default 0 | quote }}
+  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end -}}
+
+{{- define "cobnut.jobPodMetadata" -}}
+labels:
+  {{- include "cobnut.labels" . | nindent 2 }}
+  app.kubernetes.io/component: job
+{{- end -}}
+
+{{- define "cobnut.jobResources" -}}
+requests: {cpu: 50m, memory: 64Mi}
+limits: {memory: 64Mi}
+{{- end -}}
