@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: fea9681dc585dfe9
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 6235e984c547a45e
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -72,6 +72,8 @@ metadata:
   labels:
     app.kubernetes.io/name: cobnut
     app.kubernetes.io/instance: "cobnut"
+  annotations:
+    cobnut/chart: "cobnut"
 spec:
   replicas: 1
   serviceName: cobnut-pods

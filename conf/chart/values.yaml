@@ -1,6 +1,10 @@
 # docs/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
 # `helm upgrade --reuse-values` leaves out the values that an older chart lacked, so the templates work without them.
 
+# For a parent chart. Of `global`, this chart reads imageRegistry, imagePullSecrets, storageClass and defaultStorageClass.
+enabled: true  # for the `condition` of the dependency
+nameOverride: ""  # follows the name of the release in all names; empty: the alias, or cobnut
+
 # The image that conf/Containerfile builds.
 image:
   repository: cobnut
@@ -60,6 +64,11 @@ serviceMonitor:
   enabled: false  # needs the Prometheus Operator
   labels: {}
   interval: 30s
+
+# Each replaces the chart's own setting, unless it is empty.
+podSecurityContext: {}
+securityContext: {}  # of the containers
+jobResources: {}
 
 podAnnotations: {}
 podLabels: {}

@@ -15,7 +15,12 @@ labels:
   app.kubernetes.io/component: job
 {{- end -}}
 
+{{/* A quota admits only pods that name all four numbers. */}}
 {{- define "cobnut.jobResources" -}}
+{{- with .Values.jobResources -}}
+{{- include "cobnut.entries" . -}}
+{{- else -}}
 requests: {cpu: 50m, memory: 64Mi}
-limits: {memory: 64Mi}
+limits: {cpu: 500m, memory: 64Mi}
+{{- end -}}
 {{- end -}}

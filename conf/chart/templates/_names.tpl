@@ -1,8 +1,18 @@
+{{/* Tells the copies of this chart in one release apart. Helm gives each the name of its alias. */}}
+{{- define "cobnut.app" -}}
+{{- .Values.nameOverride | default (.Chart.Name | lower | replace "_" "-") -}}
+{{- end -}}
+
+{{- define "cobnut.plainName" -}}
+{{- contains "cobnut" .Release.Name | ternary .Release.Name (print .Release.Name "-cobnut") -}}
+{{- end -}}
+
 {{/* The name of the StatefulSet and of the clients' Service. Pods and Jobs add to it, and must stay within 63 letters. */}}
 {{- define "cobnut.name" -}}
-{{- $name := contains "cobnut" .Release.Name | ternary .Release.Name (print .Release.Name "-cobnut") -}}
+{{- $app := include "cobnut.app" . -}}
+{{- $name := eq $app "cobnut" | ternary (include "cobnut.plainName" .) (print .Release.Name "-" $app) -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" $name) -}}
-{{- fail (printf "%q cannot name a Service: choose a release name that begins with a letter, has no dot, and is at most 43 long" $name) -}}
+{{- fail (printf "%q cannot name a Service: choose a release name that begins with a letter, has no dot, and is at most %d long" $name (sub 49 (len $app))) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -22,7 +32,7 @@
 {{- end -}}
 
 {{- define "cobnut.labels" -}}
-app.kubernetes.io/name: cobnut
+app.kubernetes.io/name: {{ include "cobnut.key" (include "cobnut.app" .) }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end -}}
 

@@ -1,19 +1,26 @@
-{{/* What the pods of servers and of Jobs have in common. 999 is the user cobnut of the image. */}}
+{{/* What the pods of servers and of Jobs have in common. */}}
 {{- define "cobnut.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
+  {{- with .Values.podSecurityContext }}
+  {{- include "cobnut.entries" . | nindent 2 }}
+  {{- else }}
   runAsNonRoot: true
+  {{- /* 999 is the user cobnut of the image. OpenShift picks the ids itself, and refuses others. */}}
+  {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
   runAsUser: 999
   runAsGroup: 999
   fsGroup: 999
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
-{{- with .Values.image.pullSecrets }}
+  {{- end }}
+{{- with concat .Values.image.pullSecrets ((.Values.global).imagePullSecrets | default list) }}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ quote . }}
+  - name: {{ include "cobnut.literal" (kindIs "map" . | ternary . (dict "name" .)).name }}
   {{- end }}
 {{- end }}
 {{- with .Values.nodeSelector }}
@@ -24,15 +31,37 @@ tolerations: {{ include "cobnut.literal" . }}
 {{- end }}
 {{- end -}}
 
+{{/* A repository that names its registry keeps it. */}}
+{{- define "cobnut.image" -}}
+{{- $registry := (.Values.global).imageRegistry -}}
+{{- if and $registry (not (regexMatch "^([^/]*[.:][^/]*|localhost)/" .Values.image.repository)) }}{{ $registry }}/{{ end -}}
+{{- .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion -}}
+{{- end -}}
+
+{{/* The class of a parent chart counts only for a new release, since no upgrade can change the class. */}}
+{{- define "cobnut.storageClass" -}}
+{{- $shared := (.Values.global).storageClass | default (.Values.global).defaultStorageClass | default "" -}}
+{{- if and $shared (not .Values.persistence.storageClass) -}}
+{{- range ((lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cobnut.name" .)).spec).volumeClaimTemplates -}}
+{{- $shared = .spec.storageClassName | default "" -}}
+{{- end -}}
+{{- end -}}
+{{- .Values.persistence.storageClass | default $shared -}}
+{{- end -}}
+
 {{- define "cobnut.containerSettings" -}}
-image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ include "cobnut.literal" (include "cobnut.image" .) }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
+  {{- with .Values.securityContext }}
+  {{- include "cobnut.entries" . | nindent 2 }}
+  {{- else }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
+  {{- end }}
 {{- end -}}
 
 {{/* All Secrets as files in one folder. The volume is empty if there are none. */}}

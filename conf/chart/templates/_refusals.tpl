@@ -3,9 +3,14 @@ Upgrades that would harm the running release. They fail while Helm renders, so n
 nothing in `helm template`.
 */}}
 {{- define "cobnut.refusals" -}}
+{{- if eq (toString .Values.enabled) "false" -}}
+{{- fail (printf "enabled=false works only for a subchart whose dependency has `condition: %s.enabled`" .Chart.Name) -}}
+{{- end -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cobnut.name" .) -}}
 {{- include "cobnut.refuseOtherMode" (dict "running" .spec "values" $.Values) -}}
 {{- include "cobnut.refuseOtherVolume" (dict "running" .spec "root" $) -}}
+{{- else -}}
+{{- if .Release.IsUpgrade }}{{ include "cobnut.refuseOtherName" . }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -27,6 +32,21 @@ nothing in `helm template`.
 {{- end -}}
 {{- end -}}
 
+{{/*
+A new name would mean new, empty volumes. An annotation tells which copy of this chart has made a StatefulSet. Older
+charts wrote none, and took the plain name under any alias.
+*/}}
+{{- define "cobnut.refuseOtherName" -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+{{- $unnamed := eq .metadata.name (include "cobnut.plainName" $) | ternary $.Chart.Name "" -}}
+{{- $isOfRelease := eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name -}}
+{{- if and $isOfRelease (eq (dig "annotations" "cobnut/chart" $unnamed .metadata) $.Chart.Name) -}}
+{{- $app := get .metadata.labels "app.kubernetes.io/name" -}}
+{{- include "cobnut.refuse" (printf "this release runs with nameOverride=%s, and its volumes go by that name" $app) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Kubernetes refuses these changes too, but only after Helm has replaced the ConfigMap. */}}
 {{- define "cobnut.refuseOtherVolume" -}}
 {{- $wanted := .root.Values.persistence -}}
@@ -39,7 +59,7 @@ nothing in `helm template`.
 {{- $class := (first $claims).spec.storageClassName | default "" -}}
 {{- if ne (include "cobnut.bytes" $size) (include "cobnut.bytes" $wanted.size) -}}
 {{- $running = printf "size=%s" $size -}}
-{{- else if ne $class $wanted.storageClass -}}
+{{- else if ne $class (include "cobnut.storageClass" .root) -}}
 {{- $running = printf "storageClass=%q" $class -}}
 {{- end -}}
 {{- end -}}

@@ -11,6 +11,8 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "cobnut.labels" . | nindent 4 }}
+  annotations:
+    cobnut/chart: {{ quote .Chart.Name }}
 spec:
   replicas: {{ include "cobnut.podCount" . }}
   serviceName: {{ $name }}-pods
@@ -112,8 +114,8 @@ spec:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ quote . }}
+        {{- with include "cobnut.storageClass" . }}
+        storageClassName: {{ include "cobnut.literal" . }}
         {{- end }}
         resources:
           requests: {storage: {{ .Values.persistence.size }}}
