@@ -19,7 +19,7 @@ spec:
   # No pod waits for another: a replica is not ready without its master, which may have a higher number.
   podManagementPolicy: Parallel
   {{- if $cluster }}
-  # An update gives a restarted pod the time to count as a backup again, before it stops the next.
+  # An image of an older version is ready before it counts as a backup again. An update gives it some time for that.
   minReadySeconds: 10
   {{- end }}
   selector:
@@ -92,7 +92,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: {{ $cluster | ternary (quote "/health/ready?strict") "/health/ready" }}, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
