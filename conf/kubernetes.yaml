@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 5e166330a4c74742
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 2bfd8c5dd8e038a0
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -56,6 +56,11 @@ cluster:
   domain: cluster.local  # the DNS domain of Kubernetes
   jobSeconds: 3600  # how long a Job may take to give out or to move slots
 
+# The pods spread evenly over the zones. A server reads its zone from this label of its pod.
+zones:
+  label: topology.kubernetes.io/zone
+  spread: preferred  # required: a pod rather waits, and no machine without the label gets one
+
 service:
   type: ClusterIP
   annotations: {}

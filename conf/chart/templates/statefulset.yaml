@@ -35,24 +35,7 @@ spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       {{- if $cluster }}
-      # The server does not know which pods share a machine, so a master must not share one with any.
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.cluster.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  {{- include "cobnut.serverLabels" . | nindent 18 }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- include "cobnut.serverLabels" . | nindent 20 }}
-          {{- end }}
+      {{- include "cobnut.placement" . | nindent 6 }}
       {{- end }}
       containers:
         - name: cobnut
@@ -70,7 +53,11 @@ spec:
             {{- if $cluster }}
             - --cluster-announce-ip=$(POD_IP)
             - --cluster-announce-hostname=$(POD_NAME).{{ include "cobnut.podsDomain" . }}
+            {{- if not (regexMatch "(?m)^availability-zone = " (include "cobnut.toml" .)) }}
+            - --availability-zone=$(ZONE)
+            {{- end }}
           env:
+            - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ include "cobnut.zoneLabel" . }}']"}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- end }}
