@@ -1,13 +1,13 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 2bfd8c5dd8e038a0
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 9c3064f3b80c856c
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: cobnut
   labels:
-    app.kubernetes.io/name: cobnut
-    app.kubernetes.io/instance: "cobnut"
+    "app.kubernetes.io/instance": "cobnut"
+    "app.kubernetes.io/name": "cobnut"
 data:
   cobnut.toml: |
     [memory]
@@ -34,8 +34,8 @@ kind: Service
 metadata:
   name: cobnut
   labels:
-    app.kubernetes.io/name: cobnut
-    app.kubernetes.io/instance: "cobnut"
+    "app.kubernetes.io/instance": "cobnut"
+    "app.kubernetes.io/name": "cobnut"
 spec:
   type: ClusterIP
   selector:
@@ -51,9 +51,9 @@ kind: Service
 metadata:
   name: cobnut-pods
   labels:
-    app.kubernetes.io/name: cobnut
-    app.kubernetes.io/instance: "cobnut"
-    app.kubernetes.io/component: server
+    "app.kubernetes.io/component": "server"
+    "app.kubernetes.io/instance": "cobnut"
+    "app.kubernetes.io/name": "cobnut"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -70,8 +70,8 @@ kind: StatefulSet
 metadata:
   name: cobnut
   labels:
-    app.kubernetes.io/name: cobnut
-    app.kubernetes.io/instance: "cobnut"
+    "app.kubernetes.io/instance": "cobnut"
+    "app.kubernetes.io/name": "cobnut"
   annotations:
     cobnut/chart: "cobnut"
 spec:

@@ -12,9 +12,10 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []  # names of Secrets
 
-# What each pod requests, and also its limit. The server starts a thread for each processor.
+# The limits of each server. It starts a thread for each processor.
 cpu: 1
 memory: 1Gi
+requests: {}  # cpu and memory, if they shall be below the limits
 
 # Options of the server, by the tables of conf/reference.toml.
 config:
@@ -75,6 +76,18 @@ podSecurityContext: {}
 securityContext: {}  # of the containers
 jobResources: {}
 
+serviceAccount:
+  name: ""  # of one that you have created; empty: the namespace's default
+  mountToken: false  # the server needs none
+
+# As in the spec of a pod. The volumes `data`, `config` and `secrets` are there already.
+initContainers: []
+sidecars: []
+extraVolumes: []
+extraVolumeMounts: []  # of the server
+
+commonLabels: {}  # of every object and pod
+priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

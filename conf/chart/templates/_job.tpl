@@ -2,7 +2,7 @@
 {{- define "cobnut.hookMetadata" -}}
 name: {{ include "cobnut.name" .root }}-{{ .name }}
 labels:
-  {{- include "cobnut.labels" .root | nindent 2 }}
+  {{- include "cobnut.allLabels" (list .root) | nindent 2 }}
 annotations:
   helm.sh/hook: {{ .events }}
   helm.sh/hook-weight: {{ .weight | default 0 | quote }}
@@ -11,8 +11,7 @@ annotations:
 
 {{- define "cobnut.jobPodMetadata" -}}
 labels:
-  {{- include "cobnut.labels" . | nindent 2 }}
-  app.kubernetes.io/component: job
+  {{- include "cobnut.allLabels" (list . "job") | nindent 2 }}
 {{- end -}}
 
 {{/* A quota admits only pods that name all four numbers. */}}

@@ -24,3 +24,10 @@ JSON alone is not enough: it leaves DEL, which both refuse, and U+0085, which en
 {{- end -}}
 {{- join "\n" $lines -}}
 {{- end -}}
+
+{{/* The items of a list as further lines of a YAML list. */}}
+{{- define "cobnut.items" -}}
+{{- range . }}
+- {{ include "cobnut.literal" . }}
+{{- end }}
+{{- end -}}

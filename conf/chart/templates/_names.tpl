@@ -41,3 +41,12 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{ include "cobnut.labels" . }}
 app.kubernetes.io/component: server
 {{- end -}}
+
+{{/* The labels of an object. It takes a list: the root, perhaps a component, perhaps more of the user's labels. */}}
+{{- define "cobnut.allLabels" -}}
+{{- $root := first . -}}
+{{- $labels := deepCopy ($root.Values.commonLabels | default dict) -}}
+{{- if eq (len .) 3 }}{{ $labels = mergeOverwrite $labels (last .) }}{{ end -}}
+{{- if rest . }}{{ $_ := set $labels "app.kubernetes.io/component" (index . 1) }}{{ end -}}
+{{- include "cobnut.entries" (mergeOverwrite $labels (include "cobnut.labels" $root | fromYaml)) -}}
+{{- end -}}

@@ -1,6 +1,12 @@
 {{/* What the pods of servers and of Jobs have in common. */}}
 {{- define "cobnut.podSettings" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ (.Values.serviceAccount).mountToken | default false }}
+{{- with (.Values.serviceAccount).name }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 enableServiceLinks: false
 securityContext:
   {{- with .Values.podSecurityContext }}
@@ -98,6 +104,7 @@ securityContext:
 {{- if (.Values.stores).secret }}
 - {name: stores, mountPath: /run/secrets/stores, readOnly: true}
 {{- end }}
+{{- include "cobnut.items" .Values.extraVolumeMounts }}
 {{- end -}}
 
 {{/* The volumes of those mounts, except `data`. */}}
@@ -109,4 +116,5 @@ securityContext:
 - name: stores
   secret: {secretName: {{ quote . }}, defaultMode: 288}  # 0440
 {{- end }}
+{{- include "cobnut.items" .root.Values.extraVolumes }}
 {{- end -}}

@@ -3,7 +3,7 @@ kind: ConfigMap
 metadata:
   name: {{ include "cobnut.name" . }}
   labels:
-    {{- include "cobnut.labels" . | nindent 4 }}
+    {{- include "cobnut.allLabels" (list .) | nindent 4 }}
 data:
   cobnut.toml: |
     {{- include "cobnut.toml" . | trim | nindent 4 }}

@@ -5,7 +5,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ include "cobnut.name" . }}
   labels:
-    {{- include "cobnut.labels" . | nindent 4 }}
+    {{- include "cobnut.allLabels" (list .) | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:

@@ -4,7 +4,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ include "cobnut.name" . }}
   labels:
-    {{- include "cobnut.entries" (mergeOverwrite (include "cobnut.labels" . | fromYaml) .Values.serviceMonitor.labels) | nindent 4 }}
+    {{- include "cobnut.entries" (mergeOverwrite (include "cobnut.allLabels" (list .) | fromYaml) .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:

@@ -4,7 +4,7 @@ kind: Service
 metadata:
   name: {{ include "cobnut.name" . }}
   labels:
-    {{- include "cobnut.labels" . | nindent 4 }}
+    {{- include "cobnut.allLabels" (list .) | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations:
     {{- include "cobnut.entries" . | nindent 4 }}
@@ -22,7 +22,7 @@ kind: Service
 metadata:
   name: {{ include "cobnut.name" . }}-pods
   labels:
-    {{- include "cobnut.serverLabels" . | nindent 4 }}
+    {{- include "cobnut.allLabels" (list . "server") | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

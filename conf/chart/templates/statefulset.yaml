@@ -10,7 +10,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels:
-    {{- include "cobnut.labels" . | nindent 4 }}
+    {{- include "cobnut.allLabels" (list .) | nindent 4 }}
   annotations:
     cobnut/chart: {{ quote .Chart.Name }}
 spec:
@@ -28,7 +28,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "cobnut.entries" (mergeOverwrite (deepCopy .Values.podLabels) (include "cobnut.serverLabels" . | fromYaml)) | nindent 8 }}
+        {{- include "cobnut.allLabels" (list . "server" .Values.podLabels) | nindent 8 }}
       annotations:
         {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
     spec:
@@ -36,6 +36,9 @@ spec:
       terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       {{- if $cluster }}
       {{- include "cobnut.placement" . | nindent 6 }}
+      {{- end }}
+      {{- with .Values.initContainers }}
+      initContainers: {{ include "cobnut.literal" . }}
       {{- end }}
       containers:
         - name: cobnut
@@ -84,10 +87,13 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
-            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
+            requests: {cpu: {{ (.Values.requests).cpu | default .Values.cpu | quote }}, memory: {{ (.Values.requests).memory | default .Values.memory }}}
             limits: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
           volumeMounts:
             {{- include "cobnut.serverMounts" . | nindent 12 }}
+        {{- with .Values.sidecars }}
+        {{- include "cobnut.items" . | trim | nindent 8 }}
+        {{- end }}
       volumes:
         {{- include "cobnut.serverVolumes" (dict "root" . "configMap" $name) | nindent 8 }}
   {{- if not .Values.persistence.enabled }}
