@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 9c3064f3b80c856c
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 454fa81589325dbb
 ---
 apiVersion: v1
 kind: ConfigMap

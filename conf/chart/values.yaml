@@ -46,6 +46,10 @@ tls:
 stores:
   secret: ""  # each of its keys is a file in /run/secrets/stores, for store-password-file and store-ca-file
 
+# Replicas of one server, behind a Service for reads. They do not take over by themselves.
+standby:
+  replicas: 0
+
 # A cluster has masters * (1 + backupCount + asyncBackupCount) pods.
 cluster:
   enabled: false

@@ -5,17 +5,24 @@
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
 {{- end -}}
+{{- range $component := (.Values.standby).replicas | empty | ternary (list "server") (list "server" "standby") }}
+{{- $isStandby := eq $component "standby" }}
+{{- $set := $isStandby | ternary (print $name "-standby") $name }}
+{{- with $ }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $set }}
   labels:
     {{- include "cobnut.allLabels" (list .) | nindent 4 }}
+  {{- if not $isStandby }}
   annotations:
     cobnut/chart: {{ quote .Chart.Name }}
+  {{- end }}
 spec:
-  replicas: {{ include "cobnut.podCount" . }}
-  serviceName: {{ $name }}-pods
+  replicas: {{ $isStandby | ternary (int (.Values.standby).replicas) (include "cobnut.podCount" .) }}
+  serviceName: {{ $set }}-pods
   # No pod waits for another: a replica is not ready without its master, which may have a higher number.
   podManagementPolicy: Parallel
   {{- if $cluster }}
@@ -24,17 +31,18 @@ spec:
   {{- end }}
   selector:
     matchLabels:
-      {{- include "cobnut.serverLabels" . | nindent 6 }}
+      {{- include "cobnut.labels" . | nindent 6 }}
+      app.kubernetes.io/component: {{ $component }}
   template:
     metadata:
       labels:
-        {{- include "cobnut.allLabels" (list . "server" .Values.podLabels) | nindent 8 }}
+        {{- include "cobnut.allLabels" (list . $component .Values.podLabels) | nindent 8 }}
       annotations:
         {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
-      {{- if $cluster }}
+      {{- if or $cluster $isStandby }}
       {{- include "cobnut.placement" . | nindent 6 }}
       {{- end }}
       {{- with .Values.initContainers }}
@@ -53,6 +61,14 @@ spec:
             - cobnut
           args:
             - /etc/cobnut/cobnut.toml
+            {{- if $isStandby }}
+            - --replicaof
+            - {{ $name }}-0.{{ include "cobnut.podsDomain" . }}
+            - "6379"
+            {{- if .Values.tls.secret }}
+            - --tls-replication=yes
+            {{- end }}
+            {{- end }}
             {{- if $cluster }}
             - --cluster-announce-ip=$(POD_IP)
             - --cluster-announce-hostname=$(POD_NAME).{{ include "cobnut.podsDomain" . }}
@@ -113,3 +129,5 @@ spec:
         resources:
           requests: {storage: {{ .Values.persistence.size }}}
   {{- end }}
+{{- end }}
+{{- end }}
