@@ -56,11 +56,19 @@ def check_failing_disk(node: Node) -> None:
 def check_other_database(node: Node) -> None:
     node.flags += ["--cluster-enabled", "no"]
     node.start()
+    node.await_log("gives slots to this server, but cluster-enabled is no")
     assert node.ask("CLUSTER", "INFO") == "ERR This instance has cluster support disabled"
     with node.connect() as client:
         assert client.call_all([("SELECT", 3), ("SET", "key", "value"), ("SAVE",)]) == [b"OK"] * 3
     node.stop()
     check_refused(node, "database 3 has keys", "--cluster-enabled", "yes")
+
+
+def check_node_among_others(node: Node) -> None:
+    """REQUIRES: the node is stopped."""
+    with open(os.path.join(node.folder, "nodes.conf"), "a", encoding="ascii") as table:
+        table.write(f"{'a' * 40} 127.0.0.1:1@2 slave {node.id} 0 0 0 disconnected\n")
+    check_refused(node, "is a node of a cluster with slots", "--cluster-enabled", "no")
 
 
 def lone_node(cluster: Cluster) -> None:
@@ -75,3 +83,4 @@ def lone_node(cluster: Cluster) -> None:
     until("the node serves", node.is_ready)
     check_failing_disk(node)
     check_other_database(node)
+    check_node_among_others(node)

@@ -10,11 +10,11 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import named
 
-from . import console, exporter, log, maps, port
+from . import console, exporter, log, maps, port, readiness
 from .observed import Stage
 
 SHORT = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures,
-               log.log_figures])
+               log.log_figures, readiness.cluster_probes])
 LONG = named([exporter.prometheus, console.browser])
 
 
