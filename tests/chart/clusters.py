@@ -161,6 +161,22 @@ def cluster_encrypted(kube: Kubernetes) -> str:
         return writer.check()
 
 
+def shrink_succeeds(kube: Kubernetes) -> bool:
+    """The Job before an upgrade to three masters."""
+    jobs = manifests.of_kind(kube.on_free_ports(manifests.render({"cluster": {"enabled": True}})), "Job")
+    return kube.job_succeeds(next(job for job in jobs if job["metadata"]["name"] == "cobnut-shrink"))
+
+
+def silent_pods(kube: Kubernetes) -> None:
+    """while no pod answers, the Job before an upgrade succeeds only if it knows that no pod is removed"""
+    assert not shrink_succeeds(kube)
+    kube.hosts.write_text("127.0.0.1 kubernetes.default.svc.cluster.local\n")
+    assert shrink_succeeds(kube)
+    for pods, succeeds in [("8", False), ("6", True)]:
+        kube.around.config_maps["cobnut"] = {"pods": pods}
+        assert shrink_succeeds(kube) == succeeds, pods
+
+
 def cluster_scaled(kube: Kubernetes) -> str:
     """the cluster grows, shrinks by two backups, and grows onto the volumes that were left"""
     release(kube, 3)
@@ -169,6 +185,9 @@ def cluster_scaled(kube: Kubernetes) -> str:
         release(kube, 4)
         assert before < set(kube.pods.values()), "growing has replaced a pod"
         make_backups_of_two_masters(kube, [6, 7])
+        kube.write_hosts([])
+        assert not shrink_succeeds(kube), "the Job has succeeded while DNS fails"
+        kube.publish_names()
         release(kube, 3)
         writer.await_progress()
         release(kube, 4)

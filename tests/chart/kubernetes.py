@@ -28,17 +28,22 @@ class Kubernetes(Scene):
         self.addresses = (f"127.1.{number // 250}.{number % 250 + 1}" for number in itertools.count())
         self.hosts = folder / "hosts"
         self.hosts.touch()
-        (folder / "bin").mkdir()
-        (folder / "bin/cobnut").symlink_to(binary)
         # nss_wrapper passes names that the file lacks to the C library. Without attempts, that asks no name server.
-        environment = {"PATH": f"{folder}/bin:/usr/bin:/bin", "LD_PRELOAD": "libnss_wrapper.so",
-                       "NSS_WRAPPER_HOSTS": str(self.hosts), "RES_OPTIONS": "attempts:0"}
+        environment = {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(self.hosts),
+                       "RES_OPTIONS": "attempts:0"}
         # A line break ends the file, as when an editor has written it.
         secrets = {"cobnut-password": {"password": PASSWORD.encode() + b"\n"}}
-        self.around = Surroundings(folder, {}, secrets, environment, pace)
+        self.around = Surroundings(folder, {}, secrets, environment, {}, pace)
+        self.add_image("", binary)
         self.manifests: list[Manifest] = []
         self.pods: dict[int, Pod] = {}  # of the StatefulSet, by their numbers
         self.tls: ssl.SSLContext | None = None  # for clients
+
+    def add_image(self, name: str, binary: str) -> None:
+        """The image without a name stands for all others."""
+        self.around.images[name] = folder = self.around.folder / f"image-{len(self.around.images)}"
+        folder.mkdir()
+        (folder / "cobnut").symlink_to(binary)
 
     def create_certificate(self, secret: str) -> None:
         """A Secret as cert-manager makes it, for the names of all pods. Clients use TLS from now on."""
@@ -59,8 +64,7 @@ class Kubernetes(Scene):
     def apply(self, manifests: list[Manifest]) -> None:
         """As `kubectl apply` and `kubectl rollout status`, except that it does not wait for new pods."""
         self.manifests = manifests
-        for config_map in of_kind(manifests, "ConfigMap"):
-            self.around.config_maps[config_map["metadata"]["name"]] = config_map["data"]
+        self.create_config_maps(manifests)
         spec = self.stateful_set()["spec"]
         assert spec["podManagementPolicy"] == "Parallel"
         surplus = [number for number in self.pods if number >= spec["replicas"]]
@@ -83,11 +87,24 @@ class Kubernetes(Scene):
         self.await_ready()
 
     def run_hooks(self, manifests: list[Manifest], hook: str) -> None:
-        for job in of_kind(manifests, "Job"):
-            if hook in job["metadata"]["annotations"]["helm.sh/hook"].split(","):
-                pod = self.start_pod(job["metadata"]["name"], job["spec"]["template"], {})
-                until(f"the Job {pod.name} is complete", lambda: not pod.is_alive() or pod.starts > 1)
-                assert pod.starts == 1 and pod.process and pod.process.returncode == 0, f"the Job {pod.name} has failed"
+        hooks = [one for one in manifests
+                 if hook in one["metadata"].get("annotations", {}).get("helm.sh/hook", "").split(",")]
+        hooks.sort(key=lambda one: int(one["metadata"]["annotations"]["helm.sh/hook-weight"]))
+        self.create_config_maps(hooks)
+        for job in of_kind(hooks, "Job"):
+            assert self.job_succeeds(job), f"the Job {job['metadata']['name']} has failed"
+
+    def job_succeeds(self, job: Manifest) -> bool:
+        """It gets one attempt."""
+        template = job["spec"]["template"]
+        once = template | {"spec": template["spec"] | {"restartPolicy": "Never"}}
+        pod = self.start_pod(job["metadata"]["name"], once, {})
+        until(f"the Job {pod.name} has ended", lambda: not pod.is_alive())
+        return pod.process is not None and pod.process.returncode == 0
+
+    def create_config_maps(self, manifests: list[Manifest]) -> None:
+        for config_map in of_kind(manifests, "ConfigMap"):
+            self.around.config_maps[config_map["metadata"]["name"]] = config_map["data"]
 
     def stateful_set(self) -> Manifest:
         (found,) = of_kind(self.manifests, "StatefulSet")
@@ -125,11 +142,14 @@ class Kubernetes(Scene):
         name = self.stateful_set()["spec"]["serviceName"]
         (service,) = [one["spec"] for one in of_kind(self.manifests, "Service") if one["metadata"]["name"] == name]
         assert service["clusterIP"] == "None" and service["publishNotReadyAddresses"]
-        domain = f"{name}.{NAMESPACE}.svc.cluster.local"
+        self.write_hosts([(pod, name) for pod in self.pods.values()
+                          if selects(service["selector"], pod.template["metadata"]["labels"])])
+
+    def write_hosts(self, members: list[tuple[Pod, str]]) -> None:
+        """DNS has these pods, each under its headless Service, and no other name."""
         fresh = self.hosts.with_suffix(".new")
-        fresh.write_text("".join(f"{pod.address} {pod.name}.{domain}\n{pod.address} {domain}\n"
-                                 for pod in self.pods.values()
-                                 if selects(service["selector"], pod.template["metadata"]["labels"])))
+        fresh.write_text("".join(f"{pod.address} {prefix}{service}.{NAMESPACE}.svc.cluster.local\n"
+                                 for pod, service in members for prefix in (f"{pod.name}.", "")))
         # nss_wrapper reads the file again when its time has changed by a whole second.
         changed = self.hosts.stat().st_mtime + 1
         os.utime(fresh, (changed, changed))

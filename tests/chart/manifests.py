@@ -1,5 +1,6 @@
 """The manifests that helm renders from the chart, and those of conf/kubernetes.yaml."""
 import json
+import os
 import pathlib
 import subprocess
 from typing import Any
@@ -15,9 +16,12 @@ Values = dict[str, Any]
 
 
 def helm(*words: object, values: Values | None = None) -> subprocess.CompletedProcess[str]:
+    # Variables such as HELM_KUBEAPISERVER would lead it to a user's Kubernetes.
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("HELM_", "KUBERNETES_"))}
     # Helm reads values as YAML, which has no pairs of surrogates. So PyYAML writes them, and not json.
     return subprocess.run([ROOT / "tools/helm", *map(str, words), *([] if values is None else ["--values", "-"])],
-                          input=yaml.safe_dump(values, default_style='"'), capture_output=True, text=True, check=False)
+                          input=yaml.safe_dump(values, default_style='"'), env=environment, capture_output=True,
+                          text=True, check=False)
 
 
 def render(values: Values, release: str = "cobnut") -> str:

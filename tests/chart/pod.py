@@ -3,7 +3,7 @@
 A container is a process of this machine. It differs from a real one in three ways:
 - Each mount is a folder, whose path replaces that of the mount in the command and in the files of ConfigMaps.
 - The pod has a loopback address of its own. It replaces "every address" in these files, and connections leave from it.
-- Users, rights and limits of memory are not applied.
+- Users, rights and limits of memory are not applied, and only the first container of a pod runs.
 """
 import collections
 import http.client
@@ -31,6 +31,7 @@ class Surroundings(NamedTuple):
     config_maps: dict[str, dict[str, str]]
     secrets: dict[str, dict[str, bytes]]
     environment: dict[str, str]
+    images: dict[str, pathlib.Path]  # the folder with the program of each
     pace: float  # periods of probes and pauses are multiplied by it; timeouts are not
 
 
@@ -72,7 +73,7 @@ class Pod(threading.Thread):
         self.address = address
         self.template = template
         self.spec = template["spec"]
-        (self.container,) = self.spec["containers"]
+        self.container = self.spec["containers"][0]
         self.ports = {port["name"]: port["containerPort"] for port in self.container.get("ports", [])}
         self.around = around
         self.log = around.folder / f"{name}.log"
@@ -100,7 +101,7 @@ class Pod(threading.Thread):
             secrets = [source["secret"] for source in volume["projected"]["sources"]]
             return {item["path"]: self.around.secrets[secret["name"]][item["key"]]
                     for secret in secrets for item in secret["items"]}
-        assert "emptyDir" in volume, f"no such kind of volume: {volume}"
+        assert "emptyDir" in volume or "persistentVolumeClaim" in volume, f"no such kind of volume: {volume}"
         return {}
 
     def lay_out_volumes(self) -> None:
@@ -110,10 +111,22 @@ class Pod(threading.Thread):
             for name, content in self.files_of(volume).items():
                 (self.around.folder / self.address / volume["name"] / name).write_bytes(content)
 
+    def value_of(self, variable: Manifest) -> str | None:
+        """None: an optional key is missing, so the variable is not set."""
+        if "valueFrom" not in variable:
+            return variable["value"]
+        if source := variable["valueFrom"].get("configMapKeyRef"):
+            assert source["optional"]
+            return self.around.config_maps.get(source["name"], {}).get(source["key"])
+        path = variable["valueFrom"]["fieldRef"]["fieldPath"]
+        if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
+            return self.template["metadata"]["labels"].get(label[1], "")
+        return {"status.podIP": self.address, "metadata.name": self.name}[path]
+
     def start_container(self) -> subprocess.Popen[bytes]:
-        fields = {"status.podIP": self.address, "metadata.name": self.name}
-        variables = {row["name"]: row["value"] if "value" in row else fields[row["valueFrom"]["fieldRef"]["fieldPath"]]
-                     for row in self.container.get("env", [])}
+        variables = {row["name"]: value for row in self.container.get("env", [])
+                     if (value := self.value_of(row)) is not None}
+        image = self.around.images.get(self.container["image"], self.around.images[""])
 
         def expanded(word: str) -> str:  # as Kubernetes does: $$ is a dollar, and an unknown $(NAME) stays
             return re.sub(r"\$\$|\$\(([^)]*)\)", lambda found: "$" if found[1] is None else
@@ -122,7 +135,8 @@ class Pod(threading.Thread):
         words = [self.localized(expanded(word)) for word in self.container["command"] + self.container["args"]]
         if self.ports:
             words.append(f"--bind-source-addr={self.address}")
-        return programs.spawn(words, str(self.log), str(self.around.folder), self.around.environment | variables)
+        return programs.spawn(words, str(self.log), str(self.around.folder),
+                              self.around.environment | variables | {"PATH": f"{image}:/usr/bin:/bin"})
 
     def watch(self, process: subprocess.Popen[bytes]) -> None:
         """Returns when the container has ended, or has to."""
@@ -155,7 +169,7 @@ class Pod(threading.Thread):
                 process.wait(self.spec.get("terminationGracePeriodSeconds", 30))
             except subprocess.TimeoutExpired:
                 self.kill()
-            if process.wait() == 0 and self.spec.get("restartPolicy") == "OnFailure":
+            if self.spec.get("restartPolicy") in (("OnFailure", "Never") if process.wait() == 0 else ("Never",)):
                 return
             self.deleted.wait(BACK_OFF_SECONDS * self.around.pace)
 

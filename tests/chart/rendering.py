@@ -15,7 +15,12 @@ EVERYTHING: Values = {
     "cluster": {"enabled": True, "masters": 4, "backupCount": 2, "asyncBackupCount": 1, "antiAffinity": "preferred"},
     "service": {"annotations": {"a": "b"}}, "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
     "podAnnotations": {"a": "b"}, "podLabels": {"a": "b"}, "nodeSelector": {"disk": "ssd"},
-    "tolerations": [{"key": "cache", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 1000000}]}
+    "tolerations": [{"key": "cache", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 1000000}],
+    "zones": {"label": "example.com/rack", "spread": "required"}, "requests": {"cpu": "100m", "memory": "512Mi"},
+    "serviceAccount": {"name": "own", "mountToken": True}, "priorityClassName": "high", "commonLabels": {"c": "d"},
+    "podSecurityContext": {"runAsUser": 1000680000}, "securityContext": {"privileged": False},
+    "jobResources": {"limits": {"cpu": "1"}}, "initContainers": [{"name": "before"}], "sidecars": [{"name": "beside"}],
+    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}]}
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
                        {"cluster": {"enabled": True}, "stores": None}, EVERYTHING]
 # Values, and what the error must say.
@@ -25,6 +30,9 @@ REFUSED: list[tuple[Values, str]] = [
     ({"cluster": {"enabled": True}, "persistence": {"enabled": False}}, "keeps its id"),
     ({"cluster": {"enabled": True}, "service": {"type": "LoadBalancer"}}, "redirect clients"),
     ({"cluster": {"enabled": True}, "config": {"rename-command": {"config": ""}}}, "Jobs need the commands"),
+    ({"cluster": {"enabled": True}, "standby": {"replicas": 1}}, "backupCount gives it replicas"),
+    ({"enabled": False}, "condition: cobnut.enabled"),
+    ({"zones": {"label": "a']"}}, "label"),
     ({"config": {"security": {"requirepass": "x"}}}, "no password belongs in a ConfigMap"),
     ({"config": {"user": {"alice": "on >x"}}}, "users.secret"),
     ({"config": {"network": {"port": 7000}}}, "the chart sets it"),
@@ -91,13 +99,16 @@ def literals(_: Kubernetes) -> None:
     table = texts | {"list": TEXTS, "large": 2 ** 53 - 1, "million": 1000000, "real": 12.5, "off": False}
     manifests = parse(render({"config": {"trial": table}, "podAnnotations": texts, "podLabels": texts,
                               "nodeSelector": texts, "tolerations": [texts], "service": {"annotations": texts},
+                              "commonLabels": texts, "sidecars": [texts | {"name": "beside"}], "securityContext": texts,
                               "serviceMonitor": {"enabled": True, "labels": texts}}))
-    assert len(manifests) == 5
+    assert len(manifests) == 7
     read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])["trial"]
     assert json.dumps(read, sort_keys=True) == json.dumps(table, sort_keys=True), read
     pod = of_kind(manifests, "StatefulSet")[0]["spec"]["template"]
     for found in (pod["metadata"]["annotations"], pod["metadata"]["labels"], pod["spec"]["nodeSelector"],
                   pod["spec"]["tolerations"][0], of_kind(manifests, "Service")[0]["metadata"]["annotations"],
+                  pod["spec"]["containers"][0]["securityContext"], pod["spec"]["containers"][1],
+                  of_kind(manifests, "Job")[0]["metadata"]["labels"],
                   of_kind(manifests, "ServiceMonitor")[0]["metadata"]["labels"]):
         assert selects(texts, found), found
 
@@ -132,7 +143,8 @@ def schemas(_: Kubernetes) -> str:
     shutil.copy(ROOT / "tests/chart/package.json", NPM_FOLDER)
     installed = run("npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts")
     assert installed.returncode == 0, installed.stdout
-    good = [manifest for text in (without_helm(), *map(render, FORMS)) for manifest in parse(text)]
+    forms: list[Values] = [*FORMS, {"standby": {"replicas": 1}}]
+    good = [manifest for text in (without_helm(), *map(render, forms)) for manifest in parse(text)]
     wrong = parse(without_helm().replace("fsGroup:", "fsGrup:").replace("replicas: 1", "replicas: 1.5"))
     (NPM_FOLDER / "good.ts").write_text(typed_program(good))
     (NPM_FOLDER / "wrong.ts").write_text(typed_program(wrong))

@@ -1,24 +1,30 @@
-"""Checks the Helm chart and conf/kubernetes.yaml without Kubernetes: `make chart`.
+"""Checks the Helm chart and conf/kubernetes.yaml: `make chart`.
 
-This suite plays the part of Kubernetes. It starts processes with the manifests' commands on loopback addresses of
-their own, asks their probes, and starts again what has ended. pod.py says how such a process differs from a container.
+The scenarios helm_* run Helm against a real control plane on loopback, which micromamba gets from conda-forge. In the
+others this suite plays that part too. It is the kubelet in all of them. It starts processes with the manifests'
+commands on loopback addresses of their own, asks their probes, and starts again what has ended. pod.py says how such a
+process differs from a container.
 It needs PyYAML, which tools/setup installs for Debian's Python: `/usr/bin/python3 tests/run chart`.
 COBNUT_TEST_BINARY is ignored, because sanitizers do not allow the library that the pods preload.
 """
 import functools
+import os
 import sys
 
 from tests.harness import Runner
 from tests.harness.runner import Scenario, named
 
-from . import clusters, manifests, one_server, rendering
+from . import clusters, control_plane, manifests, one_server, releases, rendering
+from .kubelet import RealKubernetes
 from .kubernetes import Kubernetes
 
 WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_server.empty_password]
 QUICK: list[Scenario] = [*WITHOUT_HELM, one_server.upgraded, one_server.open_cache, one_server.users,
                          one_server.encrypted, one_server.store, rendering.lint, rendering.refusals, rendering.tables,
-                         rendering.literals, rendering.maps]
-LONG: list[Scenario] = [clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed,
+                         rendering.literals, rendering.maps, one_server.misspelt, clusters.silent_pods]
+REAL: list[Scenario] = [releases.helm_new_cluster, releases.helm_old_cluster, releases.helm_one_server,
+                        releases.helm_subchart, releases.helm_standbys]
+LONG: list[Scenario] = [*REAL, clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed,
                         clusters.cluster_encrypted, rendering.schemas]
 QUICK_PACE = 0.1
 
@@ -27,9 +33,17 @@ def main() -> int:
     runner = Runner(__doc__, named(LONG + QUICK), jobs=3)
     runner.add_argument("--quick", action="store_true",
                         help="for make test: frequent probes, no cluster, no npm, and helm only if it is there")
+    runner.add_argument("--old-binary", default="", metavar="PATH",
+                        help="the program that the first chart's pods run before an upgrade; default: --binary")
     options = runner.parse(takes_test_binary=False)
     options.scenarios = options.scenarios or list(named(QUICK if options.quick else LONG + QUICK))
     plays = runner.plays(functools.partial(Kubernetes, pace=QUICK_PACE if options.quick else 1))
+    if any(play.scenario in REAL for play in plays) and not control_plane.install():
+        print("left out: the scenarios helm_*, because there is no micromamba to get Kubernetes", flush=True)
+        plays = [play for play in plays if play.scenario not in REAL]
+    real = functools.partial(RealKubernetes, options.binary,
+                             old_binary=options.old_binary and os.path.abspath(options.old_binary))
+    plays = [play._replace(make_scene=real) if play.scenario in REAL else play for play in plays]
     need_helm = [play.title for play in plays if play.scenario not in WITHOUT_HELM]
     if need_helm and (found := manifests.helm("version")).returncode != 0:
         if not options.quick:
