@@ -183,7 +183,7 @@ stores:         ## maps with PostgreSQL, SQLite and other stores, through outage
 	@$(call BUILD,build,cobnut disk_faults)
 	@tests/run stores $(STORES)
 
-chart:          ## the Helm chart: its schemas, and its pods as processes that are killed, upgraded and scaled; CHART=--help
+chart:          ## the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 	@tools/setup run test npm
 	@$(MAKE) --no-print-directory program
 	@/usr/bin/python3 tests/run chart $(CHART)
