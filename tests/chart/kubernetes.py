@@ -16,6 +16,19 @@ from .pod import Pod, Surroundings
 DOMAIN = f"cobnut-pods.{NAMESPACE}.svc.cluster.local"
 # Every sign in it means something to a shell, to redis.conf, to TOML or to Kubernetes.
 PASSWORD = "a \"b\" 'c' \\x41 $(POD_IP) `id` $HOME #\nport 1\nEND\n[é] %s"
+# nss_wrapper crashes if two threads read a changed hosts file at once. This library is preloaded before it.
+SERIAL_LOOKUPS = """
+#include <dlfcn.h>
+#include <pthread.h>
+int getaddrinfo(void* host, void* port, void* hints, void* found) {
+  static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+  int (*next)(void*, void*, void*, void*) = dlsym(RTLD_NEXT, "getaddrinfo");
+  pthread_mutex_lock(&mutex);
+  const int result = next(host, port, hints, found);
+  pthread_mutex_unlock(&mutex);
+  return result;
+}
+"""
 # Probes and the pauses between restarts make each step slow.
 until = functools.partial(waiting.until, seconds=300, pause=0.1)
 
@@ -28,8 +41,10 @@ class Kubernetes(Scene):
         self.addresses = (f"127.1.{number // 250}.{number % 250 + 1}" for number in itertools.count())
         self.hosts = folder / "hosts"
         self.hosts.touch()
+        subprocess.run(["gcc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", folder / "serial.so", "-xc", "-"],
+                       input=SERIAL_LOOKUPS, text=True, check=True)
         # nss_wrapper passes names that the file lacks to the C library. Without attempts, that asks no name server.
-        environment = {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(self.hosts),
+        environment = {"LD_PRELOAD": f"{folder}/serial.so libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(self.hosts),
                        "RES_OPTIONS": "attempts:0"}
         # A line break ends the file, as when an editor has written it.
         secrets = {"cobnut-password": {"password": PASSWORD.encode() + b"\n"}}

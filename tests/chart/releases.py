@@ -230,6 +230,7 @@ def upgrade_under_writes(kube: RealKubernetes, *flags: str) -> str:
         assert missing == {f"cobnut-{number}": 0 for number in range(6)}, missing
         assert not pulse.outages, pulse.outages[0]
         for pod in kube.pods.values():
+            assert pod.starts == 1, f"{pod.name} has crashed"
             earlier, _, last_start = pod.log.read_text().rpartition("This is node")
             assert "No replica has taken over" not in earlier and "Full resync" in last_start, pod.name
         return f"{writer.check()}; the longest pause of a slot took {pulse.longest_gap:.1f} s"
