@@ -37,7 +37,7 @@ bool may_lend(const Entry& entry, Bytes text) {
   return text.size() >= std::max(Loan::kLeastBytes, entry.block_bytes() / 2);
 }
 
-void reply_from_block(Context& cx, const Entry& entry, Bytes text) {
+[[gnu::noinline]] void reply_from_block(Context& cx, const Entry& entry, Bytes text) {
   if (!may_lend(entry, text)) return cx.reply.bulk(text);
   cx.reply.bulk(text, Loan(entry.bytes().data(), entry.block_bytes()));
 }

@@ -108,8 +108,10 @@ class Executor final : private LoopWaker {
     return batch_size_ == 0 ? nullptr : &batch_[batch_size_ - 1];
   }
   bool repeats_key(const Request& request, size_t key_at) const;
+  void fill_only_key(Request& request, size_t key_at);
   void fill_keys(Request& request);  // finds and hashes its keys
-  bool enter_keys(const Request& request);
+  bool enter_key(int db, Position position);
+  bool enter_keys(Request& request);
   bool enter_targets(const Request& request);
 
   // -- MULTI and what follows it are answered while the batch is gathered

@@ -169,8 +169,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       return gather_apart(session, request, first);
     bool entered = true;
     if (request.spec->route == Route::kKeys) {
-      fill_keys(request);
-      entered = request.same_key || enter_keys(request);
+      entered = enter_keys(request);
       if (home_.entered.have_waiters() && entered) [[unlikely]]
         entered = enter_targets(request);
       batch_shares_value_ |= request.same_key && request.spec->member != 0;
@@ -314,38 +313,50 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Whether this request and the one before it have the same key, and no other.
-bool Executor::repeats_key(const Request& request, size_t key_at) const {
+[[gnu::always_inline]] inline bool Executor::repeats_key(const Request& request,
+                                                         size_t key_at) const {
   const Request* const before = request_before();
   return before != nullptr && before->args.key_count() == 1 &&
          same_bytes(before->args.key().bytes, request.args[key_at]) &&
          before->session->client.db == request.session->client.db;
 }
 
-void Executor::fill_keys(Request& request) {
+[[gnu::always_inline]] inline void Executor::fill_only_key(Request& request, size_t key_at) {
+  request.same_key = repeats_key(request, key_at);
+  positions_[batch_size_] =
+      request.same_key ? request_before()->args.key().position : key_position(request.args[key_at]);
+  request.args.set_keys(&positions_[batch_size_], 1, key_at, 1);
+}
+
+[[gnu::noinline]] void Executor::fill_keys(Request& request) {
   const KeyRange range = key_range(*request.spec, request.args.words());
   if (range.count == 0) return;
-  Position* positions = range.count == 1 ? &positions_[batch_size_]
-                                         : home_.arena.allocate_array<Position>(range.count);
-  request.same_key = range.count == 1 && repeats_key(request, range.first);
-  if (request.same_key) {
-    positions[0] = request_before()->args.key().position;
-  } else {
-    for (size_t i = 0; i < range.count; i++)
-      positions[i] = key_position(request.args[range.first + i * range.step]);
-  }
+  if (range.count == 1) return fill_only_key(request, range.first);
+  Position* const positions = home_.arena.allocate_array<Position>(range.count);
+  for (size_t i = 0; i < range.count; i++)
+    positions[i] = key_position(request.args[range.first + i * range.step]);
   request.args.set_keys(positions, range.count, range.first, range.step);
 }
 
-// Enters the shards of all keys of the request, and fetches the keys' places in the roots into the
-// cache. False: one is busy; the batch keeps those that were entered, and leaves them at its end.
-bool Executor::enter_keys(const Request& request) {
+// Enters the shard of a key, and fetches the key's place in the root into the cache.
+[[gnu::always_inline]] inline bool Executor::enter_key(int db, Position position) {
+  const size_t index = server_.shards.index_of(position);
+  if (!home_.entered.has(index) && !home_.entered.enter(index)) return false;  // seldom a call
+  server_.shards[index]->keyspace.prefetch_root(db, position);
+  return true;
+}
+
+// Finds the keys of the request, and enters their shards. False: one is busy; the batch keeps those
+// that were entered, and leaves them at its end.
+[[gnu::always_inline]] inline bool Executor::enter_keys(Request& request) {
   const int db = request.session->client.db;
+  if (is_key_first(*request.spec)) [[likely]] {
+    fill_only_key(request, 1);
+    return request.same_key || enter_key(db, positions_[batch_size_]);
+  }
+  fill_keys(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
-    const Position position = request.args.key(i).position;
-    const size_t index = server_.shards.index_of(position);
-    if (!home_.entered.has(index) && !home_.entered.enter(index))
-      return false;  // mostly without a call
-    server_.shards[index]->keyspace.prefetch_root(db, position);
+    if (!enter_key(db, request.args.key(i).position)) return false;
   }
   return true;
 }

@@ -16,44 +16,39 @@ bool names_member(const Request& request) {
 
 }  // namespace
 
-// Calls f(keyspace, database, position) for each key.
-template <typename F>
-[[gnu::always_inline]] inline void Prefetcher::for_keys(const Request& request, F f) const {
-  for (size_t i = 0; i < request.args.key_count(); i++) {
-    const Position position = request.args.key(i).position;
-    f(shards_.of(position).keyspace, request.session->client.db, position);
-  }
-}
-
 // The steps are inlined, since a call of each for each key would take longer than they do.
 [[gnu::flatten]] void Prefetcher::warm(std::span<const Request> batch, size_t keys,
                                        bool shares_value) {
   if (!inner_.empty()) [[unlikely]]
     warm_inner();
-  for (const Request& request : batch) {
-    if (request.same_key) continue;
-    for_keys(request, [](const Keyspace& keyspace, int db, Position position) {
-      keyspace.prefetch_line(db, position);
-    });
-  }
-  if (keys <= 1) return;  // for one key, a prefetch comes no earlier than the lookup itself
   size_t count = 0;
   for (const Request& request : batch) {
-    if (request.same_key) continue;
-    for_keys(request, [&](const Keyspace& keyspace, int db, Position position) {
-      const Handle entry = keyspace.likely_entry(db, position);
-      if (entry == kNoHandle) return;
-      likely_[count++] = {&keyspace, entry, (request.spec->flags & kWrite) != 0};
-      if (count == kEntriesAtOnce) fetch_likely(std::exchange(count, 0));
-    });
+    const size_t key_count = request.args.key_count();
+    if (request.same_key || key_count == 0) continue;
+    const int db = request.session->client.db;
+    const bool writes = (request.spec->flags & kWrite) != 0;
+    for (size_t i = 0; i < key_count; i++) {
+      const Position position = request.args.key(i).position;
+      const Keyspace& keyspace = shards_.of(position).keyspace;
+      keyspace.prefetch_line(db, position);
+      wanted_[count++] = {&keyspace, position, db, writes};
+      if (count == kEntriesAtOnce) fetch_entries({wanted_, std::exchange(count, 0)});
+    }
   }
-  fetch_likely(count);
+  if (keys <= 1) return;  // for one key, a prefetch comes no earlier than the lookup itself
+  fetch_entries({wanted_, count});
   if (shares_value) fetch_members(batch);
 }
 
-void Prefetcher::fetch_likely(size_t count) const {
-  for (const LikelyEntry& likely : std::span(likely_, count))
-    likely.keyspace->prefetch_entry(likely.entry, likely.writes);
+// REQUIRES: at most kEntriesAtOnce keys, whose lines were fetched.
+[[gnu::flatten, gnu::noinline]] void Prefetcher::fetch_entries(std::span<const WantedKey> keys) {
+  Handle* entry = likely_;
+  for (const WantedKey& key : keys) *entry++ = key.keyspace->likely_entry(key.db, key.position);
+  entry = likely_;
+  for (const WantedKey& key : keys) {
+    if (*entry != kNoHandle) key.keyspace->prefetch_entry(*entry, key.writes);
+    entry++;
+  }
 }
 
 // For each run of requests that name members of one value.
@@ -79,19 +74,13 @@ void Prefetcher::fetch_likely(size_t count) const {
 void Prefetcher::add_inner(int db, Position position, bool writes) {
   const Keyspace& keyspace = shards_.of(position).keyspace;
   keyspace.prefetch_root(db, position);
-  inner_.push_back({&keyspace, db, position, writes});
+  inner_.push_back({&keyspace, position, db, writes});
 }
 
 [[gnu::noinline]] void Prefetcher::warm_inner() {
-  for (const InnerKey& key : inner_) key.keyspace->prefetch_line(key.db, key.position);
-  size_t count = 0;
-  for (const InnerKey& key : inner_) {
-    const Handle entry = key.keyspace->likely_entry(key.db, key.position);
-    if (entry == kNoHandle) continue;
-    likely_[count++] = {key.keyspace, entry, key.writes};
-    if (count == kEntriesAtOnce) fetch_likely(std::exchange(count, 0));
-  }
-  fetch_likely(count);
+  for (const WantedKey& key : inner_) key.keyspace->prefetch_line(key.db, key.position);
+  for (size_t done = 0; done < inner_.size(); done += kEntriesAtOnce)
+    fetch_entries(std::span(inner_).subspan(done, std::min(kEntriesAtOnce, inner_.size() - done)));
   inner_.clear();
 }
 

@@ -31,26 +31,20 @@ class Prefetcher {
   static constexpr size_t kEntriesAtOnce = 128;
 
  private:
-  struct InnerKey {
+  struct WantedKey {
     const Keyspace* keyspace;
-    int db;
     Position position;
-    bool writes;
-  };
-  struct LikelyEntry {
-    const Keyspace* keyspace;
-    Handle entry;
+    int db;
     bool writes;
   };
 
-  template <typename F>
-  void for_keys(const Request& request, F f) const;
-  void fetch_likely(size_t count) const;
+  void fetch_entries(std::span<const WantedKey> keys);
   void fetch_members(std::span<const Request> batch) const;
 
   const ShardMap& shards_;
-  std::vector<InnerKey> inner_;
-  LikelyEntry likely_[kEntriesAtOnce];
+  std::vector<WantedKey> inner_;
+  WantedKey wanted_[kEntriesAtOnce];
+  Handle likely_[kEntriesAtOnce];
 };
 
 }  // namespace cobnut

@@ -92,7 +92,8 @@ void set_expiry(char* block, uint16_t flags, size_t key_at, int64_t expiry_ms) {
 }
 
 // The bytes of a value, the rest zero, as it is already from `zero_behind` on. The two may overlap.
-void copy_value(char* to, Bytes value, size_t bytes, size_t zero_behind = SIZE_MAX) {
+[[gnu::always_inline]] inline void copy_value(char* to, Bytes value, size_t bytes,
+                                              size_t zero_behind = SIZE_MAX) {
   if (!value.empty()) memmove(to, value.data(), value.size());
   const size_t end = std::min(bytes, zero_behind);
   if (end > value.size()) memset(to + value.size(), 0, end - value.size());
@@ -231,7 +232,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
   return handle;
 }
 
-Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
+[[gnu::noinline]] Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
   const Entry* const before = at(old);
   const uint16_t kept = before->flags() & (kNoEvict | kMapBits);
@@ -248,7 +249,7 @@ Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   return handle;
 }
 
-void EntryStore::destroy(Handle handle) {
+[[gnu::noinline]] void EntryStore::destroy(Handle handle) {
   const Entry* entry = at(handle);
   if (entry->flags() & (kLargeKey | kLargeValue | kCollection)) [[unlikely]] {
     if (Collection* collection = entry->collection()) heap_.discard(collection);

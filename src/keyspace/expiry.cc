@@ -29,7 +29,7 @@ bool Table::reserve_armed(Segment* segment) {
   return true;
 }
 
-bool Table::arm(Position position, int64_t deadline_ms) {
+[[gnu::noinline]] bool Table::arm(Position position, int64_t deadline_ms) {
   Segment* segment = leaf(position).segment();
   ASSERT(segment != nullptr);
   if (!reserve_armed(segment)) return false;

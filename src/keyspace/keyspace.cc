@@ -114,7 +114,8 @@ Found Keyspace::edit(int db, const Key& key) {
 }
 
 // Removes what is due before a write. False: the key is gone, or counts as gone.
-bool Keyspace::is_left_by_deadlines(Table& t, const Key& key, const Found& found) {
+[[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
+                                                      const Found& found) {
   if (due(t.db(), *found.entry)) {
     if (!expiry_paused()) take_out(t, key, found, Event::kExpired);
     return false;
@@ -186,7 +187,8 @@ void Keyspace::publish_counts(int db) {
 }
 
 // The entry dies last: the key may be a view into it.
-void Keyspace::take_out(Table& t, const Key& key, const Found& found, Event event) {
+[[gnu::noinline]] void Keyspace::take_out(Table& t, const Key& key, const Found& found,
+                                          Event event) {
   const Handle handle = t.handle_of(found);
   t.charge();
   if (found->map() != kNoMap) [[unlikely]]
@@ -200,7 +202,8 @@ void Keyspace::take_out(Table& t, const Key& key, const Found& found, Event even
   parts_->entries.destroy(handle);
 }
 
-Written Keyspace::insert(int db, const Key& key, Found* found, const EntryContent& content) {
+[[gnu::noinline]] Written Keyspace::insert(int db, const Key& key, Found* found,
+                                           const EntryContent& content) {
   if (has_maps_) [[unlikely]]
     return insert_with_maps(db, key, found, content);
   return insert_entry(db, key, found, content, kNoMap);
@@ -251,8 +254,10 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
     if (now == kNoHandle) return Written::kNoMemory;
     t.replace(&found, now);
   }
-  if (has_timer) t.note_expiry(found, had_expiry);
-  publish_counts(db);
+  if (has_timer) {
+    t.note_expiry(found, had_expiry);
+    publish_counts(db);
+  }
   emit(Mutation::Kind::kPut, event, db, key);
   if (now != old) parts_->entries.destroy(old);
   return Written::kOk;

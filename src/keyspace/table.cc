@@ -79,7 +79,7 @@ void Table::settle() const {
   if (parts_.last.table != nullptr) parts_.last.table->entry_bytes_ += change;
 }
 
-void Table::charge_anew() const {
+[[gnu::noinline]] void Table::charge_anew() const {
   settle();
   parts_.last = {0, this, {}};
 }
@@ -195,7 +195,8 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
   return {};
 }
 
-Found Table::find(const Key& key) const {
+// Inlines the comparison of keys, which the compiler would call.
+[[gnu::flatten]] Found Table::find(const Key& key) const {
   LastFound& last = parts_.last;
   if (last.position != key.position || last.table != this || !last.found ||
       !last.found->has_key(key.bytes)) {

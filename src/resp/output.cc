@@ -132,7 +132,7 @@ void Output::append(Bytes bytes, Loan loan) {
   bytes_ += bytes.size();  // also if they were refused, as in refill()
 }
 
-char* Output::refill(size_t n) {
+[[gnu::noinline]] char* Output::refill(size_t n) {
   ASSERT(is_open_);
   if (is_cut()) return nullptr;
   finish_segment();

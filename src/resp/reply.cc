@@ -45,6 +45,7 @@ void blank_line_breaks(char* text, size_t size) {
 }  // namespace
 
 char* Reply::put_digits(char* to, uint64_t value) {
+  if (value < 100) return static_cast<char*>(memcpy(to, &kPairs[value * 2], 2)) + 2;
   char* const end = to + digits_of(value);
   char* at = end;
   for (; value >= 100; value /= 100) memcpy(at -= 2, &kPairs[value % 100 * 2], 2);
@@ -66,7 +67,7 @@ void Reply::keep_error_code(Bytes text) {
   error_code_size_ = static_cast<uint8_t>(code.size());
 }
 
-void Reply::error(Bytes text) {
+[[gnu::noinline]] void Reply::error(Bytes text) {
   keep_error_code(text);
   char* to = out_.reserve(text.size() + 3);
   if (to == nullptr) return;

@@ -29,13 +29,17 @@ std::optional<long double> float_of(Context& cx, Found found) {
   return value;
 }
 
+[[gnu::noinline]] bool put_integer(Context& cx, const Key& key, Found found, int64_t value) {
+  return written(
+      cx, cx.keys.put(key, found, integer_value(value), Keyspace::kKeepExpiry, Event::kIncrby));
+}
+
 bool store_integer(Context& cx, const Key& key, Found found, int64_t value) {
   if (found && found->encoding() == Encoding::kInt) {
     cx.keys.at(key).set_integer(cx.keys.db(), key, found, value, Event::kIncrby);
     return true;
   }
-  return written(
-      cx, cx.keys.put(key, found, integer_value(value), Keyspace::kKeepExpiry, Event::kIncrby));
+  return put_integer(cx, key, found, value);
 }
 
 // INCRBYFLOAT leaves text, even when it reads like an integer.
@@ -45,7 +49,7 @@ bool store_float(Context& cx, const Key& key, Found found, Bytes text) {
   return written(cx, cx.keys.put(key, found, value, Keyspace::kKeepExpiry, Event::kIncrbyfloat));
 }
 
-void increment(Context& cx, const Key& key, int64_t by) {
+[[gnu::flatten]] void increment(Context& cx, const Key& key, int64_t by) {
   const Found found = cx.keys.edit(key);
   const std::optional<int64_t> value = integer_of(cx, found);
   if (!value) return;

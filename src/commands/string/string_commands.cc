@@ -19,7 +19,7 @@ void reply_value(Context& cx, Found found) {
   reply_string(cx, *found.entry);
 }
 
-void cmd_get(Context& cx, Args args) {
+[[gnu::flatten]] void cmd_get(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (string_or_absent(cx, found)) reply_value(cx, found);
 }

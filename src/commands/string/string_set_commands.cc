@@ -143,13 +143,9 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   if (stored()) existed ? cx.reply.bulk(old) : cx.reply.null();
 }
 
-void cmd_set(Context& cx, Args args) {
+[[gnu::noinline]] void set_with_options(Context& cx, const Args& args) {
   const Key key = args.key();
   const Bytes value = args[2];
-  if (args.size() == 3) {
-    if (store(cx, args, key, cx.keys.edit(key), value, kNoExpiry)) cx.reply.ok();
-    return;
-  }
   SetOptions options;
   constexpr uint8_t kWords = kNxXx | kIfEqIfNe | kGet | kKeepTtl;
   if (!parse_set_options(args.words().subspan(3), kWords, &options))
@@ -164,6 +160,12 @@ void cmd_set(Context& cx, Args args) {
   if (options.get) return set_and_get(cx, args, found, value, holds, *expiry_ms);
   if (!holds) return cx.reply.null();
   if (store(cx, args, key, found, value, *expiry_ms)) cx.reply.ok();
+}
+
+[[gnu::flatten]] void cmd_set(Context& cx, Args args) {
+  if (args.size() > 3) return set_with_options(cx, args);
+  const Key key = args.key();
+  if (store(cx, args, key, cx.keys.edit(key), args[2], kNoExpiry)) cx.reply.ok();
 }
 
 // COMMAND GETKEYSANDFLAGS: only with GET is the old value read.
