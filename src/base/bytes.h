@@ -1,11 +1,11 @@
 // A run of bytes that belongs to somebody else: keys, values, arguments, replies. Binary safe.
 #pragma once
 
-#include <emmintrin.h>
-
 #include <cstdint>
 #include <cstring>
 #include <string_view>
+
+#include "base/simd.h"
 
 namespace cobnut {
 
@@ -36,12 +36,9 @@ inline bool same_ends(const char* a, const char* b, size_t size) {
   if (size < 8) return internal::same_ends<uint32_t>(a.data(), b.data(), size);
   if (size <= 16) return internal::same_ends<uint64_t>(a.data(), b.data(), size);
   const auto equal = [&](size_t at) {
-    const auto load = [at](Bytes bytes) {
-      return _mm_loadu_si128(reinterpret_cast<const __m128i*>(bytes.data() + at));
-    };
-    return _mm_cmpeq_epi8(load(a), load(b));
+    return simd::equal(simd::load(a.data() + at), simd::load(b.data() + at));
   };
-  return _mm_movemask_epi8(_mm_and_si128(equal(0), equal(size - 16))) == 0xffff;
+  return simd::is_full(simd::both(equal(0), equal(size - 16)));
 }
 
 }  // namespace cobnut

@@ -43,7 +43,7 @@ struct Fiber::Stack {
   }
 
  private:
-  static constexpr size_t kGuardBytes = 4096;
+  static constexpr size_t kGuardBytes = 4096;  // mprotect() rounds it up to a larger page
   static constexpr size_t kKeptMax = 4;
 
   static void free(Stack* stack) {

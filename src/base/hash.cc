@@ -1,11 +1,10 @@
 #include "base/hash.h"
 
-#include <emmintrin.h>
-
 #include <array>
 #include <bit>
 
 #include "base/random.h"
+#include "base/simd.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -61,10 +60,7 @@ uint64_t g_seed = secure_random();
 [[gnu::always_inline]] inline size_t find_brace(Bytes key) {
   const size_t size = key.size();
   if (size < 16 || size > 32) return key.find('{');
-  const auto matches = [](const char* at) {
-    const __m128i bytes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
-    return static_cast<uint32_t>(_mm_movemask_epi8(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('{'))));
-  };
+  const auto matches = [](const char* at) { return simd::matches(at, '{'); };
   const uint32_t found = matches(key.data()) | matches(key.data() + size - 16) << (size - 16);
   return found == 0 ? Bytes::npos : static_cast<size_t>(std::countr_zero(found));
 }

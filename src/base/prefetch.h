@@ -7,7 +7,11 @@ namespace cobnut {
 
 // always_inline and asm: g++ 12 deletes functions that only prefetch, and calls of them.
 [[gnu::always_inline]] inline void prefetch(const void* address) {
+#if defined(__x86_64__)
   asm volatile("prefetcht0 %0" ::"m"(*static_cast<const char*>(address)));
+#else
+  asm volatile("prfm pldl1keep, [%0]" ::"r"(address));
+#endif
 }
 
 }  // namespace cobnut

@@ -17,14 +17,13 @@
 // grows, which makes 7.3 to 9.1 bytes a key.
 #pragma once
 
-#include <emmintrin.h>
-
 #include <bit>
 #include <cstdint>
 
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
+#include "base/simd.h"
 #include "memory/pool.h"
 
 namespace cobnut {
@@ -58,9 +57,7 @@ struct alignas(64) Line {
   uint32_t guests() const { return present() & foreign(); }  // keys of the line before
   uint32_t hints() const { return meta >> kHintsAt & ((1u << kStashLines) - 1); }
   uint32_t matches(uint8_t tag) const {  // among all slots, present or not
-    const __m128i tags_and_more = _mm_loadu_si128(reinterpret_cast<const __m128i*>(tags));
-    const __m128i equal = _mm_cmpeq_epi8(tags_and_more, _mm_set1_epi8(static_cast<char>(tag)));
-    return static_cast<uint32_t>(_mm_movemask_epi8(equal)) & kMask;
+    return simd::matches(tags, tag) & kMask;
   }
   void set(uint32_t index, bool is_foreign, uint8_t tag, uint8_t eviction_byte, Handle handle) {
     tags[index] = tag;

@@ -4,6 +4,8 @@
 #include <bit>
 #include <cstring>
 
+#include "base/simd.h"
+
 namespace cobnut {
 namespace {
 
@@ -13,17 +15,17 @@ uint64_t word_at(const char* from) {
   return word;
 }
 
-// Without an instruction for it: sums of 2, 4, 8 bits side by side, then of the bytes.
-uint64_t count_words_portable(const char* from, size_t words) {
+uint64_t count_words_simd(const char* from, size_t words) {
   uint64_t total = 0;
-  for (size_t i = 0; i < words; i++) {
-    uint64_t word = word_at(from + 8 * i);
-    word -= word >> 1 & 0x5555555555555555;
-    word = (word & 0x3333333333333333) + (word >> 2 & 0x3333333333333333);
-    word = (word + (word >> 4)) & 0x0f0f0f0f0f0f0f0f;
-    total += word * 0x0101010101010101 >> 56;
+  for (size_t left = words / 2; left > 0;) {
+    const size_t vectors = std::min(left, simd::kSummedMax);
+    simd::Sum sum{};
+    for (size_t i = 0; i < vectors; i++, from += simd::kBytes)
+      sum = simd::add(sum, simd::count_bits(simd::load(from)));
+    total += simd::total(sum);
+    left -= vectors;
   }
-  return total;
+  return words % 2 == 0 ? total : total + static_cast<uint64_t>(std::popcount(word_at(from)));
 }
 
 #if defined(__x86_64__)
@@ -45,7 +47,7 @@ uint64_t count_words(const char* from, size_t words) {
   static const bool has_popcnt = __builtin_cpu_supports("popcnt");
   if (has_popcnt) return count_words_popcnt(from, words);
 #endif
-  return count_words_portable(from, words);
+  return count_words_simd(from, words);
 }
 
 unsigned char byte_at(Bytes bytes, uint64_t index) {
@@ -93,7 +95,7 @@ uint64_t combined_word(BitOperation operation, std::span<const Bytes> sources, s
 // The usual operations: out = operation(a, b) for so many bytes; out may be a or b.
 template <typename Operation>
 void fold(const char* a, const char* b, char* out, size_t bytes, const Operation& operation) {
-  using Words [[gnu::vector_size(16)]] = uint64_t;  // a register of every x86-64
+  using Words [[gnu::vector_size(16)]] = uint64_t;  // a register of SSE2 and of NEON
   size_t i = 0;
   for (; i + sizeof(Words) <= bytes; i += sizeof(Words)) {
     Words of_a, of_b;

@@ -3,28 +3,14 @@
 #include <algorithm>
 #include <bit>
 
-#if defined(__SSE2__)
-#include <emmintrin.h>
-#endif
+#include "base/simd.h"
 
 namespace cobnut {
 namespace {
 
-constexpr uint32_t kTagsAtOnce = 16;
-
-// One bit for each of 16 tags that is `tag`. Reads 16 bytes, whatever stands after the tags: a
-// leaf with slots has as many bytes of ends after them.
-uint32_t matching_tags(const uint8_t* tags, uint8_t tag) {
-#if defined(__SSE2__)
-  const __m128i wanted = _mm_set1_epi8(static_cast<char>(tag));
-  const __m128i there = _mm_loadu_si128(reinterpret_cast<const __m128i*>(tags));
-  return static_cast<uint32_t>(_mm_movemask_epi8(_mm_cmpeq_epi8(wanted, there)));
-#else
-  uint32_t bits = 0;
-  for (uint32_t i = 0; i < kTagsAtOnce; i++) bits |= uint32_t{tags[i] == tag} << i;
-  return bits;
-#endif
-}
+// So many are read at once, whatever stands after the tags: a leaf with slots has as many bytes of
+// ends after them.
+constexpr uint32_t kTagsAtOnce = simd::kBytes;
 
 char* put(char* to, Bytes bytes) {
   if (!bytes.empty()) memcpy(to, bytes.data(), bytes.size());
@@ -79,7 +65,7 @@ bool MemberLeaf::has_key(uint32_t i, Bytes key) const {
 
 uint32_t MemberLeaf::find(uint8_t tag, Bytes key) const {
   for (uint32_t base = 0; base < count; base += kTagsAtOnce) {
-    uint32_t bits = matching_tags(tags() + base, tag);
+    uint32_t bits = simd::matches(tags() + base, tag);
     if (count - base < kTagsAtOnce) bits &= (1u << (count - base)) - 1;
     for (; bits != 0; bits &= bits - 1) {
       const uint32_t i = base + static_cast<uint32_t>(std::countr_zero(bits));
@@ -91,7 +77,7 @@ uint32_t MemberLeaf::find(uint8_t tag, Bytes key) const {
 
 uint32_t MemberLeaf::likely_record(uint8_t tag) const {
   for (uint32_t base = 0; base < count; base += kTagsAtOnce) {
-    const uint32_t bits = matching_tags(tags() + base, tag);
+    const uint32_t bits = simd::matches(tags() + base, tag);
     if (bits != 0) return std::min<uint32_t>(base + std::countr_zero(bits), count);
   }
   return count;

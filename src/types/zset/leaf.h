@@ -13,14 +13,13 @@
 // the shard.
 #pragma once
 
-#include <emmintrin.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/simd.h"
 #include "memory/large.h"
 
 namespace cobnut::zset {
@@ -103,17 +102,10 @@ inline uint32_t member_offset(const Leaf& leaf, uint32_t i) {
       kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask,
       kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask};
   const uint8_t* at = leaf.sizes();
-  const __m128i all = _mm_load_si128(reinterpret_cast<const __m128i*>(kMasks));
-  const __m128i zero = _mm_setzero_si128();
-  __m128i sum = zero;
-  for (; i >= 16; i -= 16, at += 16) {
-    const __m128i sizes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
-    sum = _mm_add_epi64(sum, _mm_sad_epu8(_mm_and_si128(sizes, all), zero));
-  }
-  const __m128i sizes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
-  const __m128i mask = _mm_loadu_si128(reinterpret_cast<const __m128i*>(kMasks + 16 - i));
-  sum = _mm_add_epi64(sum, _mm_sad_epu8(_mm_and_si128(sizes, mask), zero));
-  return static_cast<uint32_t>(_mm_cvtsi128_si32(sum) + _mm_extract_epi16(sum, 4));
+  simd::Sum sum{};
+  for (; i >= 16; i -= 16, at += 16)
+    sum = simd::add(sum, simd::both(simd::load(at), simd::load(kMasks)));
+  return simd::total(simd::add(sum, simd::both(simd::load(at), simd::load(kMasks + 16 - i))));
 }
 
 inline Stored stored_at(const Leaf& leaf, uint32_t i, uint32_t offset) {
@@ -139,10 +131,8 @@ inline int64_t deadline_at(const Leaf& leaf, uint32_t i) {
 // Calls visit(i) for each element with this tag until it returns true; whether it did.
 template <typename Visit>
 inline bool visit_tag(const Leaf& leaf, uint8_t tag, Visit visit) {
-  const __m128i wanted = _mm_set1_epi8(static_cast<char>(tag));
   for (uint32_t first = 0; first < leaf.count; first += 16) {
-    const __m128i tags = _mm_loadu_si128(reinterpret_cast<const __m128i*>(leaf.tags() + first));
-    auto equal = static_cast<uint32_t>(_mm_movemask_epi8(_mm_cmpeq_epi8(tags, wanted)));
+    uint32_t equal = simd::matches(leaf.tags() + first, tag);
     if (leaf.count - first < 16) equal &= (1u << (leaf.count - first)) - 1;
     for (; equal != 0; equal &= equal - 1) {
       if (visit(first + static_cast<uint32_t>(__builtin_ctz(equal)))) return true;
