@@ -12,7 +12,7 @@ class SlowScripts {
  public:
   explicit SlowScripts(Holds& holds) : holds_(holds) {}
 
-  bool any() const { return all_.load(std::memory_order_relaxed) != 0; }
+  bool any() const { return all_.load(std::memory_order_acquire) != 0; }
   bool any_function() const { return functions_.load(std::memory_order_relaxed) != 0; }
 
   void begin(bool is_function) {

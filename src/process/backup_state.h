@@ -52,9 +52,7 @@ class BackupState {
     return fate_of(position) == Fate::kLeaves && !data_log_.must_wait(position);
   }
   // Whether replies wait for anything. Then each shard knows the position of its last change.
-  bool replies_wait() const {
-    return holds.load(std::memory_order_relaxed) || data_log_.holds.load(std::memory_order_relaxed);
-  }
+  bool replies_wait() const { return holds.load() || data_log_.holds.load(); }
 
   BackupStats facts() const {
     const MutexLock lock(mutex_);

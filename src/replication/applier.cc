@@ -143,7 +143,7 @@ void Applier::run_slice(Effects* effects) {
     next_++;
     const uint64_t ended = std::max(ticks(), began);
     count(part_.words_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
-    offset_.store(request.end, std::memory_order_relaxed);
+    offset_.store(request.end, std::memory_order_release);  // after failures_
     if (in_transaction_ || ran % kRequestsPerLook != 0) continue;
     if (monotonic_clock_us() >= until_us) return;
   }

@@ -25,7 +25,7 @@ constexpr bool is_owned(SlotState state) {
 
 class SlotStates {
  public:
-  SlotState state(uint32_t slot) const { return states_[slot].load(std::memory_order_relaxed); }
+  SlotState state(uint32_t slot) const { return states_[slot].load(std::memory_order_acquire); }
   void set(uint32_t slot, SlotState state) { states_[slot].store(state); }
 
   // A slot is closed while MIGRATE copies some of its keys, also outside of cluster mode. Commands

@@ -34,7 +34,7 @@ inline bool is_surely_served(const AdmissionRequest& q) {
   const ClusterState& cluster = q.server.cluster;
   return q.request.args.key_count() == 1 &&
          cluster.slots.state(slot_of(q.request.args.key().position)) == SlotState::kServed &&
-         !cluster.is_down.load(std::memory_order_relaxed);
+         !cluster.is_down.load();  // before the lease is read: see set_serving()
 }
 
 // Whether redirect() has made this error.
