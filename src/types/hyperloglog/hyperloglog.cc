@@ -281,7 +281,9 @@ uint64_t estimate(const uint8_t* registers) {
   double z = kCount * tau((kCount - histogram[kHashBits + 1]) / kCount);
   for (unsigned value = kHashBits; value >= 1; value--) z = (z + histogram[value]) * 0.5;
   z += kCount * sigma(histogram[0] / kCount);
-  return static_cast<uint64_t>(std::llround(kAlphaInfinite * kCount * kCount / z));
+  // Only forged registers give more. Processors round such a number differently: this is x86-64's.
+  const double count = kAlphaInfinite * kCount * kCount / z;
+  return count < 0x1p63 ? static_cast<uint64_t>(std::llround(count)) : uint64_t{1} << 63;
 }
 
 std::string runs_in_words(Bytes hll) {
