@@ -8,7 +8,6 @@
 #if !defined(COBNUT_NO_JEMALLOC)
 #include <jemalloc/jemalloc.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -44,6 +43,15 @@ class StandardAllocator final : public PlainAllocator {};
 
 #else
 
+size_t heap_stat(const char* name) {
+  size_t value = 0;
+  size_t bytes = sizeof(value);
+  return mallctl(name, &value, &bytes, nullptr, 0) == 0 ? value : 0;
+}
+
+// It is fixed when jemalloc is built, and may be larger than the system's page.
+size_t heap_page_bytes() { return heap_stat("arenas.page"); }
+
 // Unless it was built otherwise, jemalloc adds a page to each block of four pages or more, to vary
 // its place in the cache. That is a fifth of a value of 20 KB.
 constexpr size_t kPaddedPagesLeast = 4;
@@ -51,7 +59,7 @@ size_t block_padding() {
   bool pads = false;
   size_t bytes = sizeof(pads);
   mallctl("config.cache_oblivious", &pads, &bytes, nullptr, 0);
-  return pads ? static_cast<size_t>(sysconf(_SC_PAGESIZE)) : 0;
+  return pads ? heap_page_bytes() : 0;
 }
 
 // jemalloc by the flags of mallocx().
@@ -203,9 +211,8 @@ class PooledAllocator final : public LargeAllocator {
     return is_mapped(bytes) ? mapping_bytes(bytes) : heap_.held_bytes(block, bytes);
   }
   bool should_move(const char* block, size_t bytes) const override {
-    constexpr size_t kSharesPagesMax = 14 << 10;
     SlabUse use;
-    if (bytes > kSharesPagesMax || !look_at_slab(block, &use)) return false;
+    if (bytes > shares_pages_max_ || !look_at_slab(block, &use)) return false;
     if (use.free == 0 || use.next_slab == nullptr) return false;
     if (block >= use.next_slab && block < use.next_slab + use.bytes) return false;
     // Not worth it while slabs of this size are nearly full, or for one that is fuller than most.
@@ -215,15 +222,10 @@ class PooledAllocator final : public LargeAllocator {
 
  private:
   HeapAllocator heap_{own_arena_flags()};
+  const size_t shares_pages_max_ = heap_page_bytes() * 7 / 2;  // bytes: the largest in a slab
 };
 
 std::atomic<size_t> allocated_seen{0}, active_seen{0};  // by heap_stats()
-
-size_t heap_stat(const char* name) {
-  size_t value = 0;
-  size_t bytes = sizeof(value);
-  return mallctl(name, &value, &bytes, nullptr, 0) == 0 ? value : 0;
-}
 
 void for_all_arenas(const char* what) {
   char name[32];
@@ -290,7 +292,7 @@ void relieve_heap([[maybe_unused]] size_t rest) {
   heap_stats();  // brings the statistics up to date
   char name[48];
   snprintf(name, sizeof name, "stats.arenas.%u.pdirty", MALLCTL_ARENAS_ALL);
-  const size_t resting = heap_stat(name) * heap_stat("arenas.page");
+  const size_t resting = heap_stat(name) * heap_page_bytes();
   if (resting > rest) return purge_heap();
   spare_mappings().shrink_to(rest - resting);
 #endif

@@ -62,8 +62,8 @@ class LargeAllocator {
   // How much memory the block really takes, with rounding and padding. At least `bytes`, which is
   // what was asked for.
   virtual size_t held_bytes(const char* block, size_t bytes) const = 0;
-  // Whether pages would sooner become free if the content moved to a new block. Blocks of up to 14
-  // KiB share their pages with others of their size; this one has fewer neighbours than most. About
+  // Whether pages would sooner become free if the content moved to a new block. Blocks of up to
+  // 3.5 pages share them with others of their size; this one has fewer neighbours than most. About
   // 200 ns.
   virtual bool should_move(const char* block, size_t bytes) const {
     static_cast<void>(block);

@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/poison.h"
+#include "memory/process_memory.h"
 
 namespace cobnut {
 
@@ -46,7 +47,10 @@ constexpr int64_t kRelieveUs = 500;
 constexpr int kFruitlessLooksMax = 64;
 // A page on huge pages is only broken up for the sake of so many free spans: 1/4 of it.
 constexpr size_t kHugeFreeShare = 4;
-constexpr size_t kHugePageBytes = 2 * 1024 * 1024;  // smaller pages of ours cannot lie on one
+
+// Smaller pages of ours cannot lie on one. A huge page replaces one page of the page table: that
+// makes 2 MiB where the system's pages have 4 KiB, 32 MiB with 16 KiB, and 512 MiB with 64 KiB.
+size_t huge_page_bytes() { return system_page_bytes() / sizeof(void*) * system_page_bytes(); }
 
 // Bits from which `length` adjacent bits are set.
 uint64_t stretches_of(uint64_t bits, size_t length) {
@@ -124,6 +128,7 @@ PagePool::PagePool(size_t page_bytes, std::string huge_pages)
       buckets_(static_cast<Page**>(calloc(kBuckets, sizeof(Page*)))) {
   ASSERT(std::has_single_bit(page_bytes));
   ASSERT(page_bytes >= kPageBytesMin && page_bytes <= kPageBytes);
+  ASSERT_EQ(kSpanBytes % system_page_bytes(), 0u);
   ASSERT(buckets_ != nullptr);  // at the start of the process
 }
 
@@ -172,7 +177,7 @@ char* PagePool::allocate_from_pages(size_t spans) {
     list(page);
     wake(page, span_bits(first, spans));
     spans_free_ -= spans;
-    if (page->free == 0 && !page->huge && !page->candidate && page_bytes_ >= kHugePageBytes) {
+    if (page->free == 0 && !page->huge && !page->candidate && page_bytes_ >= huge_page_bytes()) {
       page->candidate = true;
       page->full_at = ticks_;
       page->next_candidate = candidates_;

@@ -30,7 +30,7 @@ Resident read_resident() {
   const auto next = [&] {
     rest.remove_prefix(rest.find(' ') + 1);
     const uint64_t pages = parse_uint(rest.substr(0, rest.find(' '))).value_or(0);
-    return pages * static_cast<size_t>(sysconf(_SC_PAGESIZE));
+    return pages * system_page_bytes();
   };
   return {.all = next(), .of_files = next()};
 }
@@ -44,6 +44,8 @@ bool can_map(size_t bytes) {
 }
 
 }  // namespace
+
+size_t system_page_bytes() { return static_cast<size_t>(sysconf(_SC_PAGESIZE)); }
 
 size_t resident_bytes() { return read_resident().all; }
 

@@ -5,6 +5,8 @@
 
 namespace cobnut {
 
+size_t system_page_bytes();  // 4 KiB; on arm64 also 16 or 64 KiB
+
 // 0: the system does not tell. One system call: the file that it reads stays open.
 size_t resident_bytes();
 
