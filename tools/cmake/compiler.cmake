@@ -21,12 +21,15 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
                     -fno-exceptions -fno-rtti)
+# These make arm64 compute as x86-64 does. By default its char is unsigned, and a * b + c is rounded only once.
+add_compile_options(-fsigned-char -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety)
 else()
   set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
   set(COLLECT_SELDOM --param=ggc-min-heapsize=524288)  # g++ collects no garbage until it has this many kB
   add_compile_options(${FALSE_ALARMS} ${COLLECT_SELDOM})
+  add_compile_options(-Wno-psabi)  # notes that older compilers for arm64 passed some arguments in another way
 endif()
 if(WERROR)
   add_compile_options(-Werror)
@@ -47,8 +50,8 @@ endif()
 # fat objects, which hold both forms.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SANITIZE)
   set(LTO ON)
-  set(CMAKE_AR gcc-ar)
-  set(CMAKE_RANLIB gcc-ranlib)
+  set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
+  set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
   add_compile_options(-flto $<$<BOOL:${BUILD_TESTING}>:-ffat-lto-objects>)
 endif()
 
