@@ -17,17 +17,51 @@
 #include "executor/home_loop.h"
 #include "process/cluster_errors.h"
 #include "script/script_host.h"
+#include "script/thread_cache.h"
 
 namespace cobnut {
 
+RunningScripts::List& RunningScripts::own_list() {
+  static std::atomic<size_t> threads{0};
+  static thread_local const size_t own = threads.fetch_add(1) % kLists;
+  return lists_[own];
+}
+
 void RunningScripts::begin(RunningScript& script) {
-  const MutexLock guard(mutex_);
-  running_.push_back(&script);
+  List& list = own_list();
+  const MutexLock guard(list.mutex);
+  list.scripts.push_back(&script);
 }
 
 void RunningScripts::end(RunningScript& script) {
-  const MutexLock guard(mutex_);
-  running_.erase(std::ranges::find(running_, &script));
+  List& list = own_list();
+  const MutexLock guard(list.mutex);
+  ASSERT(std::erase(list.scripts, &script) == 1);
+}
+
+void RunningScripts::for_each(const std::function<void(RunningScript&)>& visit) {
+  for (List& list : lists_) {
+    const MutexLock guard(list.mutex);
+    for (RunningScript* script : list.scripts) visit(*script);
+  }
+}
+
+// The oldest one may end between the two looks. Then both are taken again.
+bool RunningScripts::with_function(const std::function<void(const RunningScript&)>& show) {
+  for (bool is_shown = false; !is_shown;) {
+    int64_t oldest_ms = INT64_MAX;
+    for_each([&](const RunningScript& script) {
+      if (script.kind == RunningScript::Kind::kFunction)
+        oldest_ms = std::min(oldest_ms, script.began_ms);
+    });
+    if (oldest_ms == INT64_MAX) return false;
+    for_each([&](const RunningScript& script) {
+      if (script.kind == RunningScript::Kind::kFunction && script.began_ms == oldest_ms &&
+          !std::exchange(is_shown, true))
+        show(script);
+    });
+  }
+  return true;
 }
 
 void RunningScripts::begin_walk(std::atomic<bool>& is_killed) {
@@ -41,17 +75,14 @@ void RunningScripts::end_walk(std::atomic<bool>& is_killed) {
 }
 
 Bytes RunningScripts::kill(RunningScript::Kind kind) {
-  const MutexLock guard(mutex_);
-  bool killed = false, found = false;
-  const bool other = std::ranges::any_of(
-      running_, [kind](const RunningScript* script) { return script->kind != kind; });
-  for (RunningScript* script : running_) {
-    if (script->kind != kind) continue;
-    found = true;
-    if (script->wrote.load(std::memory_order_relaxed)) continue;
-    script->killed.store(true, std::memory_order_relaxed);
+  bool killed = false, found = false, other = false;
+  for_each([&](RunningScript& script) {
+    (script.kind == kind ? found : other) = true;
+    if (script.kind != kind || script.wrote.load(std::memory_order_relaxed)) return;
+    script.killed.store(true, std::memory_order_relaxed);
     killed = true;
-  }
+  });
+  const MutexLock guard(mutex_);
   for (std::atomic<bool>* is_killed : walks_) is_killed->store(true);
   if (!walks_.empty()) return {};
   if (!found && other)
@@ -77,6 +108,9 @@ FunctionStore& function_store() {
 
 namespace {
 
+thread_local ThreadCache<Script> called_scripts;
+thread_local ThreadCache<Function> called_functions;
+
 // Loads the functions of all libraries. They have loaded before, so they load again. A library
 // without functions never did.
 void load_functions(Interpreter& interpreter) {
@@ -89,6 +123,14 @@ void load_functions(Interpreter& interpreter) {
 }
 
 }  // namespace
+
+std::shared_ptr<const Script> script_to_call(Bytes sha) {
+  return called_scripts.find(script_store(), sha);
+}
+
+std::shared_ptr<const Function> function_to_call(Bytes name) {
+  return called_functions.find(function_store(), name);
+}
 
 thread_local std::vector<std::unique_ptr<InterpreterInUse::Kept>> InterpreterInUse::idle_;
 
@@ -167,6 +209,8 @@ void tidy_interpreters() {
   auto& idle = InterpreterInUse::idle_;
   if (idle.size() > 1) idle.erase(idle.begin());  // scripts that rested at the same time had them
   for (const auto& kept : idle) kept->forget_removed_scripts();
+  called_scripts.follow(script_store().generation());
+  called_functions.follow(function_store().generation());
 }
 
 size_t interpreter_bytes() {

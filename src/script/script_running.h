@@ -2,7 +2,9 @@
 // and the scripts that run now.
 #pragma once
 
+#include <array>
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,7 +29,7 @@ struct RunningScript {
   std::atomic<bool> wrote{false};  // it can't be killed any more
 };
 
-// Any thread.
+// Any thread. A script ends on the thread on which it began.
 class RunningScripts {
  public:
   void begin(RunningScript& script);
@@ -37,27 +39,31 @@ class RunningScripts {
   void end_walk(std::atomic<bool>& is_killed);
   // Ends all of this kind that have written nothing yet. An error if that is none; empty: done.
   Bytes kill(RunningScript::Kind kind);
-  // Calls f(script) for the function that runs longest, if there is one.
-  template <typename F>
-  bool with_function(F f) {
-    const MutexLock guard(mutex_);
-    for (const RunningScript* script : running_) {
-      if (script->kind != RunningScript::Kind::kFunction) continue;
-      f(*script);
-      return true;
-    }
-    return false;
-  }
+  // Shows the function that runs longest. False: none runs.
+  bool with_function(const std::function<void(const RunningScript&)>& show);
 
  private:
+  // Each thread has a list of its own, up to so many threads. So calls share no cache line.
+  static constexpr size_t kLists = 64;
+  struct alignas(64) List {
+    Mutex mutex;
+    std::vector<RunningScript*> scripts GUARDED_BY(mutex);
+  };
+
+  List& own_list();
+  void for_each(const std::function<void(RunningScript&)>& visit);
+
+  std::array<List, kLists> lists_;
   Mutex mutex_;
-  std::vector<RunningScript*> running_ GUARDED_BY(mutex_);
   std::vector<std::atomic<bool>*> walks_ GUARDED_BY(mutex_);
 };
 
 RunningScripts& running_scripts();
 ScriptStore& script_store();
 FunctionStore& function_store();
+// As find() of these stores, for those who call what they find (thread_cache.h).
+std::shared_ptr<const Script> script_to_call(Bytes sha);
+std::shared_ptr<const Function> function_to_call(Bytes name);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
 // scripts may rest on the same loop.
 class InterpreterInUse {

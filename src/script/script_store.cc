@@ -77,7 +77,7 @@ Result<Script> make_script(Bytes text) {
   return script;
 }
 
-std::shared_ptr<const Script> ScriptStore::find(const std::string& sha) {
+std::shared_ptr<const Script> ScriptStore::find(Bytes sha) {
   const MutexLock guard(mutex_);
   const auto found = scripts_.find(sha);
   if (found == scripts_.end()) return nullptr;
@@ -94,6 +94,7 @@ std::shared_ptr<const Script> ScriptStore::add(Script script, bool stays) {
     entry.script = std::make_shared<const Script>(std::move(script));
     entry.used = used_.end();
     if (!stays) entry.used = used_.insert(used_.end(), sha);
+    generation_.fetch_add(1, std::memory_order_release);
   } else if (stays && entry.used != used_.end()) {
     used_.erase(std::exchange(entry.used, used_.end()));
   }
@@ -115,6 +116,7 @@ void ScriptStore::flush() {
   scripts_.clear();
   used_.clear();
   removed_.clear();
+  generation_.fetch_add(1, std::memory_order_release);
   removals_.fetch_add(1, std::memory_order_release);
 }
 

@@ -46,9 +46,11 @@ class ScriptStore {
   static constexpr size_t kEvalMax = 500;
 
   // nullptr: none of this name.
-  std::shared_ptr<const Script> find(const std::string& sha);
+  std::shared_ptr<const Script> find(Bytes sha);
   std::shared_ptr<const Script> add(Script script, bool stays);
   void flush();
+  // Grows when a script comes or goes. Between two such changes one find() marks a script as used.
+  uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
 
   size_t count();
   uint64_t evicted() const { return evicted_.load(std::memory_order_relaxed); }
@@ -74,6 +76,7 @@ class ScriptStore {
   std::atomic<uint64_t> evicted_{0};
   std::deque<uint64_t> removed_ GUARDED_BY(mutex_);  // the latest last, up to kEvalMax
   std::atomic<uint64_t> removals_{0};
+  std::atomic<uint64_t> generation_{0};
 };
 
 }  // namespace cobnut

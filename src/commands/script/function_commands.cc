@@ -15,13 +15,13 @@ namespace {
 
 void cmd_fcall(Context& cx, Args args) {
   show_script_to_monitors(cx, args);
-  const std::shared_ptr<const Function> function = function_store().find(args[1]);
+  const std::shared_ptr<const Function> function = function_to_call(args[1]);
   function != nullptr ? run_function(cx, args, *function) : cx.reply.error(err::kNoFunction);
 }
 
 bool fcall_only_reads(std::span<const Bytes> words) {
   const std::shared_ptr<const Function> function =
-      words.size() < 2 ? nullptr : function_store().find(words[1]);
+      words.size() < 2 ? nullptr : function_to_call(words[1]);
   return function != nullptr && function->flags.no_writes;
 }
 

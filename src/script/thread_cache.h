@@ -1,0 +1,43 @@
+// What one thread has found in a store of scripts or functions. Threads that call the same script
+// then write to nothing in common: neither to the store's mutex nor to the script's count of
+// references. Owner: one thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+template <typename Thing>
+class ThreadCache {
+ public:
+  using Pointer = std::shared_ptr<const Thing>;
+  static constexpr size_t kNamesMax = 64;  // then it begins anew
+
+  // Forgets all if the store has changed. `generation` grows with each change.
+  void follow(uint64_t generation) {
+    if (generation != generation_) found_.clear();
+    generation_ = generation;
+  }
+
+  // `store` has generation() and find(name). nullptr: there is none of this name.
+  template <typename Store>
+  Pointer find(Store& store, Bytes name) {
+    follow(store.generation());
+    if (const auto known = found_.find(name); known != found_.end()) return known->second;
+    const auto holder = std::make_shared<const Pointer>(store.find(name));
+    if (*holder == nullptr) return nullptr;
+    if (found_.size() == kNamesMax) found_.clear();
+    return found_.emplace(name, Pointer(holder, holder->get())).first->second;
+  }
+
+ private:
+  uint64_t generation_ = 0;
+  std::map<std::string, Pointer, std::less<>> found_;
+};
+
+}  // namespace cobnut
