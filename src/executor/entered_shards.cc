@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/spin.h"
 
 namespace cobnut {
 
@@ -11,10 +12,13 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port)
   indexes_.reserve(server.shards.size());
 }
 
-bool EnteredShards::enter(size_t index) {
+[[gnu::noinline]] bool EnteredShards::enter(size_t index) {
   if (set_.has(index)) return true;
   Shard& shard = *server_.shards[index];
-  if (!shard.lock.try_enter()) return false;
+  if (!shard.lock.try_enter()) {
+    busy_ = &shard.lock;
+    return false;
+  }
   set_.add_shard(index);
   indexes_.push_back(static_cast<uint32_t>(index));
   clock_ms_ = std::max(clock_ms_, shard.keyspace.clock_ms());
@@ -28,7 +32,20 @@ bool EnteredShards::enter_all(std::span<Shard* const> shards) {
   });
 }
 
+bool EnteredShards::outwait_holder() {
+  leave();
+  if (patient_until_us_ == 0) patient_until_us_ = monotonic_clock_us() + kPatienceUs;
+  // Any bit but kHeld says that others have given up waiting already.
+  while (monotonic_clock_us() < patient_until_us_ && (busy_->word() & ~ShardLock::kHeld) == 0) {
+    if (!busy_->held()) return true;
+    spin_pause();
+  }
+  patient_until_us_ = 0;
+  return false;
+}
+
 void EnteredShards::stamp() {
+  patient_until_us_ = 0;
   DEBUG_ASSERT(empty() || server_.lifecycle.phase() != Phase::kLastSave);
   const Moment now = moment_at(clock_ms_);
   now_ms_ = now.unix_ms;

@@ -30,6 +30,12 @@ class EnteredShards {
   // False: the shard is busy. Those that were entered before stay entered.
   bool enter(size_t index);
   bool enter_all(std::span<Shard* const> shards);
+  // Leaves all shards, and spins until the one that was busy last is free. False: its holder seems
+  // to stay, or this loop has waited for kPatienceUs since its last stamp().
+  bool outwait_holder();
+  // About as long as another loop's batch takes. To queue a command at a busy shard costs both
+  // loops some microseconds, and each client of this loop would do so.
+  static constexpr int64_t kPatienceUs = 30;
 
   // The monotonic time of the batch. It is never before the time of an entered shard.
   int64_t clock_ms() const { return clock_ms_; }
@@ -57,6 +63,8 @@ class EnteredShards {
   std::vector<uint32_t> indexes_;  // the same shards, in the order in which they were entered
   int64_t clock_ms_ = 0;
   int64_t now_ms_ = 0;
+  const ShardLock* busy_ = nullptr;  // that enter() has failed at last
+  int64_t patient_until_us_ = 0;     // monotonic; 0: it has not waited since the last stamp()
   bool have_waiters_ = false;
   Effects* recording_ = nullptr;  // effects_, or nullptr
   AwaitedPositions log_needs_;

@@ -3,18 +3,19 @@
 // overlap:
 //
 //   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and enters
-//            the shards. It never waits. A command with the name or the key of the one before it
-//            reuses what was found for that one. The last session may take the batch above 32, so
-//            that no other client's command runs inside its pipeline.
+//            the shards. A command with the name or the key of the one before it reuses what was
+//            found for that one. The last session may take the batch above 32, so that no other
+//            client's command runs inside its pipeline.
 //   warm     fetches into the cache what the commands will read (prefetcher.h)
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
 //            could show half of another client's change
 //   leave    leaves the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
-// session adds no more commands to the batch. When that command is the session's next one, it goes
-// into the shard's queue, or through the sequencer if it needs several shards, and the session
-// waits for the reply. Commands marked kSolo run alone, between batches.
+// session adds no more commands to the batch. When that command is the session's next one, the batch
+// runs, and the loop waits some microseconds for the shard while it holds none. If the shard stays
+// busy, the command goes into its queue, or through the sequencer if it needs several shards, and
+// the session waits for the reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
 // the batch, if each command of its queue could. Scripts run one after the other when the batch has
@@ -100,6 +101,7 @@ class Executor final : private LoopWaker {
   bool gather_session(Session& session);
   Gathered gather_one(Session& session, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
+  Gathered meet_busy_shard(Session& session, Request& request);
   // The session waits. If it has requests in the batch, it asks again when those have run.
   Gathered hold_back(Session& session, Hold reason, bool first);
   RequestParser::Outcome parse_next(Session& session);

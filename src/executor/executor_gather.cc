@@ -176,12 +176,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     }
     if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
       return hold_back(session, *reason, first);
-    if (!entered) {
-      if (!first) return Gathered::kLater;
-      session.consume_request();
-      travelling_.send(request);
-      return Gathered::kNothing;
-    }
+    if (!entered) return first ? meet_busy_shard(session, request) : Gathered::kLater;
   }
   session.consume_request();
   batch_size_++;
@@ -192,6 +187,15 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
 Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first) {
   if (!first) return Gathered::kLater;
   home_.held.hold(session, reason);
+  return Gathered::kNothing;
+}
+
+// The session's next request has found a shard busy. The holder is mostly another loop's batch,
+// which ends within microseconds.
+[[gnu::noinline]] Executor::Gathered Executor::meet_busy_shard(Session& session, Request& request) {
+  if (batch_size_ > 0 || home_.entered.outwait_holder()) return Gathered::kAlone;
+  session.consume_request();
+  travelling_.send(request);
   return Gathered::kNothing;
 }
 
@@ -339,7 +343,7 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Enters the shard of a key, and fetches the key's place in the root into the cache.
-[[gnu::always_inline]] inline bool Executor::enter_key(int db, Position position) {
+[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position) {
   const size_t index = server_.shards.index_of(position);
   if (!home_.entered.has(index) && !home_.entered.enter(index)) return false;  // seldom a call
   server_.shards[index]->keyspace.prefetch_root(db, position);

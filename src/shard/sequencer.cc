@@ -5,18 +5,11 @@
 
 #include "base/assert.h"
 #include "base/interleave.h"
+#include "base/spin.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
 namespace {
-
-void pause() {
-#if defined(__x86_64__)
-  __builtin_ia32_pause();
-#elif defined(__aarch64__)
-  asm volatile("yield");
-#endif
-}
 
 // Adaptive: the section is far shorter than a sleep, unless its owner was preempted.
 class Sequencer {
@@ -24,7 +17,7 @@ class Sequencer {
   void lock() {
     for (int i = 0; i < kSpins; i++) {
       if (mutex_.try_lock()) return;
-      pause();
+      spin_pause();
     }
     mutex_.lock();
   }

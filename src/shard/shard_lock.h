@@ -2,9 +2,9 @@
 //
 // A loop that needs a free shard enters it and runs its command there, on its own thread. If the
 // shard is held, the command goes into the shard's queue, and the thread that holds the shard runs
-// the queue before it leaves. So no loop waits for another. Sending each command to a thread that
-// owns the shard was half as fast for single commands in a prototype with two threads, and far
-// slower when a thread was not scheduled.
+// the queue before it leaves. So no loop depends on another being scheduled. Sending each command
+// to a thread that owns the shard was half as fast for single commands in a prototype with two
+// threads, and far slower when a thread was not scheduled.
 //
 // The state of a shard is one word of four bits:
 //
