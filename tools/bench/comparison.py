@@ -7,13 +7,11 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from . import cores, load, memory, report, targets
+from . import cores, large, load, memory, report, targets
 from .figures import Comparison, Figure, Limits, Metric
 from .kinds import KEY_BYTES, Kind, Metered
 
 VALUE_BYTES = 64
-MB = 1 << 20
-LARGE_KEYS, LARGE_CLIENTS = 100, 10  # for values of 1 MB
 MEMORY_VALUE_BYTES = (8, 64, 200, 1000)
 
 
@@ -21,12 +19,12 @@ class Workload(NamedTuple):
     command: str
     pipeline: int
     operations: int  # of one run
-    large: bool = False
+    size: large.Size | None = None  # of large values
     limits: Limits | None = None  # of its CPU
 
     def case(self) -> str:
         pipeline = "no pipeline" if self.pipeline == 1 else f"pipeline depth {self.pipeline}"
-        return f"{self.command}{' of 1 MB' if self.large else ''}, {pipeline}"
+        return f"{self.command}{f' of {self.size.label}' if self.size else ''}, {pipeline}"
 
 
 class Speed(NamedTuple):
@@ -39,13 +37,14 @@ UNPIPELINED, PIPELINED = Limits(0.90, 0.85), Limits(0.65, 0.55)
 # Those with large values come last, because they replace some of the small values.
 WORKLOADS = [Workload("GET", 1, 24_000, limits=UNPIPELINED), Workload("SET", 1, 24_000, limits=UNPIPELINED),
              Workload("GET", 16, 400_000, limits=PIPELINED), Workload("SET", 16, 400_000, limits=PIPELINED),
-             Workload("SET", 1, 200, large=True), Workload("GET", 1, 200, large=True)]
+             *(Workload(command, 1, size.operations, size, Limits(large.MUST, large.AIM))
+               for size in large.SIZES for command in ("SET", "GET"))]
 
 
 def run_once(server: Metered, workload: Workload, keys: int, amount: Callable[[int], int]) -> Speed:
-    if workload.large:
-        operations = min(amount(workload.operations), workload.operations)
-        keys, clients, value_bytes = LARGE_KEYS, LARGE_CLIENTS, MB
+    if workload.size:
+        keys, clients, value_bytes = workload.size.keys, workload.size.clients, workload.size.value_bytes
+        operations = load.whole_rounds(min(amount(workload.operations), workload.operations), 1, clients)
     else:
         operations = load.whole_rounds(amount(workload.operations), workload.pipeline)
         clients, value_bytes = load.CLIENTS, VALUE_BYTES
@@ -60,9 +59,10 @@ def run_once(server: Metered, workload: Workload, keys: int, amount: Callable[[i
 def speeds_of(running: Sequence[Metered], workload: Workload, rounds: int, keys: int,
               amount: Callable[[int], int]) -> list[Speed]:
     print(workload.case(), file=sys.stderr, flush=True)
-    for server in running if workload.large else ():
-        server.load_strings(LARGE_KEYS, MB)
-    turns = rounds * load.SLICES if workload.large else load.turns_of(rounds, workload.pipeline)
+    if workload.size:
+        for server in running:
+            server.load_strings(workload.size.keys, workload.size.value_bytes)
+    turns = rounds * load.SLICES if workload.size else load.turns_of(rounds, workload.pipeline)
     medians = load.medians_of_each(running, turns, lambda server: run_once(server, workload, keys, amount))
     return [Speed(*figures) for figures in medians]
 
@@ -73,7 +73,7 @@ def speed_metrics(running: Sequence[Metered], rounds: int, keys: int, amount: Ca
     cpu, throughput, busy = [], [], []
     for workload in WORKLOADS:
         speeds = speeds_of(running, workload, rounds, keys, amount)
-        case, small = workload.case(), not workload.large
+        case, small = workload.case(), workload.size is None
         cpu.append(Figure(case, [speed.cpu_us for speed in speeds], small, in_readme=small,
                           limits=workload.limits))
         throughput.append(Figure(case, [speed.per_second for speed in speeds], small,

@@ -1,12 +1,17 @@
 // How many commands the server's executors run in a second on several threads, without sockets.
 //
-//   cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS [options of cobnut]
+//   cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]
+//   cores handover
 //
 // `--threads` is the number of threads. Each has 50 clients with pipelines of 16 commands. All KEYS
 // keys are there before, with values of 64 bytes. mget reads 10 keys, and script reads and writes
-// one. zipf chooses keys by Zipf's law with exponent 0.99, and hot always chooses the same.
+// one. zipf chooses keys by Zipf's law with exponent 0.99, and hot always chooses the same. A thread
+// spins SOCKET_US microseconds for each pipeline without a shard, as a server would spend them in
+// system calls.
 //
-// Prints the commands of a second, and the percentage of them that had to wait for a busy shard.
+// Prints the commands of a second, and the percentage of them that were queued at a busy shard.
+// `handover` prints the nanoseconds that a cache line takes from one core to another.
+#include <atomic>
 #include <chrono>
 #include <cmath>
 #include <cstdio>
@@ -39,7 +44,8 @@ constexpr int64_t kKeysMax = 100'000'000;
 constexpr Bytes kKeyPrefix = "key:";
 constexpr Bytes kScript = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
 constexpr char kUsage[] =
-    "usage: cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS [options of cobnut]";
+    "usage: cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of "
+    "cobnut], or cores handover";
 
 [[noreturn]] void fail(const std::string& what) {
   fprintf(stderr, "cores: %s\n", what.c_str());
@@ -171,11 +177,13 @@ class Process {
 };
 
 void measure(std::span<const char* const> words) {
-  constexpr size_t kOwnWords = 4;
+  constexpr size_t kOwnWords = 5;
   if (words.size() < kOwnWords) fail(kUsage);
   const int64_t keys = parse_int(words[2]).value_or(0), run_ms = parse_int(words[3]).value_or(0);
   if (keys <= 0 || keys > kKeysMax || run_ms <= 0 || run_ms > INT32_MAX) fail(kUsage);
   Load load = load_of(words[0]);
+  load.socket_us = parse_int(words[4]).value_or(-1);
+  if (load.socket_us < 0 || load.socket_us > INT32_MAX) fail(kUsage);
   load.keys = draw_keys(words[1], static_cast<size_t>(keys));
 
   static const CommandTable table(command_families());
@@ -196,9 +204,31 @@ void measure(std::span<const char* const> words) {
          100 * static_cast<double>(process.waited() - waited_before) / commands);
 }
 
+// Two threads write one word in turns.
+void measure_handover() {
+  constexpr int64_t kRunUs = 200'000;
+  alignas(64) std::atomic<int64_t> turn{0};  // the other thread's if it is odd; -1: the end
+  std::thread other([&] {
+    for (int64_t seen = 0; seen >= 0; seen = turn.load()) {
+      if (seen % 2 == 1) turn.store(seen + 1);
+    }
+  });
+  int64_t turns = 0;
+  for (const int64_t until_us = monotonic_clock_us() + kRunUs; monotonic_clock_us() < until_us;) {
+    turn.store(turns + 1);
+    for (turns += 2; turn.load() != turns;) {
+    }
+  }
+  turn.store(-1);
+  other.join();
+  printf("%.0f\n", 1000.0 * kRunUs / static_cast<double>(turns));
+}
+
 }  // namespace
 }  // namespace cobnut::bench
 
 int main(int argc, char** argv) {
+  if (argc == 2 && cobnut::Bytes(argv[1]) == "handover")
+    return cobnut::bench::measure_handover(), 0;
   cobnut::bench::measure({argv + 1, static_cast<size_t>(argc - 1)});
 }

@@ -6,7 +6,8 @@ cores_hot_set                   over one key
 cores_mget                      of 10 uniform keys
 cores_script                    a script that reads and writes its key, with `script-keys declared`
 cores_log_set                   with the append-only log
-cores_shards_get, cores_shards_set  as the first two, with 1,024 shards
+cores_shards_get                as the first, with 128 shards
+cores_sockets_get, cores_sockets_zipf_set  with the time that sockets would take
 """
 import os
 import subprocess
@@ -18,9 +19,9 @@ from typing import NamedTuple
 from . import load, pages
 from .figures import Figure, Limits, Scaling
 
-RUN_MS = 2000
+RUN_MS = 1500
 UNIFORM, ZIPF = Limits(1.8, 1.9), Limits(1.5, 1.7)  # two threads against one
-MANY_SHARDS = ("--shards", "1024")
+SOCKET_US = 10  # about what receiving a pipeline and sending its replies take
 
 
 class Row(NamedTuple):
@@ -30,6 +31,7 @@ class Row(NamedTuple):
     choice: str  # of keys
     limits: Limits | None = None
     options: tuple[str, ...] = ()
+    socket_us: int = 0
 
 
 ROWS = [
@@ -41,8 +43,9 @@ ROWS = [
     Row("cores_mget", "MGET of 10 uniform keys", "mget", "uniform"),
     Row("cores_script", "EVALSHA, `script-keys declared`", "script", "uniform", None, ("--script-keys", "declared")),
     Row("cores_log_set", "SET with the AOF", "set", "uniform", None, ("--appendonly", "yes")),
-    Row("cores_shards_get", "GET, uniform keys, `shards 1024`", "get", "uniform", None, MANY_SHARDS),
-    Row("cores_shards_set", "SET, uniform keys, `shards 1024`", "set", "uniform", None, MANY_SHARDS),
+    Row("cores_shards_get", "GET, uniform keys, `shards 128`", "get", "uniform", None, ("--shards", "128")),
+    Row("cores_sockets_get", "GET, uniform keys, with time for sockets", "get", "uniform", socket_us=SOCKET_US),
+    Row("cores_sockets_zipf_set", "SET, Zipf 0.99, with time for sockets", "set", "zipf", socket_us=SOCKET_US),
 ]
 ROW_NAMES = [row.name for row in ROWS]
 
@@ -52,14 +55,17 @@ def thread_counts(cores: int) -> list[int]:
     return [1 << power for power in range((cores - 1).bit_length())] + [cores]
 
 
-def per_second(program: str, row: Row, threads: int, keys: int, run_ms: int) -> float:
-    with tempfile.TemporaryDirectory() as folder:
-        words = [program, row.command, row.choice, str(keys), str(run_ms), "--threads", str(threads), "--dir", folder,
-                 *row.options]
-        done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, check=False, text=True)
+def figure_of(words: list[str]) -> float:
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, check=False, text=True)
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(words)}: {done.stderr[-500:]}")
     return float(done.stdout.splitlines()[-1].split()[0])
+
+
+def per_second(program: str, row: Row, threads: int, keys: int, run_ms: int) -> float:
+    with tempfile.TemporaryDirectory() as folder:
+        return figure_of([program, row.command, row.choice, str(keys), str(run_ms), str(row.socket_us),
+                          "--threads", str(threads), "--dir", folder, *row.options])
 
 
 def measure(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,
@@ -67,12 +73,13 @@ def measure(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys
     program = os.path.join(os.path.dirname(steady_writes), "cores")
     counts = thread_counts(len(os.sched_getaffinity(0)))
     run_ms = min(amount(RUN_MS), RUN_MS)
-    figures = []
+    figures, handovers = [], []
     for row in filter(lambda row: wanted(row.name), ROWS):
         print(row.name, file=sys.stderr, flush=True)
         rates = load.medians(counts, rounds, lambda threads: per_second(program, row, threads, keys, run_ms))
         figures.append(Figure(row.case, rates, limits=row.limits))
-    return Scaling(counts, figures)
+        handovers += [figure_of([program, "handover"])] if len(counts) > 1 else []
+    return Scaling(counts, figures, handovers)
 
 
 def run(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,

@@ -30,6 +30,7 @@ struct Load {
   std::string requests;        // a pipeline
   std::vector<size_t> key_at;  // where it has the numbers of its keys
   std::string replies;         // to a pipeline
+  int64_t socket_us = 0;       // that a loop spins for each pipeline, in place of system calls
   std::vector<uint32_t> keys;  // numbers, which each loop goes through from another place
 };
 
@@ -150,9 +151,14 @@ class BenchLoop final : public LoopPort, private Flusher {
     }
     client.output.detach_from_arena();
     if (load_ == nullptr || client.replied < load_->replies.size()) return;
+    if (load_->socket_us > 0) spin_for(load_->socket_us);
     client.replied = 0;
     commands_ += load_->depth;
     idle_.push_back(&client);
+  }
+  static void spin_for(int64_t us) {
+    for (const int64_t until_us = monotonic_clock_us() + us; monotonic_clock_us() < until_us;) {
+    }
   }
   void close(Session&) override { ASSERT(false); }
 

@@ -1,5 +1,6 @@
 """The result of `make bench BENCH="--compare ..."`, as the tables and the plot read it."""
 import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 
@@ -34,6 +35,7 @@ class Metric(NamedTuple):
 class Scaling(NamedTuple):
     threads: list[int]  # rising from 1
     figures: list[Figure]  # commands per second, for each number of threads
+    handover_ns: Sequence[float] = ()  # of a cache line between two cores, at several times of the run
 
 
 class Comparison(NamedTuple):

@@ -9,7 +9,6 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from . import load, report
-from .comparison import LARGE_CLIENTS, LARGE_KEYS, MB
 from .kinds import Kind, Metered
 
 MUST, AIM = 0.90, 0.75  # of the peer's processor time
@@ -17,6 +16,7 @@ MUST, AIM = 0.90, 0.75  # of the peer's processor time
 
 class Size(NamedTuple):
     name: str
+    label: str
     value_bytes: int
     keys: int
     clients: int
@@ -26,8 +26,8 @@ class Size(NamedTuple):
         return f"large_{command}_{self.name}"
 
 
-SIZES = [Size("4k", 4 << 10, 10_000, load.CLIENTS, 20_000), Size("64k", 64 << 10, 1000, load.CLIENTS, 5000),
-         Size("1m", MB, LARGE_KEYS, LARGE_CLIENTS, 500)]
+SIZES = [Size("4k", "4 KB", 4 << 10, 10_000, load.CLIENTS, 20_000),
+         Size("64k", "64 KB", 64 << 10, 1000, load.CLIENTS, 5000), Size("1m", "1 MB", 1 << 20, 100, 10, 500)]
 COMMANDS = ("set", "get")
 ROW_NAMES = [size.row_name(command) for size in SIZES for command in COMMANDS]
 

@@ -1,4 +1,5 @@
 """Writes a comparison into the manual: the plot, and the marked tables of README.md and of the benchmarks."""
+import statistics
 import textwrap
 from collections.abc import Iterable
 from pathlib import Path
@@ -62,6 +63,9 @@ def scaling_table(scaling: Scaling) -> str:
         limits = judged(gain, figure.limits, "higher") if gain is not None and figure.limits else " |  | "
         lines.append(f"| {figure.case} | {' | '.join(map(rounded, figure.values))} | "
                      f"{'' if gain is None else rounded(gain)} | {limits} |")
+    if scaling.handover_ns:
+        least, median, most = (rounded(pick(scaling.handover_ns)) for pick in (min, statistics.median, max))
+        lines.append(f"\nA cache line took {median} ns from one core to another ({least} to {most} during the run).")
     return "\n".join(lines)
 
 

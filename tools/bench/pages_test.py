@@ -15,8 +15,8 @@ COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
     Metric("Server CPU", "µs", "lower", [Figure("GET", [2.0, 8.0], in_readme=True), Figure("SET", [0.3, 0.1]),
                                          Figure("large", [300, 200], in_plot=False)]),
     Metric("Utilization", "%", "", [Figure("GET", [90, 100], in_plot=False)]),
-], "On some machine.", "make bench", Scaling([1, 2, 4], [Figure("SET", [100, 185, 300], limits=Limits(1.8, 1.9))]),
-    "some machine")
+], "On some machine.", "make bench", Scaling([1, 2, 4], [Figure("SET", [100, 185, 300], limits=Limits(1.8, 1.9))],
+                                             [280, 40, 60]), "some machine")
 
 
 class Plot(unittest.TestCase):
@@ -53,6 +53,7 @@ class Targets(unittest.TestCase):
 
     def test_two_threads_are_judged_against_one(self) -> None:
         self.assertIn("| SET | 100 | 185 | 300 | 1.85 | 1.8 | 1.9 | must |", pages.cores(COMPARISON))
+        self.assertIn("took 60.0 ns from one core to another (40.0 to 280 during", pages.cores(COMPARISON))
         alone = Scaling([1], [Figure("SET", [100], limits=Limits(1.8, 1.9))])
         self.assertIn("| SET | 100 |  |  |  |  |", pages.scaling_table(alone))
 
