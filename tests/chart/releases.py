@@ -173,7 +173,7 @@ class Pulse(threading.Thread):
         super().__init__(daemon=True)
         self.router = clusters.PodRouter(kube)
         self.ends = threading.Event()
-        self.longest_gap = 0.0  # between two answered writes of one key
+        self.longest_gap = (0.0, "")  # between two answered writes of one key: its seconds, and when it ended
         self.outages: list[str] = []
 
     def run(self) -> None:
@@ -186,7 +186,8 @@ class Pulse(threading.Thread):
                         self.outages.append(str(reply))
                     if reply == b"OK":
                         now = time.monotonic()
-                        self.longest_gap = max(self.longest_gap, now - answered.get(key, now))
+                        gap = (now - answered.get(key, now), time.strftime("%H:%M:%S"))
+                        self.longest_gap = max(self.longest_gap, gap)
                         answered[key] = now
 
 
@@ -233,7 +234,8 @@ def upgrade_under_writes(kube: RealKubernetes, *flags: str) -> str:
             assert pod.starts == 1, f"{pod.name} has crashed"
             earlier, _, last_start = pod.log.read_text().rpartition("This is node")
             assert "No replica has taken over" not in earlier and "Full resync" in last_start, pod.name
-        return f"{writer.check()}; the longest pause of a slot took {pulse.longest_gap:.1f} s"
+        seconds, end = pulse.longest_gap
+        return f"{writer.check()}; the longest pause of a slot took {seconds:.1f} s, until {end}"
 
 
 def helm_old_cluster(kube: RealKubernetes) -> str:

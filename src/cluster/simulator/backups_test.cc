@@ -41,6 +41,7 @@ class BackedCluster : public SimulatedCluster {
     return run_until([&] { return serves(machine, 0); }, within_ms) && answers_within(within_ms) &&
            serves(machine, 0) && ledger().is_in((*this)[machine].copy->log()) && losses() == 0;
   }
+  bool may_stop(size_t machine) { return (*this)[machine].process.may_stop; }
   uint64_t losses() const {
     uint64_t all = 0;
     for (const auto& [slot, each] : ledgers) all += each.losses();
@@ -198,6 +199,43 @@ TEST_CASE("backups: a pair goes on alone, and its replica comes back and can tak
   REQUIRE(cluster.becomes_safe());
   cluster.kill(0, Death::kWipedData);
   CHECK(cluster.leads_without_loss(3));
+}
+
+TEST_CASE("backups: no reply waits for a backup or an old master that stops gracefully") {
+  for (const auto& [stops, stays] : {std::pair(3, 0), std::pair(0, 3)}) {
+    BackedCluster cluster(3, 1, {.backup_count = 1});
+    cluster.step(stops, input::Stop{});
+    while (!cluster.may_stop(stops)) REQUIRE(cluster.answers_within(kSecondMs / 2));
+    cluster.kill(stops, Death::kShutdown);
+    CHECK(cluster.leads_without_loss(stays, kSecondMs / 4));
+    cluster.start(stops);
+    CHECK(cluster.becomes_safe());
+  }
+}
+
+TEST_CASE("backups: if a pair stops together, either copy can lead alone") {
+  for (const auto& [first, second] : {std::pair(3, 0), std::pair(0, 3)}) {
+    for (const size_t returns : {0, 3}) {
+      BackedCluster cluster(3, 1, {.backup_count = 1});
+      cluster.step(first, input::Stop{});
+      cluster.run_for(kSecondMs / 2);
+      cluster.step(second, input::Stop{});
+      for (const size_t machine : {first, second}) {
+        REQUIRE(cluster.run_until([&] { return cluster.may_stop(machine); }, 2 * kSecondMs));
+        cluster.kill(machine, Death::kShutdown);
+      }
+      cluster.start(returns);
+      CHECK(cluster.leads_without_loss(returns));
+    }
+  }
+}
+
+TEST_CASE("backups: a backup stops although its master does not answer") {
+  BackedCluster cluster(3, 1, {.backup_count = 1});
+  cluster.step(3, input::Stop{});
+  cluster.run_for(kSecondMs / 2);
+  cluster.pause(0, 20 * kSecondMs);
+  CHECK(cluster.run_until([&] { return cluster.may_stop(3); }, 2 * kSecondMs));
 }
 
 // Machine 3 was dropped and lacks answered writes. It lives, and its master is dead.

@@ -35,7 +35,10 @@ std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Recei
   search_.take(bus, received);
   if (received.message == nullptr || !handover_.accepts(bus, *received.message))
     return std::nullopt;
-  return cluster_order::Failover{cluster_order::Failover::How::kAgreed};
+  if (!stopping_.is_waiting())
+    return cluster_order::Failover{cluster_order::Failover::How::kAgreed};
+  stopping_.take_handover_request();
+  return std::nullopt;
 }
 
 std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {

@@ -8,6 +8,8 @@ namespace {
 
 constexpr int64_t kReconnectMs = 1000;  // a node that has just started is linked by then
 constexpr int64_t kPongMs = 5;          // between two looks for an answer
+constexpr int64_t kStayMs = 1000;       // nodes that stop together have got their signals by then
+constexpr int64_t kReleaseMs = 1000;    // a change of the roster needs far less
 
 bool is_group_peer(const BusContext& bus, const Node& node) {
   return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) &&
@@ -43,6 +45,17 @@ void ask_copies(BusContext& bus) {
   bus.tick_at(bus.now_ms + kPongMs);
 }
 
+// Without this replica, the replies of its master would wait until the witnesses let it be dropped.
+bool holds_up_replies(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (myself.master == nullptr || !myself.master->is_connected || bus.copy.roster == nullptr)
+    return false;
+  return std::ranges::any_of(bus.copy.roster->lists, [&](const CopyList& list) {
+    return list.has_witnesses() && contains(list.copies, myself.id) &&
+           list.copies.size() == list.backups() + 1;
+  });
+}
+
 }  // namespace
 
 void Stopping::begin(BusContext& bus, Handover& handover) {
@@ -51,7 +64,7 @@ void Stopping::begin(BusContext& bus, Handover& handover) {
     bus.actions->may_stop = true;
     return;
   }
-  began_ms_ = copied_ms_ = bus.now_ms;
+  began_ms_ = copied_ms_ = handed_ms_ = bus.now_ms;
   advance(bus, handover);
 }
 
@@ -63,11 +76,13 @@ void Stopping::advance(BusContext& bus, Handover& handover) {
     } else if (!std::exchange(has_told_, true)) {
       bus.note("This node has the only copy of its keys, so the stop waits for another node");
     }
-    copied_ms_ = bus.now_ms;
-    return;
-  }
-  if (bus.since(copied_ms_) >= bus.settings.manual_failover_timeout_ms || !handover.pursue(bus))
+    copied_ms_ = handed_ms_ = bus.now_ms;
+  } else if (bus.since(copied_ms_) < bus.settings.manual_failover_timeout_ms &&
+             handover.pursue(bus)) {
+    handed_ms_ = bus.now_ms;
+  } else if (!awaits_release(bus)) {
     end(bus);
+  }
 }
 
 // Without a log, the keys are worth a short wait for a node that may be starting.
@@ -81,6 +96,14 @@ bool Stopping::awaits_copy(const BusContext& bus) const {
     return is_group_peer(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
                                          (node->is_connected && !node->is_failing()));
   });
+}
+
+// A backup acknowledges writes until its master does without it, so no reply waits. But a group that
+// stops as a whole keeps its roster. Either copy can then be elected after the restart.
+bool Stopping::awaits_release(BusContext& bus) const {
+  if (master_goes_too_ || !holds_up_replies(bus) || is_last_copy(bus)) return false;
+  const int64_t waited_ms = bus.since(handed_ms_);
+  return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_group(bus));
 }
 
 void Stopping::end(BusContext& bus) {
