@@ -13,6 +13,8 @@
 #include <thread>
 #include <vector>
 
+#include "memory/process_memory.h"
+
 namespace cobnut {
 namespace {
 
@@ -42,7 +44,7 @@ void give(PagePool& pages, const Piece& piece) {
 }
 
 size_t resident_bytes(const Piece& piece) {
-  const size_t unit = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  const size_t unit = system_page_bytes();
   std::vector<unsigned char> there(piece.spans * kSpanBytes / unit);
   REQUIRE(mincore(piece.memory, piece.spans * kSpanBytes, there.data()) == 0);
   return unit * static_cast<size_t>(std::ranges::count_if(there, [](auto c) { return c & 1; }));
@@ -86,7 +88,7 @@ TEST_CASE("no page is moved onto huge pages while the system's setting is never"
   CHECK(pages.pages_moved() == 0);
   set("always [madvise] never\n");
   for (size_t tick = 0; tick < 1000; tick++) pages.tend();
-  CHECK(pages.pages_moved() == 1);
+  CHECK(pages.pages_moved() == (system_page_bytes() == 4096 ? 1 : 0));  // else they are too large
   for (const Piece& piece : pieces) give(pages, piece);
   close(file);
   unlink(path);

@@ -12,6 +12,7 @@
 
 #include "base/poison.h"
 #include "memory/pages.h"
+#include "memory/process_memory.h"
 
 namespace cobnut {
 namespace {
@@ -257,7 +258,7 @@ TEST_CASE("no memory is kNoHandle, and nothing is lost by it") {
   rlimit before;
   getrlimit(RLIMIT_AS, &before);
   rlimit limit = before;
-  limit.rlim_cur = pages_mapped * 4096 + 64 * 1024 * 1024;
+  limit.rlim_cur = pages_mapped * system_page_bytes() + 64 * 1024 * 1024;
   REQUIRE(setrlimit(RLIMIT_AS, &limit) == 0);
   Handle handle = pool.allocate(256);
   while (handle != kNoHandle && handles.size() < handles.capacity()) {
