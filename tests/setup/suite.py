@@ -1,4 +1,5 @@
-"""tools/setup beside another run of apt. Stand-ins take the place of apt and dpkg."""
+"""tools/setup beside another run of apt, and on another system. Stand-ins take the place of apt and dpkg."""
+import os
 import pathlib
 import shutil
 import subprocess
@@ -7,7 +8,7 @@ from tests.harness import ROOT, Runner, Scene
 from tests.harness.runner import named
 
 SETUP = pathlib.Path(ROOT, "tools/setup")
-REAL_PROGRAMS = ("bash", "cat", "grep", "ls", "mktemp", "rm", "sort", "tee", "tr")  # PATH has no others
+REAL_PROGRAMS = ("bash", "cat", "grep", "ls", "mktemp", "rm", "sed", "sort", "tee", "tr")  # all of PATH
 # The file `update` or `install` has a line for each call that is to fail. Nothing is installed before an update.
 STAND_INS = {
     "id": "echo 0",
@@ -27,13 +28,18 @@ LISTS_LOCKED = "E: Could not get lock /var/lib/apt/lists/lock. It is held by pro
 DPKG_LOCKED = "E: Could not get lock /var/lib/dpkg/lock-frontend. It is held by process 7 (unattended-upgr)\n"
 
 
-def run_setup(scene: Scene, update: str = "", install: str = "") -> tuple[int, str, int]:
-    """The exit status, what it has told the user, and the seconds for which it has waited."""
-    folder = pathlib.Path(scene.folder)
-    programs = folder / "bin"
+def link_real_programs(scene: Scene) -> pathlib.Path:
+    programs = pathlib.Path(scene.folder, "bin")
     programs.mkdir()
     for name in REAL_PROGRAMS:
         (programs / name).symlink_to(str(shutil.which(name)))
+    return programs
+
+
+def run_setup(scene: Scene, update: str = "", install: str = "") -> tuple[int, str, int]:
+    """The exit status, what it has told the user, and the seconds for which it has waited."""
+    folder = pathlib.Path(scene.folder)
+    programs = link_real_programs(scene)
     for name, text in STAND_INS.items():
         (programs / name).write_text(f"#!{programs}/bash\n{text}\n")
         (programs / name).chmod(0o755)
@@ -60,7 +66,28 @@ def no_wait_after_another_error(scene: Scene) -> None:
     assert (status, seconds) == (1, 0) and "E: Failed to fetch" in told, result
 
 
+def names_libraries_elsewhere(scene: Scene) -> None:
+    told = subprocess.check_output([SETUP, "run"], env={"PATH": str(link_real_programs(scene))},
+                                   stderr=subprocess.STDOUT, text=True)
+    lines = [line.split(maxsplit=1) for line in told.splitlines()]
+    assert ["libuv1-dev", "libuv"] in lines and ["libssl-dev", "OpenSSL 3"] in lines and ["cmake"] in lines, told
+    assert "doctest" not in told, told
+
+
+def cmake_names_what_is_missing(scene: Scene) -> None:
+    """CMake gets a directory without libraries, in place of the system's"""
+    run = subprocess.run(["cmake", "-S", ROOT, "-B", scene.folder, "-G", "Ninja", "-DBUILD_TESTING=OFF",
+                          f"-DCMAKE_FIND_ROOT_PATH={scene.folder}", "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY",
+                          "-DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY"],
+                         env={**os.environ, "PKG_CONFIG_LIBDIR": scene.folder, "PKG_CONFIG_PATH": ""},
+                         capture_output=True, text=True, check=False)
+    assert run.returncode != 0 and "doctest" not in run.stderr, run
+    for name in ("libuv, by pkg-config", "libpq>=14", "the library liblua5.1.a", "the header xxhash.h", "tools/setup"):
+        assert name in run.stderr, run
+
+
 def main() -> int:
-    runner = Runner(__doc__, named([waits_for_both_locks, gives_up_after_ten_minutes, no_wait_after_another_error]))
+    runner = Runner(__doc__, named([waits_for_both_locks, gives_up_after_ten_minutes, no_wait_after_another_error,
+                                    names_libraries_elsewhere, cmake_names_what_is_missing]))
     runner.parse()
     return runner.run(runner.plays())

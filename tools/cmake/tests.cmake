@@ -1,8 +1,5 @@
 # The test programs in C++, the fuzz targets and the clients of the benches.
 
-pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
-find_library(LUA_CJSON liblua5.1-cjson.a REQUIRED)
-
 # Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas, backups,
 # maps, stores and the log.
 foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls store_misses log_writes)
