@@ -46,15 +46,20 @@ DESTDIR ?=
 PROGRAM ?= build/cobnut
 PACKAGE_DIR ?= build
 
+# The directory of `make arm64`, and flags in place of those of a release: ARM64_FLAGS="-O1 -g0 -DNDEBUG" builds sooner.
+ARM64 ?= build-arm64
+ARM64_FLAGS ?=
+
 CMAKE = cmake -S . -G Ninja $(if $(UNITY),-DUNITY=$(UNITY))
 CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster compaction maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files
+  asan-build ubsan-build tsan-build backups chart cluster compaction maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
+  arm64 arm64-configure arm64-package arm64-package-files
 
 help:           ## this list
-	@grep -E '^[a-z-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
+	@grep -E '^[a-z0-9-]+:.*##' Makefile | sed -E 's/:.*## */\t/' | expand -t 20
 
 run:            ## install what is missing, build, start on port 6379 with conf/cobnut.toml
 	@tools/setup run try
@@ -276,5 +281,27 @@ package-files:
 	@cd "$$STAGE" && DEB_RULES_REQUIRES_ROOT=no debian/rules binary
 	@ls "$(PACKAGE_DIR)"/cobnut_*.deb
 
+# PROGRAM is the server for x86-64 that the one for arm64 meets.
+arm64: arm64-configure $(if $(filter build/cobnut,$(PROGRAM)),program)
+arm64:          ## cross-build for arm64 in build-arm64/, and run the tests under qemu, also beside a server for x86-64
+	@tools/setup test
+	@$(call BUILD,$(ARM64),$(TARGETS))
+	@tools/run_tests $(ARM64) --server $(ARM64)/emulated/cobnut -L emulated $(TESTS)
+
+arm64-package: arm64-configure ## cross-build a Debian package for arm64, in build/
+	@$(call BUILD,$(ARM64),cobnut)
+	@$(MAKE) --no-print-directory arm64-package-files
+
+arm64-configure:
+	@tools/setup run arm64 package
+	@tools/arm64/sysroot $(ARM64)/sysroot
+	@$(CMAKE) -B $(ARM64) --toolchain tools/arm64/toolchain.cmake -DCMAKE_SYSROOT="$(abspath $(ARM64))/sysroot" \
+	  -DCMAKE_BUILD_TYPE=$(if $(ARM64_FLAGS),None,Release) -DCMAKE_CXX_FLAGS="$(ARM64_FLAGS)" \
+	  -DX86_SERVER="$(abspath $(PROGRAM))"
+
+arm64-package-files:
+	@CC=aarch64-linux-gnu-gcc SYSROOT="$(abspath $(ARM64))/sysroot" dpkg-architecture -a arm64 -c \
+	  $(MAKE) --no-print-directory package-files PROGRAM=$(ARM64)/cobnut
+
 clean:          ## remove the build folders
-	rm -rf build build-program build-check build-asan build-ubsan build-tsan build-fuzz .cache
+	rm -rf build build-program build-check build-asan build-ubsan build-tsan build-fuzz build-arm64 .cache
