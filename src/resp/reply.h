@@ -52,6 +52,16 @@ class Reply {
     to = line_end(put_unsigned(to, bytes.size()));
     out_.commit(line_end(put(to, bytes)));
   }
+  // The same for `size` bytes that fill(char*) writes straight into the output.
+  template <typename Fill>
+  void bulk_filled(size_t size, const Fill& fill) {
+    char* to = out_.reserve(size + 1 + kDigitsMax + 2 + 2);
+    if (to == nullptr) return;
+    *to++ = '$';
+    to = line_end(put_unsigned(to, size));
+    fill(to);
+    out_.commit(line_end(to + size));
+  }
   void bulk(Bytes bytes, Loan loan);  // of the block that has `bytes`, which are not copied
   void bulk_integer(int64_t value);   // the decimal text as a bulk
   void null() { raw(resp_ == 2 ? Bytes("$-1\r\n") : Bytes("_\r\n")); }
