@@ -12,7 +12,7 @@ import files
 LAYERS = [
     ["base"],
     ["memory"],
-    ["loop", "resp", "config", "metrics", "access"],
+    ["loop", "resp", "config", "metrics", "access", "compression"],
     ["keyspace", "store_program"],
     ["types"],
     ["rdb"],
@@ -41,6 +41,7 @@ LIBRARIES = [
     (r"jemalloc/.*", r"src/memory/.*", "only src/memory knows jemalloc"),
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),
     (r"liblzf/.*", r"src/rdb/.*", "only src/rdb compresses"),
+    (r"zstd\.h|zdict\.h", r"src/compression/dictionary\.cc", "only compression/dictionary.cc knows zstd"),
     (r"boost/.*", r"src/base/fiber\.cc", "only base/fiber.cc switches stacks"),
     (r"lua5\.1/.*", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
     (r"postgresql/.*|sqlite3\.h|curl/.*", r"src/store_program/.*", "the server links no driver of a store"),
