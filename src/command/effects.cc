@@ -378,8 +378,8 @@ void record_value(Context& cx, Args, const Key& key, Found found) {
 }
 
 void record_string(Context& cx, Args args, const Key& key, Found found) {
-  char digits[kIntTextMax];
-  const Bytes value = found->text(digits);
+  TextBuffer buffer;
+  const Bytes value = found->text(buffer);
   Effects& effects = *cx.keys.effects();
   if (!found->has_expiry()) return effects.write_whole(cx.keys, key, {"SET", key.bytes, value});
   // A request that has this form already keeps its spelling, as on Redis.

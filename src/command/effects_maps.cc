@@ -39,7 +39,7 @@ void Effects::write_for_maps(Keyspace& home, const Change& change) {
   const bool is_whole = whole_ == change.key.position;
   if (log_lacks_keys_ && log_may_lack(change.db, change.key)) {
     if (!is_whole) write_value_of(home, change.db, change.key, found);
-    if (found->collection() != nullptr || found->block_bytes() > 0)
+    if (found->collection() != nullptr || found->plain_size() > kInlineValueMax)
       home.maps().logged_whole.emplace(change.db, change.key.position);
     return;
   }

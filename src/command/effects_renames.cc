@@ -15,14 +15,14 @@
 namespace cobnut {
 namespace {
 
-// Bytes in memory. At a kRename, a thread of a start may have to wait for another one. It loads a
-// value of up to this size instead, and the log needs no format 3 for it.
+// Plain bytes in memory. At a kRename, a thread of a start may have to wait for another one. It
+// loads a value of up to this size instead, and the log needs no format 3 for it.
 constexpr size_t kRenamedWholeBytesMax = 16 << 10;
 
 bool is_renamed_whole(const Entry& entry) {
   if (const Collection* collection = entry.collection())
     return collection->bytes() <= kRenamedWholeBytesMax;
-  return entry.encoding() == Encoding::kInt || entry.bytes().size() <= kRenamedWholeBytesMax;
+  return entry.plain_size() <= kRenamedWholeBytesMax;
 }
 
 }  // namespace

@@ -159,6 +159,8 @@ void TestServer::run_background() {
   for (Shard* shard : server.shards) {
     while (shard->keyspace.background(1'000'000)) {
     }
+    while (server.compression.repack_slice(shard->keyspace)) {
+    }
   }
   effects.finish();
 }

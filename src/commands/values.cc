@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "command/arguments.h"
+#include "compression/dictionary.h"
 #include "memory/large.h"
 #include "memory/loan.h"
 #include "process/server.h"
@@ -25,21 +26,28 @@ Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes wo
   LongWord* const kept = args.long_word(word);
   if (kept == nullptr) [[likely]]
     return cx.keys.put(key, found, value, expiry_ms, event);
-  const bool takes = cx.keys.at(key).takes_blocks_of(large_allocator(AllocatorKind::kPooled));
+  const Keyspace& home = cx.keys.at(key);
+  const bool takes = home.takes_blocks_of(large_allocator(AllocatorKind::kPooled));
   if (takes) value.block_bytes = word.size();
   const Written result = cx.keys.put(key, found, value, expiry_ms, event);
-  if (takes && result == Written::kOk) kept->take();
+  if (takes && result == Written::kOk && home.has_taken_block(cx.keys.db(), key)) kept->take();
   return result;
 }
 
 // The client is charged only for the text, though it keeps all of the block alive.
 bool may_lend(const Entry& entry, Bytes text) {
-  return text.size() >= std::max(Loan::kLeastBytes, entry.block_bytes() / 2);
+  return entry.stores_text() && text.size() >= std::max(Loan::kLeastBytes, entry.block_bytes() / 2);
 }
 
 [[gnu::noinline]] void reply_from_block(Context& cx, const Entry& entry, Bytes text) {
   if (!may_lend(entry, text)) return cx.reply.bulk(text);
   cx.reply.bulk(text, Loan(entry.bytes().data(), entry.block_bytes()));
+}
+
+void reply_decoded(Context& cx, const Entry& entry) {
+  if (!entry.is_compressed()) return cx.reply.bulk_integer(entry.integer());
+  cx.reply.bulk_filled(entry.plain_size(),
+                       [&](char* to) { compression::decompress(entry.stored(), to); });
 }
 
 bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/numbers.h"
 #include "command/command.h"
 
 namespace cobnut {
@@ -14,7 +13,7 @@ namespace cobnut {
 std::optional<int> database_argument(Context& cx, Bytes text);
 
 // Stores `word`, which is one of `args`, as a string. A long word is not copied: its block becomes
-// the value (resp/long_word.h).
+// the value (resp/long_word.h), unless that is compressed.
 Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
                    int64_t expiry_ms, Event event);
 
@@ -24,12 +23,12 @@ bool may_lend(const Entry& entry, Bytes text);
 // Replies with such a text, and borrows it if it may.
 void reply_from_block(Context& cx, const Entry& entry, Bytes text);
 // The same for the whole string, of any encoding.
+void reply_decoded(Context& cx, const Entry& entry);  // REQUIRES: !entry.stores_text()
 inline void reply_string(Context& cx, const Entry& entry) {
-  char digits[kIntTextMax];
-  if (entry.encoding() == Encoding::kInt) return cx.reply.bulk(entry.text(digits));
+  if (!entry.stores_text()) return reply_decoded(cx, entry);
   if (entry.has_block()) [[unlikely]]
-    return reply_from_block(cx, entry, entry.bytes());
-  cx.reply.bulk(entry.bytes());
+    return reply_from_block(cx, entry, entry.stored());
+  cx.reply.bulk(entry.stored());
 }
 
 // Commands whose reply can be of any length call this now and then. False: the output is cut

@@ -60,6 +60,7 @@ struct MapDefinition {
   int64_t max_idle_s = 0;  // 0: none
   MapSize max_size;
   std::optional<MapEviction> eviction;
+  bool compression = false;
   bool persistence = true;
   std::optional<AppendFsync> appendfsync;
   std::optional<int64_t> backup_count;

@@ -118,6 +118,8 @@ struct Options {
   uint64_t memory_page_size = 4 << 20;      // bytes
   uint64_t memory_min_block_size = 16;      // bytes
   double metadata_space_percentage = 12.5;  // of maxmemory; 0: no limit
+  bool compression = false;                 // of keys outside of maps
+  int64_t compression_sample = 2000;        // values
   bool activedefrag = true;
   uint64_t active_defrag_ignore_bytes = 4 << 20;
   int64_t active_defrag_threshold_lower = 10;   // percent of waste

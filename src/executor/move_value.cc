@@ -4,7 +4,8 @@
 
 namespace cobnut {
 
-Value value_of(Found found) {
+Value value_of(Found found, TextBuffer& buffer) {
+  if (found->is_compressed()) return string_value(found->text(buffer));
   if (found->encoding() == Encoding::kInt) return integer_value(found->integer());
   if (Collection* collection = found->collection()) {
     return {.type = found->type(), .encoding = found->encoding(), .collection = collection};
@@ -16,8 +17,9 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
   // The target comes first: if it is due, its removal invalidates the entry of the source.
   const Found overwritten = to.home.peek(to.db, to.key);
   const Found found = from.home.peek(from.db, from.key);
-  Value value = value_of(found);
-  value.block_bytes = found->block_bytes();
+  TextBuffer buffer;
+  Value value = value_of(found, buffer);
+  if (!found->is_compressed()) value.block_bytes = found->block_bytes();
   if (value.collection != nullptr) value.collection->move_to(to.home.heap());
   const Written result =
       to.home.put(to.db, to.key, overwritten, value, found->expiry_ms(), Event::kNone);
@@ -25,8 +27,9 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
     if (value.collection != nullptr) value.collection->move_to(from.home.heap());
     return result;
   }
+  const bool has_block_moved = value.block_bytes > 0 && to.home.has_taken_block(to.db, to.key);
   const Found moved = from.home.peek(from.db, from.key);  // put() has invalidated the entry
-  if (value.collection != nullptr || value.block_bytes > 0) from.home.forget_value(from.db, moved);
+  if (value.collection != nullptr || has_block_moved) from.home.forget_value(from.db, moved);
   from.home.remove(from.db, from.key, moved, event);
   return Written::kOk;
 }

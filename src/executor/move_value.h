@@ -12,11 +12,11 @@ struct KeyAt {
   Key key;
 };
 
-// A view of what the entry holds, for Keyspace::put().
-Value value_of(Found found);
+// A view of what the entry holds, for Keyspace::put(). A compressed string goes into `buffer`.
+Value value_of(Found found, TextBuffer& buffer);
 
-// The value goes with its expiry, and replaces that of `to`. A Collection or a long string is not
-// copied, even to another shard. `from` is removed with `event`, and the caller announces `to`.
+// The value goes with its expiry, and replaces that of `to`. A Collection or a long plain string
+// is not copied, even to another shard. `from` is removed with `event`; the caller announces `to`.
 // REQUIRES: `from` is there, and is not `to`.
 Written move_value(const KeyAt& from, const KeyAt& to, Event event);
 

@@ -37,7 +37,7 @@ inline void cmd_half(Context& cx, Args args) {
 
 inline void cmd_get(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
-  char buffer[32];
+  TextBuffer buffer;
   found ? cx.reply.bulk(found->text(buffer)) : cx.reply.null();
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "compression/dictionary.h"
 #include "keyspace/collection.h"
 #include "keyspace/frequency.h"
 
@@ -58,9 +59,25 @@ int64_t Entry::integer() const {
   return value;
 }
 
-Bytes Entry::text(char* buffer) const {
-  if (encoding() != Encoding::kInt) return bytes();
-  return {buffer, format_int(integer(), buffer)};
+size_t Entry::plain_size() const {
+  return is_compressed() ? compression::plain_size(stored()) : value_length();
+}
+
+Bytes Entry::text(TextBuffer& buffer) const {
+  if (stores_text()) return stored();
+  if (encoding() == Encoding::kInt) {
+    char* const digits = buffer.room_for(kIntTextMax);
+    return {digits, format_int(integer(), digits)};
+  }
+  const size_t size = plain_size();
+  char* const text = buffer.room_for(size);
+  compression::decompress(stored(), text);
+  return {text, size};
+}
+
+size_t Entry::text_size() const {
+  char digits[kIntTextMax];
+  return encoding() == Encoding::kInt ? format_int(integer(), digits) : plain_size();
 }
 
 uint32_t Entry::idle_seconds(int64_t clock_ms) const {

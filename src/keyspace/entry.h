@@ -14,14 +14,17 @@
 // bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
-// while the log was on have a place (log_place.h). Owner: the thread that holds the shard.
+// while the log was on have a place (log_place.h). A string may be compressed, and all lengths are
+// then those of that form (compression/dictionary.h). Owner: the thread that holds the shard.
 #pragma once
 
 #include <cstdint>
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "keyspace/log_place.h"
+#include "keyspace/text_buffer.h"
 #include "keyspace/value_types.h"
 #include "memory/pool.h"
 
@@ -90,16 +93,26 @@ class Entry {
   }
   int64_t next_deadline_ms() const;  // the earlier of both, or INT64_MAX
   int64_t integer() const;           // REQUIRES: Encoding::kInt
-  // The bytes of a string, the blob of a small collection. REQUIRES: neither Encoding::kInt nor a
-  // Collection.
-  Bytes bytes() const;
-  // The size of the block outside of the entry that has bytes(). 0: the entry has them.
+  // Type::kString is 0, so these tests need not take the byte apart.
+  bool is_compressed() const { return type_encoding_ == static_cast<int>(Encoding::kCompressed); }
+  // Whether a string is neither an integer nor compressed, so that stored() is its text.
+  bool stores_text() const { return type_encoding_ > static_cast<int>(Encoding::kCompressed); }
+  Bytes stored() const;  // the value as it lies in memory
+  // The bytes of a plain string, the blob of a small collection. REQUIRES: neither Encoding::kInt
+  // nor compressed nor a Collection.
+  Bytes bytes() const {
+    ASSERT(!is_compressed());
+    return stored();
+  }
+  size_t plain_size() const;  // of stored(), if the value were not compressed
+  // The size of the block outside of the entry that has stored(). 0: the entry has it.
   size_t block_bytes() const;
   bool has_block() const { return (flags() & kLargeValue) != 0; }
   // A collection in its scalable form; nullptr: it is a blob (or a string).
   Collection* collection() const;
-  // The text of a string of any encoding; an int is written into `buffer` (kIntTextMax bytes).
-  Bytes text(char* buffer) const;
+  // The text of a string of any encoding. It lies in the entry's memory or in `buffer`.
+  Bytes text(TextBuffer& buffer) const;
+  size_t text_size() const;  // without decompressing it
   // `clock_ms` is monotonic. If the last use was under an LFU policy, only its minute is known.
   uint32_t idle_seconds(int64_t clock_ms) const;
   bool stays() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
@@ -155,6 +168,7 @@ class Entry {
   uint8_t value_length_;  // lowest byte
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) == 1);  // access_ begins at byte 3
+static_assert(Type::kString == Type{0} && Encoding::kInt < Encoding::kCompressed);
 
 // The result of a lookup: an entry, or nothing. Void after the next change of the keyspace. It has
 // two words because these are returned in registers; a third would go through memory.
@@ -230,7 +244,7 @@ inline Collection* Entry::collection() const {
 inline size_t Entry::block_bytes() const {
   return flags() & kLargeValue ? outside_at(value_offset()).bytes : 0;
 }
-inline Bytes Entry::bytes() const {
+inline Bytes Entry::stored() const {
   const size_t offset = value_offset();
   if (flags() & kLargeValue) [[unlikely]]
     return {outside_at(offset).block, value_length()};

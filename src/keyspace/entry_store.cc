@@ -61,6 +61,7 @@ namespace {
 constexpr size_t kValueBytesMax = UINT32_MAX;    // its length has 4 bytes
 constexpr size_t kGrowthBytesMax = 1024 * 1024;  // as Redis's SDS_MAX_PREALLOC
 constexpr uint16_t kExpiryFlags = kExpiry6 | kExpiry8;
+constexpr uint16_t kInheritedFlags = kNoEvict | kMapBits;
 
 size_t grown_capacity(size_t bytes) {
   return std::min(bytes + std::min(bytes, kGrowthBytesMax), kValueBytesMax);
@@ -229,28 +230,41 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
     copy_value(value.block, content.value, content.value_bytes, large_.zero_behind(0, capacity));
   }
   write(pool_.at(handle), shape, content, key, value);
+  if (content.encoding == Encoding::kCompressed) [[unlikely]]
+    compressed_values_.add(content.value);
   return handle;
+}
+
+void EntryStore::inherit(Entry* entry, const Entry& before, bool with_use) const {
+  entry->set_place(before.place());
+  entry->set_flags(entry->flags() | (before.flags() & kInheritedFlags));
+  if (!with_use) return;
+  if (before.flags() & kCountsUses) {
+    entry->set_count_of_uses(before.access());
+  } else {
+    entry->set_time_of_use(before.access());
+  }
 }
 
 [[gnu::noinline]] Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
-  const Entry* const before = at(old);
-  const uint16_t kept = before->flags() & (kNoEvict | kMapBits);
+  const uint16_t kept = at(old)->flags() & kInheritedFlags;
   if (handle == kNoHandle || (changes_are_uses_ && (kept | place_flag_) == 0)) [[likely]]
     return handle;
-  at(handle)->set_place(before->place());
-  set_flags(pool_.at(handle), at(handle)->flags() | kept);
-  if (changes_are_uses_) return handle;
-  if (before->flags() & kCountsUses) {
-    at(handle)->set_count_of_uses(before->access());
-  } else {
-    at(handle)->set_time_of_use(before->access());
-  }
+  inherit(at(handle), *at(old), !changes_are_uses_);
+  return handle;
+}
+
+Handle EntryStore::create_twin(Handle old, const EntryContent& content) {
+  const Handle handle = create(content);
+  if (handle != kNoHandle) inherit(at(handle), *at(old), true);
   return handle;
 }
 
 [[gnu::noinline]] void EntryStore::destroy(Handle handle) {
   const Entry* entry = at(handle);
+  if (entry->is_compressed()) [[unlikely]]
+    compressed_values_.remove(entry->stored());
   if (entry->flags() & (kLargeKey | kLargeValue | kCollection)) [[unlikely]] {
     if (Collection* collection = entry->collection()) heap_.discard(collection);
     if (entry->flags() & kLargeKey) {
@@ -277,19 +291,20 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
     return false;
   }
   const size_t value_at = entry->value_offset();
+  char* to = entry->raw() + value_at;
   if (flags & kLargeValue) [[unlikely]] {
     const EntryOutside outside = entry->outside_at(value_at);
     const bool fits =
         content.value_bytes <= outside.bytes && content.value_bytes >= outside.bytes / 2;
     if (!fits || is_lent(outside.block, outside.bytes)) return false;
-    copy_value(outside.block, content.value, content.value_bytes);
-  } else {
-    if (Pool::block_bytes(value_at + content.value_bytes) !=
-        Pool::block_bytes(value_at + entry->value_length())) {
-      return false;
-    }
-    copy_value(entry->raw() + value_at, content.value, content.value_bytes);
+    to = outside.block;
+  } else if (Pool::block_bytes(value_at + content.value_bytes) !=
+             Pool::block_bytes(value_at + entry->value_length())) {
+    return false;
   }
+  if (entry->is_compressed() || content.encoding == Encoding::kCompressed) [[unlikely]]
+    return false;
+  copy_value(to, content.value, content.value_bytes);
   entry->type_encoding_ = type_and_encoding(content.type, content.encoding);
   set_value_length(entry->raw(), flags, content.value_bytes);
   set_expiry(entry->raw(), flags, value_at - entry->key_stored_bytes(), content.expiry_ms);
@@ -392,7 +407,7 @@ Entry* EntryStore::resize_inline(Handle* handle, size_t bytes) {
 char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) {
   if (bytes > kValueBytesMax) return nullptr;
   Entry* entry = at(*handle);
-  DEBUG_ASSERT(entry->encoding() != Encoding::kInt && !(entry->flags() & kCollection));
+  DEBUG_ASSERT(entry->stores_text() && !(entry->flags() & kCollection));
   constexpr uint16_t kOfLength = kValueLength2 | kLargeValue;
   if (bytes <= kInlineValueMax && (entry->flags() & kOfLength) == EntryShape::value_flags(bytes))
       [[likely]] {
@@ -447,6 +462,7 @@ void EntryStore::set_map(Entry* entry, MapNumber map) const {
 
 void EntryStore::forget_value(Handle handle) {
   const Entry* entry = at(handle);
+  ASSERT(!entry->is_compressed());
   const size_t value_at = entry->value_offset();
   if (entry->flags() & kLargeValue) {
     const EntryOutside outside = entry->outside_at(value_at);
@@ -470,6 +486,13 @@ bool EntryStore::move_long_value(Handle handle) {
   outside.block = moved;
   memcpy(pool_.at(handle) + value_at, &outside, sizeof(outside));
   return true;
+}
+
+size_t EntryStore::bytes_for(const EntryContent& content) const {
+  const EntryShape shape = EntryShape::of(content.key.size(), content.value_bytes,
+                                          EntryShape::expiry_flag(content.expiry_ms) | place_flag_);
+  return Pool::block_bytes(shape.bytes()) +
+         (shape.flags & kLargeValue ? block_class(content.value_bytes) : 0);
 }
 
 size_t EntryStore::bytes_of(Handle handle) const {

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "keyspace/collection.h"
+#include "keyspace/compressed_values.h"
 #include "keyspace/entry.h"
 #include "keyspace/frequency.h"
 #include "memory/large.h"
@@ -58,10 +59,12 @@ class EntryStore {
   // The same for an entry that replaces another one of its key. It keeps the map, the place,
   // whether eviction spares the key, and the last use, unless the change counts as one.
   Handle create_successor(Handle old, const EntryContent& content);
+  // The same for the same value in another form. It always keeps the last use.
+  Handle create_twin(Handle old, const EntryContent& content);
   void destroy(Handle handle);  // a Collection is discarded
 
   // Writes other content for the same key into the block of the entry. False: it needs another
-  // block, and nothing changed.
+  // block, and nothing changed. A compressed value always comes and goes with its entry.
   bool overwrite(Handle handle, const EntryContent& content);
   // Gives the entry another expiry. Returns its handle, which changes if the entry needs another
   // block. kNoHandle: no memory, nothing changed.
@@ -127,8 +130,11 @@ class EntryStore {
   CollectionHeap& heap() { return heap_; }
   const CollectionHeap& heap() const { return heap_; }
 
-  size_t bytes_of(Handle handle) const;      // of one entry, with what lies outside
-  size_t own_bytes_of(Handle handle) const;  // the same without its Collection
+  const CompressedValues& compressed_values() const { return compressed_values_; }
+
+  size_t bytes_for(const EntryContent& content) const;  // that create() would take for a string
+  size_t bytes_of(Handle handle) const;                 // of one entry, with what lies outside
+  size_t own_bytes_of(Handle handle) const;             // the same without its Collection
   // Without what was discarded and waits to be freed.
   size_t used_bytes() const { return pool_.used_bytes() + large_bytes_ + heap_.living_bytes(); }
   // By how much it has changed since the last call, modulo 2^64.
@@ -145,6 +151,7 @@ class EntryStore {
 
  private:
   Handle create(const EntryContent& content, uint16_t flags);
+  void inherit(Entry* entry, const Entry& before, bool with_use) const;
   Handle reshape(Handle handle, uint16_t flags, int64_t expiry_ms);
   char* allocate_large(size_t bytes);
   void release_large(char* block, size_t bytes);
@@ -179,6 +186,7 @@ class EntryStore {
   bool changes_are_uses_ = true;
   FrequencyRule frequency_rule_;
   Position (*position_of_)(Bytes key) = nullptr;  // key_position()
+  CompressedValues compressed_values_;
 };
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
 // Lookups and changes of single keys. Whole databases and the background slice: keyspace_whole.cc.
-// What maps add: keyspace_maps.cc.
+// What maps and compression add: keyspace_maps.cc and keyspace_compression.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
@@ -10,6 +10,25 @@
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {
+namespace {
+
+[[gnu::always_inline]] inline EntryContent content_to_put(const Key& key, Found found,
+                                                          const Value& value, int64_t expiry_ms) {
+  if (expiry_ms == Keyspace::kKeepExpiry) expiry_ms = found ? found->expiry_ms() : kNoExpiry;
+  const char* integer = reinterpret_cast<const char*>(&value.integer);
+  const Bytes bytes =
+      value.encoding == Encoding::kInt ? Bytes{integer, sizeof(value.integer)} : value.bytes;
+  return {.type = value.type,
+          .encoding = value.encoding,
+          .key = key.bytes,
+          .value = bytes,
+          .value_bytes = bytes.size(),
+          .expiry_ms = expiry_ms,
+          .collection = value.collection,
+          .block_bytes = value.block_bytes};
+}
+
+}  // namespace
 
 Value string_value(Bytes bytes) {
   if (bytes.size() <= kIntTextMax) {
@@ -263,22 +282,8 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
   return Written::kOk;
 }
 
-Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-                      Event event) {
-  if (has_maps_) [[unlikely]]
-    expiry_ms = expiry_with_maps(db, found.entry, expiry_ms);
-  if (expiry_ms == kKeepExpiry) expiry_ms = found ? found->expiry_ms() : kNoExpiry;
-  const char* integer = reinterpret_cast<const char*>(&value.integer);
-  const Bytes bytes =
-      value.encoding == Encoding::kInt ? Bytes{integer, sizeof(value.integer)} : value.bytes;
-  const EntryContent content{.type = value.type,
-                             .encoding = value.encoding,
-                             .key = key.bytes,
-                             .value = bytes,
-                             .value_bytes = bytes.size(),
-                             .expiry_ms = expiry_ms,
-                             .collection = value.collection,
-                             .block_bytes = value.block_bytes};
+[[gnu::always_inline]] inline Written Keyspace::store(int db, const Key& key, Found found,
+                                                      const EntryContent& content, Event event) {
   Written written = Written::kOk;
   if (found) {
     written = overwrite(db, key, found, content, event);
@@ -288,6 +293,24 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
   map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
   sets_expiry_ = false;
   return written;
+}
+
+Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                      Event event) {
+  DEBUG_ASSERT(value.encoding != Encoding::kCompressed);
+  if (has_policies_) [[unlikely]]
+    return put_by_policy(db, key, found, value, expiry_ms, event);
+  return store(db, key, found, content_to_put(key, found, value, expiry_ms), event);
+}
+
+[[gnu::noinline]] Written Keyspace::put_by_policy(int db, const Key& key, Found found,
+                                                  const Value& value, int64_t expiry_ms,
+                                                  Event event) {
+  if (has_maps_) expiry_ms = expiry_with_maps(db, found.entry, expiry_ms);
+  EntryContent content = content_to_put(key, found, value, expiry_ms);
+  TextBuffer compressed;
+  if (compresses_) compress_content(db, found.entry, content, compressed);
+  return store(db, key, found, content, event);
 }
 
 char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes) {
@@ -300,8 +323,8 @@ char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes
   Table& t = *table(db);
   const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
-  if (found->encoding() == Encoding::kInt) {
-    char text[kIntTextMax];
+  if (!found->stores_text()) {
+    TextBuffer text;
     const EntryContent content{.key = key.bytes,
                                .value = found->text(text).substr(0, bytes),
                                .value_bytes = bytes,

@@ -34,6 +34,7 @@ class Collection;
 class CollectionHeap;
 struct CompactionCounts;
 struct CompactionLimits;
+class CompressedValues;
 class LargeAllocator;
 class MapTable;
 class PagePool;
@@ -42,6 +43,9 @@ class Table;
 struct EvictionSettings;
 struct MapWeight;
 enum class Favour : uint8_t;
+namespace compression {
+class Squeezer;
+}
 
 // A value that put() is to store. put() copies the bytes; they may be a view into this keyspace.
 struct Value {
@@ -53,7 +57,7 @@ struct Value {
   // returns kOk the keyspace owns it, else the caller still does.
   Collection* collection = nullptr;
   // If not 0, `bytes` is not copied: it lies at the beginning of a block of so many bytes, and the
-  // keyspace takes the block over when the write returns kOk. The block comes from new_block(), or
+  // keyspace may take the block over: has_taken_block() tells. The block comes from new_block(), or
   // from another entry, on which the caller then calls forget_value(). REQUIRES: more than
   // kInlineValueMax bytes.
   size_t block_bytes = 0;
@@ -84,6 +88,7 @@ struct KeyspaceStats {
   std::vector<Database> databases;
   Counter pool_used, pool_held;  // bytes, as of the last compact(): blocks, and the spans for them
   Counter returned;  // new keys that found the tag which they had left (Table::first_age())
+  Counter repacks;   // 1 while the walk of repack_slice() runs
 };
 
 class Keyspace {
@@ -161,15 +166,16 @@ class Keyspace {
   // have changed since.
   // put() stores a value with an expiry: Unix ms, kNoExpiry, or kKeepExpiry for the one that the
   // key has. It also arms the wheel for the deadlines of a collection's members. A key that would
-  // have no expiry gets the TTL of its map, unless it only keeps that state.
+  // have no expiry gets the TTL of its map, unless it only keeps that state. A string is compressed
+  // if its map asks for that. REQUIRES: `value` itself is not compressed.
   static constexpr int64_t kKeepExpiry = -2;
   Written put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
               Event event);
   // Resizes a string value to `bytes` and returns where they are. The old content is kept, an
-  // integer as its text; the rest is zero. The encoding becomes raw, the expiry stays, and a
-  // missing key is created. The caller writes into the bytes, then calls committed(). nullptr: no
-  // memory. A value outside of its entry gets room to grow, at most 1 MiB, so that many APPENDs
-  // copy it seldom.
+  // integer or a compressed string as its text; the rest is zero. The encoding becomes raw, the
+  // expiry stays, and a missing key is created. The caller writes into the bytes, then calls
+  // committed(). nullptr: no memory. A value outside of its entry gets room to grow, at most 1 MiB,
+  // so that many APPENDs copy it seldom.
   char* resize_string(int db, const Key& key, Found& found, size_t bytes);
   // -- collections (types/). A small one is a run of bytes in its entry, the blob; a large one is a
   // Collection. Both are changed in place, then committed() is called. The command that takes the
@@ -191,6 +197,8 @@ class Keyspace {
   void forget_value(int db, Found found);
   // For Value::block_bytes, uninitialized. nullptr: no memory.
   char* new_block(size_t bytes);
+  // Whether the put() that has just returned kOk took the block. It does not if it compresses.
+  bool has_taken_block(int db, const Key& key) const;
   void discard_block(char* block, size_t bytes);  // one that no write took over
   // Whether a block of this allocator is as good as one of new_block().
   bool takes_blocks_of(const LargeAllocator& allocator) const;
@@ -295,6 +303,22 @@ class Keyspace {
   // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
   void restart_ttl(int db, const Key& key);
 
+  // -- compression (compression/README.md)
+  const CompressedValues& compressed_values() const;
+  // Whether the values of a map may grow. kSoon: once eviction has made room.
+  enum class Room : uint8_t { kYes, kSoon, kNo };
+  using RoomOf = std::function<Room(MapNumber map)>;
+  // Background work for about `budget_us`: compresses the values that are older than their map's
+  // dictionary, and takes values away from dictionaries that have to go. True: more is due.
+  bool repack_slice(int64_t budget_us, const RoomOf& room_of);
+  // A loader calls this between two keys. It trains as soon as a sample is full, and finishes the
+  // walk, so that plain values do not pile up. Only this function waits, despite I2.
+  void compress_loaded() {
+    if (compresses_) compress_all_now();
+  }
+  // Compresses the compressed values of these maps harder. It goes on as visit_segment() does.
+  Position squeeze(int db, Position from, MapSet maps, compression::Squeezer& squeezer);
+
   // -- places in the log (log_place.h). While they are kept, new entries have room for one, and
   // each change of a key marks its place as changed.
   void keep_places(bool keeps);
@@ -336,7 +360,11 @@ class Keyspace {
   bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
-  Written insert(int db, const Key& key, Found* found, const struct EntryContent& content);
+  Written put_by_policy(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                        Event event);
+  Written store(int db, const Key& key, Found found, const struct EntryContent& content,
+                Event event);
+  Written insert(int db, const Key& key, Found* found, const EntryContent& content);
   Written insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
                        MapNumber map);
   Written overwrite(int db, const Key& key, Found found, const EntryContent& content, Event event);
@@ -382,6 +410,15 @@ class Keyspace {
   MapNumber largest_evictable(MapSet maps) const;
   Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
 
+  // -- keyspace_compression.cc
+  void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
+  bool change_form(Table& table, Found found, const EntryContent& content);
+  void want_repacking();
+  bool begin_repacking(const RoomOf& room_of);
+  bool find_keys_to_repack();
+  bool repack(int db, const Key& key, const RoomOf& room_of);
+  void compress_all_now();
+
   // One cache line with the first of the stats. Every batch writes to this line, to the lock, and
   // else only to what its commands change.
   alignas(64) LastFound last_found_;
@@ -394,7 +431,9 @@ class Keyspace {
   int64_t evicted_ms_ = INT64_MIN / 2;  // clock_ms_ of the last evict()
   bool active_expire_ = true;
   bool holds_expiry_ = false;
-  bool has_maps_ = false;  // or entries that still hold the number of one
+  bool has_maps_ = false;      // or entries that still hold the number of one
+  bool compresses_ = false;    // some map does, or the keys outside of maps
+  bool has_policies_ = false;  // has_maps_ or compresses_
   bool has_places_ = false;
   bool heard_ = false;  // has_maps_ or has_places_, or there is a listener or a recorder
   bool applies_map_ttl_ = true;

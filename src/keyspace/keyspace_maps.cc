@@ -27,12 +27,15 @@ const ShardMaps& Keyspace::maps() const { return parts_->maps; }
 void Keyspace::set_maps(MapTablePointer table) {
   if (needs_sorting(map_table(), *table)) begin_sorting();
   parts_->maps.set_table(std::move(table));
+  parts_->compressor.follow(map_table());
   follow_maps();
 }
 
 void Keyspace::follow_maps() {
   const MapTable::Sets& sets = map_table().sets();
   has_maps_ = sets.all != 0 || parts_->maps.is_sorting();
+  compresses_ = sets.compressed != 0;
+  has_policies_ = has_maps_ || compresses_;
   look_for_listeners();
   Eviction& eviction = parts_->eviction;
   eviction.pass_over(sets.own_hand);
@@ -142,6 +145,7 @@ void Keyspace::subtract_weights(const Table& t) {
 void Keyspace::begin_sorting() {
   parts_->sorting = {.db = 0, .from = Position{first_slot_} << kHashBits};
   parts_->maps.keys_to_sort.set(stats_.keys.get());
+  want_repacking();  // Z3
 }
 
 // Gives the key the number and the timer that its map asks for. True: it had another number.

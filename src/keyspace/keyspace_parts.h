@@ -2,6 +2,7 @@
 #pragma once
 
 #include "keyspace/compaction.h"
+#include "keyspace/compressor.h"
 #include "keyspace/entry_store.h"
 #include "keyspace/eviction.h"
 #include "keyspace/keyspace.h"
@@ -29,6 +30,16 @@ struct Keyspace::Parts {
     Position from = 0;
   } sorting;
   MapWeight before_change;  // of the entry that a Reweigh watches
+  Compressor compressor{entries};
+  struct Repacking {         // the walk of repack_slice()
+    bool is_wanted = false;  // another one, from the beginning
+    int next_db = 0;
+    uint64_t cursor = 0;
+    int db = 0;
+    std::vector<std::string> keys;  // of `db`: those of one step that are still to be done
+    MapSet postponed = 0;           // maps in which it has passed over values for lack of memory
+    int64_t ended_ms = 0;           // monotonic
+  } repacking;
 
   Parts(PagePool& pages, LargeAllocator& large, int64_t origin_ms)
       : entries(pages, large), segments(pages), wheel(origin_ms) {}

@@ -159,7 +159,7 @@ class World {
   void check_same(Found found, const Held* held) {
     REQUIRE_OFTEN(static_cast<bool>(found) == (held != nullptr));
     if (held == nullptr) return;
-    char buffer[kIntTextMax];
+    TextBuffer buffer;
     REQUIRE_OFTEN(found->text(buffer) == held->value);
     REQUIRE_OFTEN(found->expiry_ms() == held->expiry_ms);
   }

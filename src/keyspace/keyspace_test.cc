@@ -42,7 +42,7 @@ struct Store {
   }
   std::string get(Bytes key, int db = 0) {
     const Found found = keyspace.find(db, Key(key));
-    char buffer[kIntTextMax];
+    TextBuffer buffer;
     return found ? std::string(found->text(buffer)) : "(nil)";
   }
   bool remove(Bytes key, int db = 0) {

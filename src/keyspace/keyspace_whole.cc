@@ -99,6 +99,7 @@ void Keyspace::swap(int db_a, int db_b) {
   const MapTable& maps = map_table();
   if (parts_->maps.is_sorting() || maps.of_database(db_a) != maps.of_database(db_b))
     begin_sorting();
+  if (stats_.repacks.get() != 0) want_repacking();  // keys may have moved behind the walk
 }
 
 void Keyspace::hold_tables() {

@@ -18,6 +18,9 @@
 #include "keyspace/eviction.h"
 
 namespace cobnut {
+namespace compression {
+class Learner;
+}
 
 // A definition with the server's options filled in. The default is that of keys outside of maps.
 struct MapPolicy {
@@ -31,6 +34,8 @@ struct MapPolicy {
   bool only_expiring = false;
   bool is_logged = true;
   Awaits awaits = kAwaitsBoth;
+  // It goes from one table to the next while the map is compressed. nullptr: the map is not.
+  std::shared_ptr<compression::Learner> learner;
 
   bool is_limited() const { return max_keys > 0 || max_bytes > 0; }
   bool evicts() const { return order != EvictionOrder::kNone; }
@@ -67,6 +72,7 @@ class MapTable {
     MapSet idling = 0;        // with max-idle
     MapSet ttl_on_write = 0;  // with a TTL that every write restarts
     MapSet unlogged = 0;
+    MapSet compressed = 0;    // only this set may have kNoMap
     MapSet weaker = 0;        // their replies wait for less than those about other keys
     MapSet by_frequency = 0;  // their entries count uses
     // A limit or an eviction of its own takes a map away from the server's hand (eviction.h). At

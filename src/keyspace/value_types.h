@@ -32,6 +32,7 @@ inline constexpr TypeRow kTypeRows[] = {
 // makes a short string `raw` on Redis. Only a large list knows its own (types/list/list.h).
 enum class Encoding : uint8_t {
   kInt,
+  kCompressed,  // of a raw string. It follows kInt, so that one test of an entry finds both
   kEmbstr,
   kRaw,
   kListpack,
@@ -48,15 +49,11 @@ struct EncodingRow {
   Bytes name;
 };
 inline constexpr EncodingRow kEncodingRows[] = {
-    {Encoding::kInt, "int"},
-    {Encoding::kEmbstr, "embstr"},
-    {Encoding::kRaw, "raw"},
-    {Encoding::kListpack, "listpack"},
-    {Encoding::kHashtable, "hashtable"},
-    {Encoding::kIntset, "intset"},
-    {Encoding::kQuicklist, "quicklist"},
-    {Encoding::kSkiplist, "skiplist"},
-    {Encoding::kStream, "stream"},
+    {Encoding::kInt, "int"},           {Encoding::kCompressed, "raw"},
+    {Encoding::kEmbstr, "embstr"},     {Encoding::kRaw, "raw"},
+    {Encoding::kListpack, "listpack"}, {Encoding::kHashtable, "hashtable"},
+    {Encoding::kIntset, "intset"},     {Encoding::kQuicklist, "quicklist"},
+    {Encoding::kSkiplist, "skiplist"}, {Encoding::kStream, "stream"},
 };
 
 constexpr size_t kTypeCount = static_cast<size_t>(Type::kEnd);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "metrics/compression_facts.h"
 #include "metrics/store_facts.h"
 
 namespace cobnut {
@@ -19,6 +20,7 @@ struct MapFacts {
   uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
   uint64_t refused = 0;       // writes, because the map was full
   uint64_t keys_to_sort = 0;  // of all maps: the walk after a change has yet to look at so many
+  std::optional<CompressionFacts> compression;  // while it is on, or a dictionary is left
   std::optional<StoreFacts> store;
 };
 

@@ -1,5 +1,7 @@
 #include "metrics/map_figures.h"
 
+#include <functional>
+
 namespace cobnut {
 namespace {
 
@@ -11,6 +13,11 @@ std::optional<uint64_t> of_map(const MapFacts& map) {
 template <auto kField>
 std::optional<uint64_t> of_store(const MapFacts& map) {
   return map.store ? std::optional<uint64_t>((*map.store).*kField) : std::nullopt;
+}
+
+template <auto kMember>
+std::optional<uint64_t> of_compression(const MapFacts& map) {
+  return map.compression ? std::optional(std::invoke(kMember, *map.compression)) : std::nullopt;
 }
 
 using enum MetricKind;
@@ -27,6 +34,16 @@ constexpr MapFigure kMapFigures[] = {
     {"refused", kCounter, of_map<&MapFacts::refused>, "writes refused because the map was full"},
     {"keys_to_sort", kGauge, of_map<&MapFacts::keys_to_sort>,
      "keys of the node that the walk after a change of maps has yet to look at"},
+    {"compressed_values", kGauge, of_compression<&CompressionFacts::values>,
+     "strings of the map that are compressed"},
+    {"compressed_bytes", kGauge, of_compression<&CompressionFacts::stored_bytes>,
+     "the size of these strings in memory"},
+    {"compression_saved_bytes", kGauge, of_compression<&CompressionFacts::saved_bytes>,
+     "so much more they would take without compression"},
+    {"compression_ratio_percent", kGauge, of_compression<&CompressionFacts::ratio_percent>,
+     "their plain size in percent of compressed_bytes"},
+    {"compression_dictionaries", kGauge, of_compression<&CompressionFacts::dictionaries>,
+     "dictionaries that the map has in memory"},
     {"store_up", kGauge, of_store<&StoreFacts::is_up>, "0: the last load or write has failed"},
     {"store_fenced", kGauge, of_store<&StoreFacts::is_fenced>,
      "1: another server writes under this one's name"},

@@ -47,12 +47,12 @@ std::string percent(uint64_t a, uint64_t b) {
 uint64_t living_log_bytes(const Facts& facts) {
   constexpr uint64_t kBeyondEntry = 8;  // bytes that a record takes more than the entry in memory
   if (!facts.log_on) return 0;
+  uint64_t bytes = facts.entry_bytes + facts.compression.saved_bytes;
   if (facts.log_base_entry_bytes != 0) {
-    const double growth = ratio(facts.entry_bytes, facts.log_base_entry_bytes);
+    const double growth = ratio(bytes, facts.log_base_entry_bytes);
     return std::min(static_cast<uint64_t>(growth * static_cast<double>(facts.log_base_bytes)),
                     facts.log_bytes);
   }
-  uint64_t bytes = facts.entry_bytes;
   for (const Facts::Database& database : facts.databases) bytes += database.keys * kBeyondEntry;
   return std::min(bytes, facts.log_bytes);
 }
@@ -249,6 +249,24 @@ const Metric kTable[] = {
      "cobnut_metadata_bytes / used_memory"},
     {"Memory", "cobnut_maxmemory_withheld", kGauge, field<&Facts::withheld_bytes>,
      "of maxmemory: keys are evicted earlier by so much, as there are many gaps between values"},
+    {"Memory", "cobnut_compressed_values", kGauge,
+     [](const Facts& f) -> Value { return f.compression.values; },
+     "strings that are compressed, in maps and outside of them"},
+    {"Memory", "cobnut_compressed_bytes", kGauge,
+     [](const Facts& f) -> Value { return f.compression.stored_bytes; },
+     "the size of these strings in memory"},
+    {"Memory", "cobnut_compression_saved_bytes", kGauge,
+     [](const Facts& f) -> Value { return f.compression.saved_bytes; },
+     "so much more they would take without compression"},
+    {"Memory", "cobnut_compression_ratio_percent", kGauge,
+     [](const Facts& f) -> Value { return f.compression.ratio_percent(); },
+     "their plain size in percent of cobnut_compressed_bytes"},
+    {"Memory", "cobnut_compression_dictionaries", kGauge,
+     [](const Facts& f) -> Value { return f.compression.dictionaries; }, "dictionaries in memory"},
+    {"Memory", "cobnut_compression_overhead_bytes", kGauge, field<&Facts::compression_overhead>,
+     "of used_memory: dictionaries, samples, and the zstd contexts of threads"},
+    {"Memory", "cobnut_compression_walks", kGauge, field<&Facts::shards_repacking>,
+     "shards whose older values are being compressed or unpacked now"},
     {"Memory", "cobnut_pages_mapped", kGauge, field<&Facts::pages_mapped>,
      "pages that the pools have taken from the system, in use or not"},
     {"Memory", "cobnut_pool_used", kGauge, field<&Facts::pool_used>,

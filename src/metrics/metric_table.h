@@ -58,7 +58,10 @@ struct MetricFacts {
   uint64_t maxmemory = 0, withheld_bytes = 0;
   uint64_t memory_at_start = 0, memory_peak = 0;  // of keyspace_bytes
   uint64_t entry_bytes = 0;                       // of keyspace_bytes: keys and values
-  uint64_t client_buffer_bytes = 0;               // of all clients, input and output
+  CompressionFacts compression;
+  uint64_t compression_overhead = 0;  // of keyspace_bytes: dictionaries, contexts and samples
+  uint64_t shards_repacking = 0;
+  uint64_t client_buffer_bytes = 0;  // of all clients, input and output
   bool cluster_enabled = false;
   uint64_t cluster_links = 0, cluster_link_bytes = 0, migrate_links = 0;
   struct Cluster {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/sha1.h"
+#include "compression/learner.h"
 #include "config/map_fields.h"
 #include "keyspace/shard_maps.h"
 #include "process/server.h"
@@ -96,6 +97,11 @@ MapSet Maps::free_numbers() const {
 // REQUIRES: there are enough free numbers.
 MapPolicies Maps::policies_of(const Options& options) const {
   MapPolicies policies;
+  const auto compress = [&](MapNumber map) {
+    const auto& learner = in_force()[map].learner;
+    policies[map].learner = learner ? learner : std::make_shared<compression::Learner>(map);
+  };
+  if (options.compression) compress(kNoMap);
   MapSet free = free_numbers();
   for (const MapDefinition& map : options.maps) {
     MapNumber number = in_force().find(map.name);
@@ -105,6 +111,7 @@ MapPolicies Maps::policies_of(const Options& options) const {
       free &= ~map_bit(number);
     }
     policies[number] = policy_of(map, options);
+    if (map.compression) compress(number);
   }
   return policies;
 }
@@ -126,6 +133,9 @@ void Maps::follow(const Options& options) {
   const bool has_log = server_.data_log.on.load();
   const auto after = std::make_shared<const MapTable>(
       policies, has_log ? refilled_after(*before, MapTable(policies)) : std::vector<std::string>());
+  for_maps(after->sets().compressed, [&](MapNumber map) {
+    policies[map].learner->set_sample_values(static_cast<size_t>(options.compression_sample));
+  });
   install(after);
   server_.stores.follow(options);
   for_maps(after->sets().all & ~before->sets().all,
@@ -183,6 +193,8 @@ std::vector<MapFacts> Maps::facts() const {
                                                 .refused = refusals_[map].load()});
     if (const StorePointer store = server_.stores.find(policy.name))
       facts.store = server_.stores.facts(*store, map);
+    const CompressionFacts compressed = server_.compression.facts(map);
+    if (policy.learner != nullptr || compressed.dictionaries > 0) facts.compression = compressed;
     for (const Shard* shard : server_.shards) {
       const ShardMaps& maps = shard->keyspace.maps();
       facts.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final

@@ -31,6 +31,7 @@
 #include "process/append_only_log.h"
 #include "process/backup_state.h"
 #include "process/cluster_state.h"
+#include "process/compression.h"
 #include "process/group_records.h"
 #include "process/lifecycle.h"
 #include "process/loop_waker.h"
@@ -76,6 +77,7 @@ struct Server {
   MemoryBudget budget;
   SetDueling dueling;
   Maps maps{*this};
+  Compression compression{*this};
   std::vector<LoopCounters> counters;  // one a loop, written by it
   std::vector<LoopStats> stats;        // the same; the last is for the commands of a master
   Samples samples;

@@ -1,4 +1,3 @@
-#include "base/numbers.h"
 #include "rdb/codec.h"
 
 namespace cobnut::rdb {
@@ -6,13 +5,15 @@ namespace {
 
 bool save_string(Writer& out, const Entry& entry, int64_t) {
   out.type(ValueType::kString);
-  entry.encoding() == Encoding::kInt ? out.integer_text(entry.integer()) : out.text(entry.bytes());
+  TextBuffer buffer;
+  entry.encoding() == Encoding::kInt ? out.integer_text(entry.integer())
+                                     : out.text(entry.text(buffer));
   return true;
 }
 
 void digest_string(Digest& digest, const Entry& entry, int64_t) {
-  char digits[kIntTextMax];
-  digest.mix(entry.text(digits));
+  TextBuffer buffer;
+  digest.mix(entry.text(buffer));
 }
 
 bool load_string(Reader& in, ValueType, const Options&, Loaded& loaded) {

@@ -259,6 +259,7 @@ class Tender {
     server_.pages.tend();
     memory_.tick();
     maps_.tick();
+    server_.compression.tend();
     server_.stores.tend();
   }
 

@@ -22,8 +22,7 @@ inline std::optional<uint64_t> bit_offset_argument(Context& cx, std::optional<in
 // The bytes of a string that bits are about to be written to, at least `bytes` long, raw from now
 // on as on Redis; *grew: it is longer than it was. nullptr: no memory, which is replied.
 inline char* string_for_bits(Context& cx, const Key& key, Found found, size_t bytes, bool* grew) {
-  char digits[kIntTextMax];
-  const size_t before = found ? found->text(digits).size() : 0;
+  const size_t before = found ? found->text_size() : 0;
   *grew = !found || bytes > before;
   char* data = cx.keys.at(key).resize_string(cx.keys.db(), key, found, std::max(before, bytes));
   if (data == nullptr) cx.reply.error(err::kOutOfMemory);

@@ -190,8 +190,8 @@ bool look_ahead(Context& cx, std::span<const Bytes> words, Plan* plan) {
 void read_fields(Context& cx, Args args, const Plan& plan) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
-  char digits[kIntTextMax];
-  const Bytes text = found ? found->text(digits) : Bytes();
+  TextBuffer buffer;
+  const Bytes text = found ? found->text(buffer) : Bytes();
   cx.reply.array(plan.operations);
   Parser parser(args.words().subspan(2));
   Operation operation;

@@ -1,7 +1,6 @@
 // Strings as arrays of bits: GETBIT to BITOP. Redis 7.0.15's replies and error texts; BITOP's
 // operations DIFF, DIFF1, ANDOR and ONE are Redis 8.2's.
 #include <algorithm>
-#include <array>
 #include <string>
 #include <vector>
 
@@ -17,8 +16,8 @@ void cmd_getbit(Context& cx, Args args) {
   if (!offset) return;
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
-  char digits[kIntTextMax];
-  cx.reply.integer(found && bit_at(found->text(digits), *offset));
+  TextBuffer buffer;
+  cx.reply.integer(found && bit_at(found->text(buffer), *offset));
 }
 
 void cmd_setbit(Context& cx, Args args) {
@@ -102,8 +101,8 @@ void cmd_bitcount(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
   if (!found) return cx.reply.integer(0);
-  char digits[kIntTextMax];
-  const Bytes text = found->text(digits);
+  TextBuffer buffer;
+  const Bytes text = found->text(buffer);
   if (args.size() == 2) return cx.reply.integer(static_cast<int64_t>(count_set_bits(text)));
   // Both before the beginning are not clipped to the first byte.
   if (wanted->end_given && wanted->start < 0 && wanted->end < 0 && wanted->start > wanted->end)
@@ -123,8 +122,8 @@ void cmd_bitpos(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
   if (!found) return cx.reply.integer(*bit == 1 ? -1 : 0);
-  char digits[kIntTextMax];
-  const Bytes text = found->text(digits);
+  TextBuffer buffer;
+  const Bytes text = found->text(buffer);
   const std::optional<BitRange> range =
       bit_range(text, wanted->start, wanted->end, wanted->in_bits);
   if (!range) return cx.reply.integer(-1);
@@ -191,10 +190,45 @@ bool store_result(Context& cx, const Key& target, size_t bytes, const Combine& c
     return true;
   }
   const Written result = cx.keys.put(target, old, value, kNoExpiry, Event::kSet);
-  if (result != Written::kOk && value.block_bytes > 0)
+  if (value.block_bytes > 0 &&
+      (result != Written::kOk || !keyspace.has_taken_block(cx.keys.db(), target)))
     keyspace.discard_block(const_cast<char*>(value.bytes.data()), bytes);
   return written(cx, result);
 }
+
+// Stands for any number of sources after the first. So compressed ones are unpacked one at a time,
+// and need not all be in memory.
+class FoldedSources {
+ public:
+  explicit FoldedSources(BitOperation operation) : operation_(operation) {}
+
+  void add(Bytes text) {
+    using enum BitOperation;
+    if (folded_.empty()) {
+      folded_ = text;
+      return;
+    }
+    if (operation_ == kOne) in_several_ = combined(kOr, in_several_, combined(kAnd, folded_, text));
+    folded_ = combined(operation_ == kAnd || operation_ == kXor ? operation_ : kOr, folded_, text);
+  }
+  void append_to(std::vector<Bytes>& sources) const {
+    for (const Bytes each : {Bytes(folded_), Bytes(in_several_)}) {
+      if (!each.empty()) sources.push_back(each);
+    }
+  }
+
+ private:
+  static std::string combined(BitOperation operation, Bytes a, Bytes b) {
+    const Bytes both[] = {a, b};
+    std::string result(std::max(a.size(), b.size()), '\0');
+    combine_bits(operation, both, result.data(), result.size());
+    return result;
+  }
+
+  const BitOperation operation_;
+  std::string folded_;
+  std::string in_several_;  // for ONE: these bits of folded_ count twice
+};
 
 void cmd_bitop(Context& cx, Args args) {
   const NamedOperation* named = operation_argument(cx, args[1], args.size() - 3);
@@ -203,15 +237,22 @@ void cmd_bitop(Context& cx, Args args) {
   const size_t count = args.key_count() - 1;
   for (size_t i = 1; i <= count; i++) cx.keys.find(args.key(i));  // those that are due go first
   // As long as the sources: the command is O(N), and the target may be one of them.
-  std::vector<Bytes> sources(count);
-  std::vector<std::array<char, kIntTextMax>> digits(count);
+  std::vector<Bytes> sources;
+  std::vector<TextBuffer> buffers(count);
+  TextBuffer reused;
+  FoldedSources compressed(named->operation);
   size_t bytes = 0;
   for (size_t i = 0; i < count; i++) {
     const Found found = cx.keys.peek(args.key(i + 1));
     if (!string_or_absent(cx, found)) return;
-    if (found) sources[i] = found->text(digits[i].data());
-    bytes = std::max(bytes, sources[i].size());
+    if (found) bytes = std::max(bytes, found->text_size());
+    if (i > 0 && found && found->is_compressed()) {
+      compressed.add(found->text(reused));
+    } else {
+      sources.push_back(found ? found->text(buffers[i]) : Bytes());
+    }
   }
+  compressed.append_to(sources);
   const auto combine = [&](char* to) { combine_bits(named->operation, sources, to, bytes); };
   if (!store_result(cx, target, bytes, combine)) return;
   cx.reply.integer(static_cast<int64_t>(bytes));

@@ -45,18 +45,20 @@ void cmd_pfadd(Context& cx, Args args) {
   const Key key = args.key();
   const std::span<const Bytes> elements = args.words().subspan(2);
   const Found found = cx.keys.edit(key);
-  if (!hll_or_absent(cx, found)) return;
-  if (found && hll::is_dense(found->bytes())) return add_dense(cx, key, found, elements);
+  TextBuffer buffer;
+  const std::optional<Bytes> text = hll_of(cx, found, buffer);
+  if (!text) return;
+  if (found && hll::is_dense(*text)) return add_dense(cx, key, found, elements);
   // A copy is changed (some KiB, only when there is something to change): the runs move with every
   // element, and the string may become dense.
   std::string changed = found ? std::string() : hll::empty();
   for (Bytes element : elements) {
     const hll::Rank rank = hll::rank_of(element);
     if (changed.empty()) {
-      const int value = hll::get(found->bytes(), rank.index);
+      const int value = hll::get(*text, rank.index);
       if (value < 0) return cx.reply.error(err::kHyperLogLogCorrupt);
       if (value >= rank.value) continue;
-      changed = found->bytes();
+      changed = *text;
     }
     if (!raise(&changed, rank, sparse_bytes_max(cx)))
       return cx.reply.error(err::kHyperLogLogCorrupt);
@@ -69,14 +71,16 @@ void cmd_pfadd(Context& cx, Args args) {
 
 void count_one(Context& cx, const Key& key) {
   const Found found = cx.keys.find(key);
-  if (!hll_or_absent(cx, found)) return;
+  TextBuffer buffer;
+  const std::optional<Bytes> text = hll_of(cx, found, buffer);
+  if (!text) return;
   if (!found) return cx.reply.integer(0);
   uint64_t count = 0;
-  if (!hll::cached(found->bytes(), &count)) {
+  if (!hll::cached(*text, &count)) {
     Registers registers;
     if (!merge_key(cx, found, &registers)) return;
     count = hll::estimate(registers.values);
-    char* data = writable(cx, key, found, found->bytes().size());
+    char* data = writable(cx, key, found, text->size());
     if (data == nullptr) return;
     hll::set_cached(data, count);
     cx.keys.at(key).committed(cx.keys.db(), key, Event::kNone);
@@ -95,16 +99,15 @@ void cmd_pfcount(Context& cx, Args args) {
 
 void cmd_pfmerge(Context& cx, Args args) {
   Registers registers;
-  bool dense = false;
   for (size_t i = 0; i < args.key_count(); i++) {
-    const Found found = cx.keys.edit(args.key(i));
-    if (!merge_key(cx, found, &registers)) return;
-    if (found) dense |= hll::is_dense(found->bytes());
+    if (!merge_key(cx, cx.keys.edit(args.key(i)), &registers)) return;
   }
   const Key target = args.key(0);
   const Found found = cx.keys.edit(target);
-  std::string merged = found ? std::string(found->bytes()) : hll::empty();
-  if (dense && !hll::make_dense(&merged)) return cx.reply.error(err::kHyperLogLogCorrupt);
+  TextBuffer buffer;
+  std::string merged = found ? std::string(found->text(buffer)) : hll::empty();
+  if (registers.any_dense && !hll::make_dense(&merged))
+    return cx.reply.error(err::kHyperLogLogCorrupt);
   for (uint32_t i = 0; i < hll::kRegisters; i++) {
     if (registers.values[i] == 0) continue;
     if (!raise(&merged, {i, registers.values[i]}, sparse_bytes_max(cx)))

@@ -14,10 +14,10 @@ namespace cobnut {
 namespace {
 
 // True: the key's value is dense now. *changed: it was sparse before.
-bool make_dense(Context& cx, const Key& key, Found found, bool* changed) {
-  *changed = !hll::is_dense(found->bytes());
+bool make_dense(Context& cx, const Key& key, Found found, Bytes text, bool* changed) {
+  *changed = !hll::is_dense(text);
   if (!*changed) return true;
-  std::string dense(found->bytes());
+  std::string dense(text);
   if (!hll::make_dense(&dense)) {
     cx.reply.error(err::kHyperLogLogCorrupt);
     return false;
@@ -41,18 +41,20 @@ void cmd_pfdebug(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!found) return cx.reply.error(err::kKeyAbsent);
-  if (!hll_or_absent(cx, found)) return;
-  const bool dense = hll::is_dense(found->bytes());
+  TextBuffer buffer;
+  const std::optional<Bytes> text = hll_of(cx, found, buffer);
+  if (!text) return;
+  const bool dense = hll::is_dense(*text);
   bool changed = false;
   if (equal_ignore_case(what, "getreg")) {  // it becomes dense, as on Redis
-    if (make_dense(cx, key, found, &changed)) reply_registers(cx, key);
+    if (make_dense(cx, key, found, *text, &changed)) reply_registers(cx, key);
   } else if (equal_ignore_case(what, "decode")) {
     if (dense) return cx.reply.error(err::kHyperLogLogDense);
-    cx.reply.bulk(hll::runs_in_words(found->bytes()));
+    cx.reply.bulk(hll::runs_in_words(*text));
   } else if (equal_ignore_case(what, "encoding")) {
     cx.reply.simple(dense ? "dense" : "sparse");
   } else if (equal_ignore_case(what, "todense")) {
-    if (make_dense(cx, key, found, &changed)) cx.reply.integer(changed);
+    if (make_dense(cx, key, found, *text, &changed)) cx.reply.integer(changed);
   } else {
     cx.reply.error_format(err::kUnknownPfdebug, shown_size(what), what.data());
   }

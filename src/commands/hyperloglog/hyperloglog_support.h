@@ -2,19 +2,22 @@
 // nothing or false then.
 #pragma once
 
+#include <optional>
+
 #include "command/arguments.h"
 #include "process/server.h"
 #include "types/hyperloglog/hyperloglog.h"
 
 namespace cobnut {
 
-// False: neither a HyperLogLog nor absent, the error is replied.
-inline bool hll_or_absent(Context& cx, Found found) {
-  if (!string_or_absent(cx, found)) return false;
-  if (!found) return true;
-  if (found->encoding() != Encoding::kInt && hll::has_header(found->bytes())) return true;
+// The string of a HyperLogLog, which is empty for an absent key. Nothing: the key holds something
+// else, the error is replied.
+inline std::optional<Bytes> hll_of(Context& cx, Found found, TextBuffer& buffer) {
+  if (!string_or_absent(cx, found)) return std::nullopt;
+  const Bytes text = found ? found->text(buffer) : Bytes();
+  if (!found || hll::has_header(text)) return text;
   cx.reply.error(err::kNotHyperLogLog);
-  return false;
+  return std::nullopt;
 }
 
 // The bytes of the string to write to; it is raw from now on, as on Redis. nullptr: -OOM is
@@ -27,12 +30,17 @@ inline char* writable(Context& cx, const Key& key, Found found, size_t bytes) {
 
 struct Registers {
   uint8_t values[hll::kRegisters] = {};
+  bool any_dense = false;  // of the values that were merged
 };
 
 // Merges a key's value; false: an error is replied.
 inline bool merge_key(Context& cx, Found found, Registers* registers) {
-  if (!hll_or_absent(cx, found)) return false;
-  if (!found || hll::merge_into(registers->values, found->bytes())) return true;
+  TextBuffer buffer;
+  const std::optional<Bytes> text = hll_of(cx, found, buffer);
+  if (!text) return false;
+  if (!found) return true;
+  registers->any_dense |= hll::is_dense(*text);
+  if (hll::merge_into(registers->values, *text)) return true;
   cx.reply.error(err::kHyperLogLogCorrupt);
   return false;
 }

@@ -64,7 +64,8 @@ void touch(Context& cx, const Place& place) {
 // REQUIRES: `from` was found. False: no memory, the error is replied.
 bool copy_value(Context& cx, Found from, const Place& to, Found overwritten, Event event) {
   Keyspace& keyspace = cx.keys.at(to.key);
-  Value value = value_of(from);
+  TextBuffer buffer;
+  Value value = value_of(from, buffer);
   if (value.collection != nullptr) value.collection = value.collection->copy(keyspace.heap());
   const Written result = keyspace.put(to.db, to.key, overwritten, value, from->expiry_ms(), event);
   if (result != Written::kOk && value.collection != nullptr) {

@@ -112,11 +112,12 @@ bool look_up(Context& cx, const Pattern& pattern, Bytes element, const Use& use)
   const std::string name = pattern.key_of(element);
   const Found found = cx.keys.find(Key(Bytes(name)));
   if (!found || found->type() != (pattern.has_field ? Type::kHash : Type::kString)) return false;
-  char digits[kIntTextMax];
   if (!pattern.has_field) {
-    use(found->text(digits));
+    TextBuffer buffer;
+    use(found->text(buffer));
     return true;
   }
+  char digits[kIntTextMax];
   const std::optional<HashText> value =
       HashView(*found.entry, cx.keys.now_ms()).value(pattern.field);
   if (value) use(value->text(digits));

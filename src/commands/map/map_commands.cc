@@ -51,11 +51,18 @@ void cmd_map_get(Context& cx, Args args) {
 void cmd_map_stats(Context& cx, Args args) {
   const std::optional<MapFacts> facts = facts_of(cx, args[1]);
   if (!facts) return;
-  const std::pair<Bytes, uint64_t> figures[] = {
+  std::vector<std::pair<Bytes, uint64_t>> figures = {
       {"keys", facts->keys},           {"bytes", facts->bytes},     {"max-keys", facts->max_keys},
       {"max-bytes", facts->max_bytes}, {"hits", facts->hits},       {"misses", facts->misses},
       {"evicted", facts->evicted},     {"expired", facts->expired}, {"refused", facts->refused}};
-  cx.reply.map(std::size(figures));
+  if (const std::optional<CompressionFacts>& compression = facts->compression) {
+    figures.insert(figures.end(), {{"compressed-values", compression->values},
+                                   {"compressed-bytes", compression->stored_bytes},
+                                   {"compression-saved-bytes", compression->saved_bytes},
+                                   {"compression-ratio-percent", compression->ratio_percent()},
+                                   {"compression-dictionaries", compression->dictionaries}});
+  }
+  cx.reply.map(figures.size());
   for (const auto& [name, value] : figures) reply_figure(cx.reply, name, value);
 }
 
@@ -64,13 +71,14 @@ void cmd_map_entry(Context& cx, Args args) {
   if (!found) return cx.reply.null();
   const Keyspace& keyspace = cx.keys.at(args.key());
   const std::string& map = keyspace.map_table().policy_of(cx.keys.db(), args[1]).name;
-  cx.reply.map(4);
+  cx.reply.map(found->is_compressed() ? 5 : 4);
   cx.reply.bulk("map");
   map.empty() ? cx.reply.null() : cx.reply.bulk(map);
   cx.reply.bulk("ttl-ms");
   cx.reply.integer(found->has_expiry() ? found->expiry_ms() - cx.keys.now_ms() : -1);
   reply_figure(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
   reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
+  if (found->is_compressed()) reply_figure(cx.reply, "compressed-bytes", found->stored().size());
 }
 
 // A key that has got another store, or none, is no copy of its row any more. This looks at every

@@ -131,7 +131,8 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
       {"map.list", R"(["b*", "a*"])"},
       {"map.get b*",
        R"(["ttl", "5m", "ttl-on", "create", "max-idle", "none", "max-size", "100", "eviction", )"
-       R"("lfu", "persistence", "yes", "appendfsync", "server", "backup-count", "server", )"
+       R"("lfu", "compression", "no", "persistence", "yes", "appendfsync", "server", )"
+       R"("backup-count", "server", )"
        R"("store", "none", "store-address", "", "store-password-file", "", "store-ca-file", "", )"
        R"("table", "", "columns", "", "strip-prefix", "no", "load", "", "save", "", "delete", "", )"
        R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"

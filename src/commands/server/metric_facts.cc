@@ -224,6 +224,8 @@ uint64_t resident_peak_bytes() {
 void gather_memory(Server& server, MetricFacts& facts) {
   const HeapStats heap = heap_stats();
   facts.keyspace_bytes = server.budget.used();
+  facts.compression = server.compression.facts();
+  facts.compression_overhead = server.compression.overhead_bytes();
   facts.withheld_bytes = server.budget.withheld();
   facts.pages_mapped = server.pages.mapped_bytes();
   facts.pages_free = server.pages.free_bytes();
@@ -304,6 +306,7 @@ void gather_shards(const Server& server, MetricFacts& facts) {
   for (Shard* shard : server.shards) {
     const KeyspaceStats& stats = shard->keyspace.stats();
     facts.entry_bytes += shard->entry_bytes.get();
+    facts.shards_repacking += stats.repacks.get();
     facts.pool_used += stats.pool_used.get();
     facts.pool_held += stats.pool_held.get();
     const CompactionCounts& compaction = shard->keyspace.compaction_counts();

@@ -111,7 +111,8 @@ bool concerns_shards(Args args) {
     const Option* const option = find_option(args[i]);
     if (option != nullptr &&
         (option->name.starts_with("maxmemory") || option->name.starts_with("lfu-") ||
-         option->name == "notify-keyspace-events" || option->name.starts_with("append")))
+         option->name == "notify-keyspace-events" || option->name.starts_with("append") ||
+         option->name.starts_with("compression")))
       return true;
   }
   return false;

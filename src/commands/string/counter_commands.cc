@@ -17,14 +17,15 @@ std::optional<int64_t> integer_of(Context& cx, Found found) {
   if (!found) return 0;
   if (!string_or_absent(cx, found)) return std::nullopt;
   if (found->encoding() == Encoding::kInt) return found->integer();
-  return integer_argument(cx, found->bytes());
+  TextBuffer buffer;
+  return integer_argument(cx, found->text(buffer));
 }
 
 std::optional<long double> float_of(Context& cx, Found found) {
   if (!found) return 0;
   if (!string_or_absent(cx, found)) return std::nullopt;
-  char digits[kIntTextMax];
-  const std::optional<long double> value = parse_long_double(found->text(digits));
+  TextBuffer buffer;
+  const std::optional<long double> value = parse_long_double(found->text(buffer));
   if (!value) cx.reply.error(err::kNotFloat);
   return value;
 }

@@ -39,10 +39,7 @@ void cmd_mget(Context& cx, Args args) {
   }
 }
 
-size_t string_bytes(Found found) {
-  char digits[kIntTextMax];
-  return found ? found->text(digits).size() : 0;
-}
+size_t string_bytes(Found found) { return found ? found->text_size() : 0; }
 
 void cmd_strlen(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
@@ -68,8 +65,8 @@ void cmd_getrange(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
   if (!found) return cx.reply.bulk(Bytes());
-  char digits[kIntTextMax];
-  reply_from_block(cx, *found.entry, slice(found->text(digits), *first, *last));
+  TextBuffer buffer;
+  reply_from_block(cx, *found.entry, slice(found->text(buffer), *first, *last));
 }
 
 // False: offset + bytes goes beyond proto-max-bulk-len, the error is replied.
@@ -135,8 +132,8 @@ void cmd_setrange(Context& cx, Args args) {
 void delete_if(Context& cx, Args args, Bytes value, bool wanted_equal) {
   const Found found = cx.keys.edit(args.key());
   if (!string_or_absent(cx, found)) return;
-  char digits[kIntTextMax];
-  if (!found || (found->text(digits) == value) != wanted_equal) return cx.reply.integer(0);
+  TextBuffer buffer;
+  if (!found || (found->text(buffer) == value) != wanted_equal) return cx.reply.integer(0);
   cx.keys.remove(args.key(), found, Event::kDel);
   cx.reply.integer(1);
 }
@@ -236,9 +233,9 @@ void cmd_lcs(Context& cx, Args args) {
   }
   LcsOptions options;
   if (!parse_lcs_options(cx, args.words().subspan(3), &options)) return;
-  char digits_a[kIntTextMax], digits_b[kIntTextMax];
-  const Bytes a = found_a ? found_a->text(digits_a) : Bytes();
-  const Bytes b = found_b ? found_b->text(digits_b) : Bytes();
+  TextBuffer buffer_a, buffer_b;
+  const Bytes a = found_a ? found_a->text(buffer_a) : Bytes();
+  const Bytes b = found_b ? found_b->text(buffer_b) : Bytes();
   if (!lcs_size_allowed(cx, a, b)) return;
   const Lcs lcs =
       longest_common_subsequence(a, b, options.length ? LcsWant::kLength : LcsWant::kPath);

@@ -91,7 +91,7 @@ std::optional<int64_t> expiry_of(Context& cx, const SetOptions& options) {
 }
 
 bool condition_holds(const SetOptions& options, Found found) {
-  char digits[kIntTextMax];
+  TextBuffer buffer;
   switch (options.when) {
     case SetOptions::When::kAlways:
       return true;
@@ -100,9 +100,9 @@ bool condition_holds(const SetOptions& options, Found found) {
     case SetOptions::When::kXx:
       return static_cast<bool>(found);
     case SetOptions::When::kIfEq:
-      return found && found->text(digits) == options.compared;
+      return found && found->text(buffer) == options.compared;
     case SetOptions::When::kIfNe:
-      return !found || found->text(digits) != options.compared;
+      return !found || found->text(buffer) != options.compared;
   }
   return false;
 }
@@ -131,15 +131,15 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   const auto stored = [&] {
     return !holds || store(cx, args, args.key(), found, value, expiry_ms);
   };
-  if (found && found->has_block() && may_lend(*found.entry, found->bytes())) {
+  if (found && found->has_block() && may_lend(*found.entry, found->stored())) {
     const Bytes old = found->bytes();
     Loan loan(old.data(), found->block_bytes());
     if (stored()) cx.reply.bulk(old, std::move(loan));
     return;
   }
-  char digits[kIntTextMax];
+  TextBuffer buffer;
   const bool existed = static_cast<bool>(found);
-  const std::string old(existed ? found->text(digits) : Bytes());
+  const std::string old(existed ? found->text(buffer) : Bytes());
   if (stored()) existed ? cx.reply.bulk(old) : cx.reply.null();
 }
 

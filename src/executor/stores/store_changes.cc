@@ -42,8 +42,9 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
 }
 
 Row row_of(const Entry& entry, int64_t now_ms) {
+  TextBuffer buffer;
+  if (entry.type() == Type::kString) return {Row::Kind::kString, {std::string(entry.text(buffer))}};
   char digits[kIntTextMax];
-  if (entry.type() == Type::kString) return {Row::Kind::kString, {std::string(entry.text(digits))}};
   Row row{Row::Kind::kHash};
   HashView(entry, now_ms).for_each([&](const HashField& field) {
     row.texts.emplace_back(field.field.text(digits));

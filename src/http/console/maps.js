@@ -63,10 +63,28 @@ function storesOf(maps) {
   return [element("div", "stores", table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : [])];
 }
 
+const COMPRESSION_COLUMNS = [
+  {title: "compression of", classes: "text", cell: ({name}) => name},
+  {title: "values", classes: "number extra", cell: ({compressed_values}) => format.short(compressed_values)},
+  {title: "size", classes: "number", cell: ({compressed_bytes}) => format.bytes(compressed_bytes)},
+  {title: "ratio", classes: "number", cell: (map) => format.factor(map.compression_ratio_percent / 100)},
+  {title: "saved", classes: "number", cell: ({compression_saved_bytes}) => format.bytes(compression_saved_bytes)},
+  {title: "dictionaries", classes: "number faint extra", cell: (map) => format.count(map.compression_dictionaries)},
+];
+
+// `all` has the sums of the server. It gets a row if keys outside of maps have a dictionary.
+function compressionOf(maps, all) {
+  const rows = maps.filter((map) => "compressed_values" in map);
+  const ofMaps = rows.reduce((sum, map) => sum + map.compression_dictionaries, 0);
+  if (all.compression_dictionaries > ofMaps) rows.push(all);
+  return rows.length === 0 ? [] : [element("div", "compression", table(COMPRESSION_COLUMNS, rows))];
+}
+
 // A replica without maps shows the panel too, if its master has some.
-export function showMaps(section, {maps, mapsDiffer}) {
-  section.hidden = maps.length === 0 && !mapsDiffer;
+export function showMaps(section, {maps, mapsDiffer, compression}) {
+  const compressed = compressionOf(maps, compression);
+  section.hidden = maps.length === 0 && !mapsDiffer && compressed.length === 0;
   subtitle(section, maps.length > 0 ? subtitleOf(maps[0]) : "");
   fill(section, ...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
-       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...storesOf(maps));
+       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...compressed, ...storesOf(maps));
 }

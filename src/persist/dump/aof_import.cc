@@ -163,6 +163,7 @@ class Importer {
     Status added = add_requests(file, begin, is_last);
     if (!file.problem().empty()) added = Error{file.problem()};
     if (!added.ok()) return Error{path + ": " + added.error()};
+    if (is_last) server_.compression.end_loading();
     server_.saving.loaded_bytes.fetch_add(file.all().size());
     return added;
   }
@@ -194,6 +195,7 @@ class Importer {
       if (next == AofRequests::Next::kEnd) return Ok{};
       words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
+      for (Shard* shard : server_.shards) shard->keyspace.compress_loaded();
     }
   }
 

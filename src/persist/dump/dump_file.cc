@@ -88,6 +88,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   loaded.stored();
   keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
   if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
+  keyspace.compress_loaded();
   return true;
 }
 
@@ -182,6 +183,7 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
                  "server has no modules",
                  module.c_str());
   }
+  server.compression.end_loading();
   server.saving.keys_expired.store(tally.expired);
   server.saving.keys_loaded.store(facts->keys - tally.expired);
   if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;

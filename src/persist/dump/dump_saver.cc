@@ -113,7 +113,8 @@ Status DumpSaver::load_at_start(std::optional<Bookmark>* bookmark) {
   enter_shards(server_, server_.shards.all());
   const auto progress = [&](size_t bytes) {
     saving.loaded_bytes.store(bytes);
-    leave_shards(server_, server_.shards.all());  // loops free what they replace
+    if (server_.compression.needs_squeezing()) return;  // a loop would evict
+    leave_shards(server_, server_.shards.all());        // loops free what they replace
     enter_shards(server_, server_.shards.all());
   };
   rdb::Origin origin;
@@ -256,9 +257,9 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
   return snapshot;
 }
 
-// In memory it needs about as much room as the keys.
+// In memory it needs about as much room as the keys would without compression.
 bool DumpSaver::has_room_in_memory() const {
-  return 2 * server_.budget.used() < available_memory();
+  return 2 * (server_.budget.used() + server_.compression.facts().saved_bytes) < available_memory();
 }
 
 // It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try

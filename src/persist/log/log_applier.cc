@@ -198,6 +198,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
   if (item.place && applied.ok()) give_place(item);
+  if (item.home != nullptr) item.home->compress_loaded();
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
       record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);

@@ -10,7 +10,7 @@
 namespace cobnut::data_log {
 
 uint64_t entry_bytes(const Server& server) {
-  uint64_t bytes = 0;
+  uint64_t bytes = server.compression.facts().saved_bytes;
   for (const Shard* shard : server.shards) bytes += shard->entry_bytes.get();
   return bytes;
 }

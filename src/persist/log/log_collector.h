@@ -36,7 +36,8 @@
 
 namespace cobnut::data_log {
 
-uint64_t entry_bytes(const Server& server);  // of all keys with their values, in memory
+// Of all keys with their values, in memory. A compressed value counts with its plain size.
+uint64_t entry_bytes(const Server& server);
 
 class LogCollector {
  public:

@@ -39,6 +39,7 @@ Status reload_log(Server& server, const std::string& folder, const ReadHow& how)
   Status applied =
       for_files(**reader, [&](const CheckedFile& file) { return applier.apply(file); });
   applier.end();
+  server.compression.end_loading();
   if (!applied.ok() || applier.failures() == 0) return applied;
   return Error{to_text(static_cast<int64_t>(applier.failures())) +
                " records of the data log could not be applied"};

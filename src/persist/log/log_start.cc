@@ -153,6 +153,7 @@ Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow&
   LogReplay replay(server, reader, how.read.on_damage == OnDamage::kSkip);
   if (Status done = apply_all(server, reader, replay); !done.ok()) return Error{done.error()};
   if (Status done = tidy(folder, reader); !done.ok()) return Error{done.error()};
+  server.compression.end_loading();
   const Begun begun = begun_after(reader, replay);
   if (Status done = how.then ? how.then(begun) : Status(Ok{}); !done.ok())
     return Error{done.error()};

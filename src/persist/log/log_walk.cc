@@ -241,7 +241,7 @@ void LogWalk::keep(int db, const Entry& entry, const Census::Spot& spot, uint64_
 uint64_t LogWalk::estimate(const Entry& entry) const {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
   const Collection* const collection = entry.collection();
-  if (collection == nullptr) return others + entry.bytes().size();
+  if (collection == nullptr) return others + entry.plain_size();
   const double share =
       static_cast<double>(collection_record_bytes_) / static_cast<double>(collection_bytes_);
   return others + static_cast<uint64_t>(share * static_cast<double>(collection->bytes()));

@@ -1,0 +1,173 @@
+#include "process/compression.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "compression/learner.h"
+#include "keyspace/compressed_values.h"
+#include "keyspace/shard_maps.h"
+#include "process/server.h"
+
+namespace cobnut {
+namespace {
+
+using Room = Keyspace::Room;
+
+// Z6. With eviction, the walk is one more writer. Without, it leaves clients a 16th of the limit.
+Room room_under(uint64_t limit, uint64_t used, bool evicts) {
+  if (limit == 0) return Room::kYes;
+  if (evicts) return used <= limit + limit / 256 ? Room::kYes : Room::kSoon;
+  return used < limit - limit / 16 ? Room::kYes : Room::kNo;
+}
+
+uint64_t bytes_of_map(const MapTable& table, MapNumber map) {
+  return static_cast<uint64_t>(std::max<int64_t>(table.load(map).bytes.load(), 0));
+}
+
+// Higher levels save about a tenth. Data that are further above their limit are left to eviction.
+bool can_be_squeezed(uint64_t limit, uint64_t used, uint64_t stored_bytes) {
+  return limit > 0 && used > limit && used - limit <= stored_bytes / 8;
+}
+
+}  // namespace
+
+Compression::~Compression() {
+  if (trainer_.joinable()) trainer_.join();
+}
+
+// ---- the main thread
+
+void Compression::tend() {
+  constexpr int64_t kRestFactor = 4;  // so training takes at most a fifth of a core
+  publish_overhead();
+  if (monotonic_clock_ms() < next_ms_.load()) return;
+  if (trainer_.joinable()) trainer_.join();
+  const MapTablePointer table = server_.maps.table();
+  std::vector<std::shared_ptr<compression::Learner>> due;
+  for_maps(table->sets().compressed, [&](MapNumber map) {
+    if ((*table)[map].learner->is_due()) due.push_back((*table)[map].learner);
+  });
+  if (due.empty()) return;
+  next_ms_.store(INT64_MAX);
+  Result<Thread> started = start_thread("compression", [this, due = std::move(due)]() mutable {
+    const int64_t began_ms = monotonic_clock_ms();
+    for (const auto& learner : std::exchange(due, {})) learner->train();
+    const int64_t now_ms = monotonic_clock_ms();
+    next_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
+  });
+  if (started.ok()) {
+    trainer_ = std::move(*started);
+    return;
+  }
+  constexpr int64_t kRetryMs = 60'000;
+  log::warning("compression", "cannot start a thread to train a dictionary: %s; next try in 60 s",
+               started.error().c_str());
+  next_ms_.store(monotonic_clock_ms() + kRetryMs);
+}
+
+void Compression::publish_overhead() {
+  const MapTablePointer table = server_.maps.table();
+  size_t bytes = compression::bytes_of_dictionaries();
+  for_maps(table->sets().compressed,
+           [&](MapNumber map) { bytes += (*table)[map].learner->sample_bytes(); });
+  server_.budget.publish(static_cast<int64_t>(bytes - published_bytes_.exchange(bytes)));
+}
+
+// ---- the walk
+
+bool Compression::repack_slice(Keyspace& keyspace) {
+  constexpr size_t kTickUs = 1000, kSliceUsMin = 50;  // for all shards of a loop, and for one
+  const size_t slice_us =
+      std::clamp(kTickUs * server_.loops.size() / server_.shards.size(), kSliceUsMin, kTickUs);
+  return keyspace.repack_slice(static_cast<int64_t>(slice_us),
+                               [&](MapNumber map) { return room_of(keyspace, map); });
+}
+
+Room Compression::room_of(const Keyspace& keyspace, MapNumber map) const {
+  const bool is_master = !server_.replication.is_replica.load();  // a replica evicts nothing
+  const ShardMaps& maps = keyspace.maps();
+  const uint64_t candidates =
+      keyspace.eviction_candidates(server_.maps.eviction()) + maps.evicted_last.get();
+  const Room of_server = room_under(server_.options.current().maxmemory, server_.budget.used(),
+                                    is_master && candidates > 0);
+  const Room of_map = room_under(maps.table()[map].max_bytes, bytes_of_map(maps.table(), map),
+                                 is_master && maps.stats(map).candidates.get() > 0);
+  return std::max(of_server, of_map);
+}
+
+// ---- loading
+
+// A start trains other dictionaries than the process had before. If they are a little worse, a
+// cache that was full would evict.
+void Compression::end_loading() {
+  constexpr int kLevels[] = {3, 9};
+  for (int round = 0; round < 2; round++) {  // a later shard may fill a sample for an earlier one
+    for (Shard* shard : server_.shards) shard->keyspace.compress_loaded();
+  }
+  for (const int level : kLevels) {
+    if (needs_squeezing()) squeeze(level);
+  }
+}
+
+bool Compression::needs_squeezing() {
+  if (server_.maps.in_force().sets().compressed == 0) return false;
+  for (Shard* shard : server_.shards) shard->publish_all_memory();
+  publish_overhead();
+  return maps_to_squeeze() != 0;
+}
+
+MapSet Compression::maps_to_squeeze() const {
+  constexpr uint64_t kContextBytes = 128 << 10;  // that each thread takes at its first read
+  constexpr uint64_t kOtherThreads = 3;          // which save, compact the log, and replicate
+  const MapTable& table = server_.maps.in_force();
+  const uint64_t used =
+      server_.budget.used() + kContextBytes * (server_.loops.size() + kOtherThreads);
+  if (can_be_squeezed(server_.options.current().maxmemory, used, facts().stored_bytes))
+    return table.sets().compressed;
+  MapSet maps = 0;
+  for_maps(table.sets().compressed & table.sets().limited, [&](MapNumber map) {
+    if (can_be_squeezed(table[map].max_bytes, bytes_of_map(table, map), facts(map).stored_bytes))
+      maps |= map_bit(map);
+  });
+  return maps;
+}
+
+void Compression::squeeze(int level) {
+  MapSet maps = maps_to_squeeze();
+  log::info("compression", "compressing loaded values at level %d until they fit their limit",
+            level);
+  compression::Squeezer squeezer(level);
+  for (Shard* shard : server_.shards) {
+    Keyspace& keyspace = shard->keyspace;
+    for (int db = 0; db < keyspace.databases(); db++) {
+      if (keyspace.size(db) == 0) continue;
+      Position from = Position{keyspace.first_slot()} << kHashBits;
+      do {
+        from = keyspace.squeeze(db, from, maps, squeezer);
+        shard->publish_all_memory();
+        maps = maps_to_squeeze();
+        if (maps == 0) return;
+      } while (from != 0);
+    }
+  }
+}
+
+// ---- any thread
+
+CompressionFacts Compression::facts(std::optional<MapNumber> map) const {
+  CompressionFacts facts{.dictionaries = compression::count_dictionaries(map)};
+  for (const Shard* shard : server_.shards) {
+    const CompressedValues& values = shard->keyspace.compressed_values();
+    const CompressedValues::Counts& counts = map ? values.of(*map) : values.total();
+    facts.values += counts.values.get();
+    facts.stored_bytes += counts.stored_bytes.get();
+    facts.saved_bytes += counts.saved_bytes.get();
+  }
+  return facts;
+}
+
+}  // namespace cobnut
