@@ -160,6 +160,7 @@ void LoopThread::run_background() {
     } else if (keyspace.next_expiry_ms() != INT64_MAX) {
       period_ms = std::min(period_ms, kTickArmedMs);
     }
+    if (server_.compression.repack_slice(keyspace)) period_ms = kTickOverdueMs;
     if (compaction_.run(keyspace)) period_ms = kTickOverdueMs;
     if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
       period_ms = kTickOverdueMs;
