@@ -22,6 +22,7 @@ CLUSTER ?=
 TLS ?=
 COMPACTION ?=
 COMPAT ?=
+COMPRESSION ?=
 CRASH ?=
 MAPS ?=
 MIXED ?=
@@ -55,7 +56,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster compaction maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
+  asan-build ubsan-build tsan-build backups chart cluster compaction compression maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
   arm64 arm64-configure arm64-package arm64-package-files
 
 help:           ## this list
@@ -175,6 +176,12 @@ backups:        ## backups under kills, pauses and cut links: no acknowledged wr
 	@tools/setup run test
 	@$(MAKE) --no-print-directory program
 	@tests/run backups $(BACKUPS)
+
+compression:    ## compressed values beside every other feature; COMPRESSION=--help
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut)
+	@tests/run compression $(COMPRESSION)
 
 maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
 	@tools/setup run test

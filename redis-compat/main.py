@@ -133,7 +133,11 @@ def arguments():
     parser.add_argument("--cluster-mode", action="store_true",
                         help="with --mode external: the server is a cluster of one node with all slots")
     parser.add_argument("--tls", action="store_true", help="compare each unit with TLS to the same without")
+    parser.add_argument("--compression", action="store_true",
+                        help="the servers of the suite compress their values, after a tiny sample")
     options = parser.parse_args()
+    if options.compression and (options.tls or options.mixed_with or options.update):
+        parser.error("--compression takes neither --tls nor --mixed-with, and has no results to update")
     if options.tls and (options.mode == "external" or options.update):
         parser.error("--tls needs --mode spawn or cluster, and has no results to update")
     if options.mixed_with and (options.mode != "cluster" or options.update):
@@ -194,6 +198,7 @@ def main():
     server = fetched("server")
     binary = server if options.binary == "valkey" else options.binary
     tests = suite_of(options, binary, server, options.mode)
+    tests.compresses = options.compression
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
     # The clients need one plain server that we start.
     own = list(reference) + (list(clients.SCRIPTS) if options.mode == "external" and not options.cluster_mode else [])

@@ -7,6 +7,7 @@ import tempfile
 from collections.abc import Callable
 
 import suite
+from tests.harness.compression import TINY_SAMPLE
 
 PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
 
@@ -31,6 +32,8 @@ class SpawnSuite(suite.Suite):
         # Each server has a unix socket in the copy, and such a path may only have 107 bytes.
         own = suite.Suite(self.sources, self.tools, tempfile.mkdtemp(prefix="cobnut-unit-"), program)
         own.certificates = self.certificates
+        if self.compresses:
+            options = [*options, "--config", "compression", "yes", "--config", "compression-sample", str(TINY_SAMPLE)]
         port = self.first_ports.get()
         ports = ["--baseport", str(port), "--portcount", str(PORTS_OF_UNIT - 32)]
         try:

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-from tests.harness import Server
+from tests.harness import Server, compression
 
 # Seconds without a word from a unit after which it is ended. The suite's own limit is 20 minutes.
 SILENCE_MAX = 300
@@ -99,6 +99,7 @@ class Suite:
         """`tools`: the folder of valkey-cli and others that the units call."""
         self.folder = folder
         self.certificates = ""  # their folder; empty: the units run without TLS
+        self.compresses = False  # the servers do, after a tiny sample
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(os.path.join(folder, "src"))
         os.makedirs(os.path.join(folder, "logs"))
@@ -119,6 +120,8 @@ class Suite:
         outcome = Outcome(unit)
         try:
             with self.new_server() as server:
+                if self.compresses:
+                    compression.turn_on(server)
                 self.run(outcome, ["--host", "127.0.0.1", "--port", str(server.port)], progress)
                 status = server.process.poll()
                 if status is not None:

@@ -8,7 +8,7 @@ import sqlite3
 import threading
 from collections.abc import Iterator
 
-from tests.harness import Client, until
+from tests.harness import Client, compression, until
 from tests.harness.slots import tag_of
 
 from .chromium import Chromium
@@ -213,6 +213,25 @@ def stores_panel(stage: Stage, tab: Chromium) -> None:
     check_events(tab, server)
 
 
+def compression_panel(stage: Stage, tab: Chromium) -> None:
+    server = stage.server()
+    compression.turn_on(server)
+
+    def rows() -> list[list[str]]:
+        return rows_of(tab, "#maps .compression")
+
+    visit(tab, f"http://127.0.0.1:{server.http_port}/")
+    until("the server has a row", lambda: [row[0] for row in rows()] == ["all keys"] and shows_maps(tab))
+    server.order("MAP.SET", HTML_MAP, "compression", "yes")
+    for number in range(20):
+        server.order("SET", HTML_KEY + b"%d" % number, compression.record(number))
+    until("the map has one", lambda: [row[:2] for row in rows()] == [[HTML_MAP, "20"], ["all keys", "20"]])
+    assert float(rows()[0][3]) > 1 and rows()[0][4].endswith("KB"), rows()
+    assert tab.evaluate("!document.querySelector('main img')")
+    look_at(stage, tab, "compression", [])
+    check_events(tab, server)
+
+
 def browser(stage: Stage) -> None:
     """the console in Chromium, light and dark, for a phone and a desk"""
     with contextlib.closing(Chromium(stage.folder)) as tab:
@@ -220,3 +239,4 @@ def browser(stage: Stage) -> None:
         cluster_node(stage, tab)
         maps_panel(stage, tab)
         stores_panel(stage, tab)
+        compression_panel(stage, tab)

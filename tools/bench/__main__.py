@@ -1,6 +1,6 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps and stores. The peer is Debian's redis-server 7.0.15, for TLS valkey-server
-8.0.1, or the program that `--peer` names.
+on disk, replicas, clusters, TLS, maps, stores and compression. The peer is Debian's redis-server 7.0.15, for TLS
+valkey-server 8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures the figures of the front page instead, and the targets beside the newest
@@ -24,8 +24,8 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, comparison, cores, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps,
-               memory, observe, pages, replicas, report, snapshot, stores, targets, tls, upkeep)
+from . import (backups, cluster, comparison, compression, cores, exchanges, hits, large, load, log_disk, log_rename,
+               log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, targets, tls, upkeep)
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
@@ -70,7 +70,7 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
-            stores.ROW_NAMES + large.ROW_NAMES + cores.ROW_NAMES)
+            stores.ROW_NAMES + large.ROW_NAMES + compression.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -210,6 +210,8 @@ class Bench:
         maps.run(self.wanted, self.options.client, self.options.steady_writes, self.ours, self.options.rounds,
                  self.keys, self.amount)
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
+        compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
+                        self.amount)
         cores.run(self.wanted, self.options.steady_writes, self.options.rounds, self.keys, self.amount)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
@@ -247,7 +249,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
-                        help="the client of transactions and messages (default %(default)s)")
+                        help="the client of transactions, messages and compression (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
                         help="the client of the rows snapshot, replica, maps and stores, beside those of backup, "
                              "log, maps_fcall and stores_misses (default %(default)s)")

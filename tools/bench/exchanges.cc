@@ -1,6 +1,6 @@
 // A load that takes several commands or several clients, which redis-benchmark cannot make.
 //
-//   exchanges PORT LOAD OPERATIONS PIPELINE [KEYS]    with a server on 127.0.0.1
+//   exchanges PORT LOAD OPERATIONS PIPELINE [KEYS [FILE]]    with a server on 127.0.0.1
 //
 // Sends at least so many operations and prints how many they were. The loads:
 //
@@ -8,8 +8,9 @@
 //   blpop      50 clients push values, each to a client that waits in BLPOP, one at a time
 //   publish    one client publishes PIPELINE messages at a time to 100 subscribers. An operation is
 //              one message that one subscriber has received
+//   set        50 clients set KEYS keys to random lines of FILE, PIPELINE at a time
 //
-// Values and messages have 64 bytes.
+// Other values and messages have 64 bytes.
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <initializer_list>
 #include <memory>
 #include <random>
@@ -45,6 +47,19 @@ void add(std::string& out, std::initializer_list<std::string_view> words) {
     out += "$" + std::to_string(word.size()) + "\r\n";
     (out += word) += "\r\n";
   }
+}
+
+std::string key_of(uint64_t number) {
+  char key[32];
+  snprintf(key, sizeof key, "key:%012llu", static_cast<unsigned long long>(number));
+  return key;
+}
+
+std::vector<std::string> lines_of(const char* path) {
+  std::ifstream file(path, std::ios::binary);
+  std::vector<std::string> lines;
+  for (std::string line; std::getline(file, line);) lines.push_back(line);
+  return lines;
 }
 
 // ---- clients
@@ -116,12 +131,8 @@ class Transactions final : public Exchange {
     out_.clear();
     for (uint64_t i = 0; i < pipeline_; i++) {
       add(out_, {"MULTI"});
-      for (int set = 0; set < kSetsOfTransaction; set++) {
-        char key[32];
-        snprintf(key, sizeof key, "key:%012llu",
-                 static_cast<unsigned long long>(random_() % keys_));
-        add(out_, {"SET", key, kValue});
-      }
+      for (int set = 0; set < kSetsOfTransaction; set++)
+        add(out_, {"SET", key_of(random_() % keys_), kValue});
       add(out_, {"EXEC"});
     }
     // OK, QUEUED for each SET, the length of the array, OK for each SET
@@ -134,6 +145,29 @@ class Transactions final : public Exchange {
   Client client_;
   const uint64_t pipeline_, keys_;
   std::mt19937_64 random_;
+  std::string out_;
+};
+
+class Sets final : public Exchange {
+ public:
+  Sets(int port, int epoll, uint64_t pipeline, uint64_t keys,
+       const std::vector<std::string>& values)
+      : client_(port, epoll, *this), pipeline_(pipeline), keys_(keys), values_(values) {}
+
+  void step() override {
+    out_.clear();
+    for (uint64_t i = 0; i < pipeline_; i++)
+      add(out_, {"SET", key_of(random_() % keys_), values_[random_() % values_.size()]});
+    lines_due = pipeline_;
+    client_.send(out_);
+  }
+  uint64_t operations() const override { return pipeline_; }
+
+ private:
+  Client client_;
+  const uint64_t pipeline_, keys_;
+  const std::vector<std::string>& values_;
+  std::mt19937_64 random_{std::random_device()()};  // a second run must not find the same values
   std::string out_;
 };
 
@@ -233,7 +267,8 @@ uint64_t run(int epoll, const std::vector<std::unique_ptr<Exchange>>& exchanges,
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc < 5) fail("usage: exchanges PORT multi|blpop|publish OPERATIONS PIPELINE [KEYS]");
+  if (argc < 5)
+    fail("usage: exchanges PORT multi|blpop|publish|set OPERATIONS PIPELINE [KEYS [FILE]]");
   const int port = atoi(argv[1]);
   const std::string_view load = argv[2];
   const uint64_t operations = strtoull(argv[3], nullptr, 10);
@@ -241,6 +276,7 @@ int main(int argc, char** argv) {
   const uint64_t keys = argc > 5 ? strtoull(argv[5], nullptr, 10) : 1'000'000;
   if (operations == 0 || pipeline == 0 || keys == 0) fail("numbers have to be above 0");
   const int epoll = epoll_create1(0);
+  const std::vector<std::string> values = lines_of(argc > 6 ? argv[6] : "");
   std::vector<std::unique_ptr<Exchange>> exchanges;
   if (load == "multi") {
     for (int i = 0; i < kClients; i++)
@@ -251,8 +287,12 @@ int main(int argc, char** argv) {
       exchanges.push_back(std::make_unique<HandOver>(port, epoll, i));
   } else if (load == "publish") {
     exchanges.push_back(std::make_unique<Messages>(port, epoll, pipeline));
+  } else if (load == "set") {
+    if (values.empty()) fail("set needs a file with values");
+    for (int i = 0; i < kClients; i++)
+      exchanges.push_back(std::make_unique<Sets>(port, epoll, pipeline, keys, values));
   } else {
-    fail("the loads are multi, blpop and publish");
+    fail("the loads are multi, blpop, publish and set");
   }
   printf("%llu\n", static_cast<unsigned long long>(run(epoll, exchanges, operations)));
 }

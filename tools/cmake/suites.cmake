@@ -95,6 +95,18 @@ set_tests_properties(tls PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME large_values COMMAND ${suite} large_values --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(large_values PROPERTIES TIMEOUT 300 LABELS integration)
 
+# Compressed values beside the other features, and the same random commands to valkey-server and to a server with them.
+# Sanitizers run the first of these. `make compression` runs the whole suite.
+add_test(NAME compressed_values COMMAND ${suite} compression shapes retirement what_is_compressed between_maps
+         slow_reader flush_during_save --binary $<TARGET_FILE:cobnut>)
+add_test(NAME compressed_caches COMMAND ${suite} compression same_replies swapdb other_servers on_and_off noise options
+         restart_from_log restart_from_dump full_sync full_map off_without_eviction off_with_eviction compaction
+         slot_migration store monitoring --binary $<TARGET_FILE:cobnut>)
+add_test(NAME differ_with_compression COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --compression
+         --count 20000 --resp 2 --types string,key,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(compressed_values compressed_caches differ_with_compression PROPERTIES TIMEOUT 600
+                     LABELS integration)
+
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)

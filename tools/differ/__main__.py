@@ -1,7 +1,7 @@
 """Differential tester: the same random commands to a reference server and to ours, reply by reply.
 
 usage: python3 -m tools.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
-                               [--count N] [--resp 2|3|both] [--all]
+                               [--count N] [--resp 2|3|both] [--all] [--compression]
 
 The reference is valkey-server 8.0.1, which answers as Redis 7.2 (redis-compat/fetch gets it); `redis` is Debian's
 redis-server 7.0.15.
@@ -30,7 +30,7 @@ import signal
 import sys
 import time
 
-from tests.harness import Client, Server, resp
+from tests.harness import Client, Server, compression, resp
 
 from . import generators, rules, state, sweeps
 from .generators.arguments import line
@@ -285,7 +285,7 @@ def clip(text, limit=2000):
 
 def run(pair, generator, options, protocol):
     """Whether all went equal."""
-    done, started, equal = 0, time.monotonic(), True
+    done, started, equal, compressed = 0, time.monotonic(), True, 0
     while done < options.count:
         pair.reset()
         trail = []
@@ -310,10 +310,14 @@ def run(pair, generator, options, protocol):
                 return False
             pair.exclude(trail[-1])
         done += len(trail)
+        if options.compression:
+            compressed += compression.figure(pair.ours.server, "compressed_values")
         if sys.stdout.isatty():
             print(f"\rRESP{protocol}: {done}", end="\r", flush=True)
     seconds = time.monotonic() - started
     result = "no difference" if equal else "differences"
+    if options.compression:
+        result += f", {compressed} compressed values at the ends of rounds"
     print(f"RESP{protocol}, seed {options.seed}: {done} commands, {result} ({seconds:.0f} s)", flush=True)
     return equal
 
@@ -347,6 +351,7 @@ def arguments():
     parser.add_argument("--count", type=int, default=20000, help="commands a protocol")
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")
     parser.add_argument("--all", action="store_true", help="go on after a difference, without that command")
+    parser.add_argument("--compression", action="store_true", help="our server compresses, after a tiny sample")
     options = parser.parse_args()
     options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
     options.types = options.types.split(",")
@@ -366,6 +371,8 @@ def main():
     for number in (signal.SIGTERM, signal.SIGHUP):  # an end of this program, which ends the servers
         signal.signal(number, lambda number, _: sys.exit(128 + number))
     with ours_server, reference_server(options.reference, FLAGS) as theirs_server:
+        if options.compression:
+            compression.turn_on(ours_server)
         for protocol in protocols:
             rng = random.Random("%d/%d" % (options.seed, protocol))
             generator = generators.Generator(rng, options.types, documents(theirs_server))
