@@ -252,7 +252,7 @@ void check_same(Connection& here, Connection& there, HowToRead how) {
       REQUIRE(ours.size() == theirs.size());
       const auto differ = std::mismatch(ours.begin(), ours.end(), theirs.begin());
       if (differ.first != ours.end())
-        CHECK(cobnut::quoted(*differ.first) == cobnut::quoted(*differ.second));
+        CHECK(cobnut::in_quotes(*differ.first) == cobnut::in_quotes(*differ.second));
     }
   }
   CHECK(keys > 200);
@@ -309,8 +309,8 @@ void write_kept(const std::string& path) {
   how.field_deadlines = knows(client, "hpexpiretime");
   std::ofstream said(path + ".txt");
   for (const std::string& key : sorted(texts_of(client.run({"KEYS", "*"})))) {
-    said << quoted(key);
-    for (const std::string& fact : facts_of(client, key, how)) said << ' ' << quoted(fact);
+    said << in_quotes(key);
+    for (const std::string& fact : facts_of(client, key, how)) said << ' ' << in_quotes(fact);
     said << '\n';
   }
   REQUIRE(client.run({"SAVE"}).text() == "OK");

@@ -58,7 +58,7 @@ class Replica {
   Answer run(const Words& words) {
     Answer answer = client_.run(words);
     std::string text;
-    for (const std::string& word : words) text += testing::quoted(word.substr(0, 200)) + " ";
+    for (const std::string& word : words) text += testing::in_quotes(word.substr(0, 200)) + " ";
     REQUIRE_MESSAGE(!answer.is_error(), text << " -> " << answer.text());
     return answer;
   }

@@ -65,7 +65,7 @@ std::optional<std::vector<std::string>> split_quoted(Bytes line) {
   }
 }
 
-std::string quoted(Bytes text) {
+std::string in_quotes(Bytes text) {
   std::string out = "\"";
   for (const char c : text) {
     const size_t escape = kEscaped.find(c);

@@ -21,6 +21,6 @@ const char* decode_quoted(char quote, const char* from, const char* end, char** 
 // The words of a line, decoded; nullopt: unbalanced quotes.
 std::optional<std::vector<std::string>> split_quoted(Bytes line);
 
-std::string quoted(Bytes text);  // in double quotes, so that split_quoted() reads it back
+std::string in_quotes(Bytes text);  // in double quotes, so that split_quoted() reads it back
 
 }  // namespace cobnut

@@ -34,11 +34,11 @@ TEST_CASE("words and quotes as redis.conf writes them") {
 }
 
 TEST_CASE("what is quoted is read back") {
-  CHECK(quoted("a b") == "\"a b\"");
-  CHECK(quoted("a\"b\\\n\x01") == R"("a\"b\\\n\x01")");
+  CHECK(in_quotes("a b") == "\"a b\"");
+  CHECK(in_quotes("a\"b\\\n\x01") == R"("a\"b\\\n\x01")");
   std::string all;
   for (int c = 0; c < 256; c++) all += static_cast<char>(c);
-  const auto words = split_quoted(quoted(all));
+  const auto words = split_quoted(in_quotes(all));
   REQUIRE(words);
   REQUIRE(words->size() == 1);
   CHECK(words->at(0) == all);

@@ -30,10 +30,10 @@ inline std::string array(const Words& parts) {
   return text + "]";
 }
 inline std::string bulks(Words texts) {
-  for (std::string& text : texts) text = quoted(text);
+  for (std::string& text : texts) text = in_quotes(text);
   return array(texts);
 }
-inline std::string bulk_or_nil(const std::string* text) { return text ? quoted(*text) : "nil"; }
+inline std::string bulk_or_nil(const std::string* text) { return text ? in_quotes(*text) : "nil"; }
 
 // The parts of an array as run() shows it; those of an array within stay together.
 inline Words parts_of(const std::string& reply) {
@@ -129,7 +129,7 @@ class RandomRun {
  private:
   std::string account(const std::string& wanted) const {
     std::string request;
-    for (const std::string& word : last_) request += quoted(word) + " ";
+    for (const std::string& word : last_) request += in_quotes(word) + " ";
     return "seed " + std::to_string(seed_) + " of \"" + configuration_ + "\", command " +
            std::to_string(commands_) + ": " + request.substr(0, 2000) + "\n  replied " +
            reply_.substr(0, 2000) + "\n  and not " + wanted.substr(0, 2000);

@@ -16,7 +16,7 @@
 
 namespace cobnut::testing {
 
-std::string quoted(std::string_view bytes) {
+std::string in_quotes(std::string_view bytes) {
   std::string out = "\"";
   for (char c : bytes) {
     if (c == '"' || c == '\\') {
@@ -50,12 +50,12 @@ std::string decode_one(std::string_view* bytes) {
       const std::string_view bulk = bytes->substr(0, static_cast<size_t>(*number));
       ASSERT_EQ(bulk.size(), static_cast<size_t>(*number));
       bytes->remove_prefix(bulk.size() + 2);
-      return quoted(bulk);
+      return in_quotes(bulk);
     }
     case '=': {  // its extension, "txt:", is not shown
       const std::string_view text = bytes->substr(4, static_cast<size_t>(*number) - 4);
       bytes->remove_prefix(static_cast<size_t>(*number) + 2);
-      return quoted(text);
+      return in_quotes(text);
     }
     case '*':
     case '%':

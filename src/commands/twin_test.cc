@@ -110,7 +110,7 @@ class Twin {
   }
   static std::string as_text_of(const Words& words) {
     std::string text;
-    for (const std::string& word : words) text += quoted(word) + " ";
+    for (const std::string& word : words) text += in_quotes(word) + " ";
     return text;
   }
   const Reads reads_;
@@ -172,7 +172,7 @@ class TwinTest {
  private:
   void ask(const Words& words) {
     asked_ += "\n  ";
-    for (const std::string& word : words) asked_ += quoted(word) + " ";
+    for (const std::string& word : words) asked_ += in_quotes(word) + " ";
     server_.client.never_waits = true;
     asked_ += "-> " + server_.run(words).substr(0, 300);
   }

@@ -47,7 +47,7 @@ struct MapLine {
   }
 
   std::string text() const {
-    std::string line = std::string(kMapDirective) + " " + quoted(name);
+    std::string line = std::string(kMapDirective) + " " + in_quotes(name);
     for (const std::string& word : words) line += " " + conf_word(word);
     return line;
   }

@@ -185,7 +185,7 @@ const Option* redis_conf_option(Bytes line) {
 std::string conf_word(Bytes word) {
   const bool is_plain = std::ranges::all_of(
       word, [](char c) { return c > ' ' && c <= '~' && c != '"' && c != '\''; });
-  return is_plain && !word.empty() ? std::string(word) : quoted(word);
+  return is_plain && !word.empty() ? std::string(word) : in_quotes(word);
 }
 
 std::string redis_conf_line(const Options& options, const Option& option) {
@@ -204,7 +204,7 @@ std::string redis_conf_line(const Options& options, const Option& option) {
   const bool is_text = std::holds_alternative<std::string Options::*>(option.field) ||
                        option.is_stored(StoredKind::kText);
   const bool bare = !text.empty() && (option.words || !is_text || !option.names.empty());
-  return name + " " + (bare ? text : quoted(text));
+  return name + " " + (bare ? text : in_quotes(text));
 }
 
 }  // namespace cobnut

@@ -128,7 +128,7 @@ class FileParser {
 
   std::string shown_key() const {
     constexpr size_t kShown = 512;  // bytes
-    return "key " + quoted(next_.name.substr(0, kShown)) + " of database " +
+    return "key " + in_quotes(next_.name.substr(0, kShown)) + " of database " +
            std::to_string(next_.db);
   }
 

@@ -212,7 +212,7 @@ void Applier::failed(std::span<const Bytes> words, Bytes reply) {
   if (reply.starts_with('-')) reply.remove_prefix(1);
   failures_.fetch_add(1, std::memory_order_relaxed);
   error_code_ = reply.substr(0, std::min(reply.find(' '), ErrorStats::kCodeMax));
-  const std::string key = words.size() > 1 ? " " + quoted(words[1].substr(0, kShown)) : "";
+  const std::string key = words.size() > 1 ? " " + in_quotes(words[1].substr(0, kShown)) : "";
   std::string failure = printable(words[0], kShown) + key + ": " + printable(reply, 2 * kShown);
   // The clients of a writable replica may have made it differ on purpose.
   const Options& options = server_.options.current();

@@ -110,9 +110,9 @@ void ranges(Strings& strings, const std::string& key) {
       std::min<int64_t>(std::max<int64_t>(last < 0 ? last + size : last, 0), size - 1);
   const bool nothing = from > to || size == 0 || (first < 0 && last < 0 && first > last);
   run.expect({"GETRANGE", key, std::to_string(first), std::to_string(last)},
-             quoted(nothing ? ""
-                            : bytes.substr(static_cast<size_t>(from),
-                                           static_cast<size_t>(to - from + 1))));
+             in_quotes(nothing ? ""
+                               : bytes.substr(static_cast<size_t>(from),
+                                              static_cast<size_t>(to - from + 1))));
   run.expect({"STRLEN", key}, number(size));
 }
 
@@ -202,7 +202,7 @@ TEST_CASE("random commands on bits and bytes against a string") {
       if (what == 11 && run.one_in(8)) combine(strings);
       if (i % 20 == 0) {
         const std::string bytes = strings.of(key);
-        run.expect({"GET", key}, bytes.empty() ? "nil" : quoted(bytes));
+        run.expect({"GET", key}, bytes.empty() ? "nil" : in_quotes(bytes));
       }
     }
   });

@@ -114,7 +114,7 @@ void search(Map& map) {
   for (const auto& [name, point] : map.points) {
     const double outside = outside_m(center, point, box, width_m, height_m);
     if (std::abs(outside) <= 1e-3 + width_m * 1e-6) continue;
-    const bool is_found = std::find(found.begin(), found.end(), quoted(name)) != found.end();
+    const bool is_found = std::find(found.begin(), found.end(), in_quotes(name)) != found.end();
     run.must(is_found == (outside < 0), "what is in the shape, and that only");
   }
 }

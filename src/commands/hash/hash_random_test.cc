@@ -153,9 +153,9 @@ void check_all(Hash& hash) {
   RandomRun& run = hash.run;
   Words names, values, pairs, scanned;
   for (const auto& [name, value] : hash.fields) {
-    names.push_back(quoted(name));
-    values.push_back(quoted(value.text));
-    pairs.push_back(quoted(name) + " " + quoted(value.text));
+    names.push_back(in_quotes(name));
+    values.push_back(in_quotes(value.text));
+    pairs.push_back(in_quotes(name) + " " + in_quotes(value.text));
     const int64_t left = value.deadline_ms == 0 ? -1 : value.deadline_ms - run.server.now_ms;
     run.expect(with_names({"HPTTL", "h"}, {name}), array({number(left)}));
   }

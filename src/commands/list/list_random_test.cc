@@ -63,7 +63,7 @@ void push_or_pop(Lists& lists, const std::string& key, bool growing) {
   if (run.one_in(2)) {
     const bool there = !elements.empty();
     return run.expect({end + std::string("POP"), key},
-                      there ? quoted(pop_end(elements, left)) : "nil");
+                      there ? in_quotes(pop_end(elements, left)) : "nil");
   }
   const size_t count = run.below(12);
   const bool there = !elements.empty();
@@ -131,7 +131,7 @@ void look(Lists& lists, const std::string& key) {
   const int64_t index = some_index(lists, elements), at = from_front(index, elements);
   const bool inside = at >= 0 && at < std::ssize(elements);
   run.expect({"LINDEX", key, std::to_string(index)},
-             inside ? quoted(elements[static_cast<size_t>(at)]) : "nil");
+             inside ? in_quotes(elements[static_cast<size_t>(at)]) : "nil");
   run.expect({"LLEN", key}, number(std::ssize(elements)));
 
   const std::string known = known_text(lists, elements);
@@ -161,7 +161,7 @@ void over_keys(Lists& lists) {
       std::string moved;
       if (there) push_end(lists.of(to), to_left, moved = pop_end(lists.of(from), left));
       return run.expect({"LMOVE", from, to, left ? "LEFT" : "RIGHT", to_left ? "LEFT" : "RIGHT"},
-                        there ? quoted(moved) : "nil");
+                        there ? in_quotes(moved) : "nil");
     }
     case 2: {
       const std::string key = lists.of(from).empty() ? to : from;
@@ -169,7 +169,7 @@ void over_keys(Lists& lists) {
       const Words popped = pop_some(lists.of(key), left, count);
       return run.expect(
           {"LMPOP", "2", from, to, left ? "LEFT" : "RIGHT", "COUNT", std::to_string(count)},
-          popped.empty() ? "nil" : array({quoted(key), bulks(popped)}));
+          popped.empty() ? "nil" : array({in_quotes(key), bulks(popped)}));
     }
     default:
       if (lists.of(from).empty() || from == to || !run.one_in(10)) return;

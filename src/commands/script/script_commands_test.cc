@@ -130,7 +130,7 @@ TEST_CASE("functions: a stored library that does not load keeps its code, a clie
   const auto check_all = [&] {
     CHECK(server.run("function list libraryname old withcode") ==
           R"([["library_name", "old", "engine", "LUA", "functions", [], "library_code", )" +
-              quoted(old) + "]]");
+              in_quotes(old) + "]]");
     CHECK(server.run("fcall f 0") == "-ERR Function not found");
     CHECK(server.run("fcall g 0") == ":2");
     Saving saving;

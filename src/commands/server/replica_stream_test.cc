@@ -129,7 +129,7 @@ class Copy {
     const std::vector<Bytes> views(words.begin(), words.end());
     auto error = replay_.run_request(views, db_);
     std::string text;
-    for (const std::string& word : words) text += quoted(word) + " ";
+    for (const std::string& word : words) text += in_quotes(word) + " ";
     REQUIRE_MESSAGE(error.ok(), text << error.error());
     REQUIRE_MESSAGE(error->empty(), text << "replied " << *error);
   }
@@ -177,7 +177,7 @@ class StreamTest {
  private:
   void ask(const Words& words) {
     asked_ += "\n  ";
-    for (const std::string& word : words) asked_ += quoted(word) + " ";
+    for (const std::string& word : words) asked_ += in_quotes(word) + " ";
     server_.client.never_waits = true;  // EXEC sets it back
     asked_ += "-> " + server_.run(words).substr(0, 300);
   }

@@ -18,7 +18,7 @@ struct Sets {
 
 Words shown(const Members& members) {
   Words parts;
-  for (const auto& [name, deadline_ms] : members) parts.push_back(quoted(name));
+  for (const auto& [name, deadline_ms] : members) parts.push_back(in_quotes(name));
   return parts;
 }
 std::string unquoted(const std::string& part) {

@@ -20,7 +20,7 @@ std::string text_of(const Id& id) {
   return std::to_string(id.first) + "-" + std::to_string(id.second);
 }
 std::string shown(const Id& id, const Words& fields) {
-  return array({quoted(text_of(id)), bulks(fields)});
+  return array({in_quotes(text_of(id)), bulks(fields)});
 }
 
 // One that is there, or near one.
@@ -57,7 +57,7 @@ void add(StreamModel& model) {
     fields.push_back(run.some_text());
   }
   words.insert(words.end(), fields.begin(), fields.end());
-  run.expect(words, quoted(text_of(id)));
+  run.expect(words, in_quotes(text_of(id)));
   model.entries[id] = fields;
   model.last = id;
   model.added++;
@@ -112,7 +112,7 @@ void read(StreamModel& model) {
        ++at)
     found.push_back(shown(at->first, at->second));
   run.expect({"XREAD", "COUNT", "10", "STREAMS", "x", text_of(after)},
-             found.empty() ? "nil" : array({array({quoted("x"), array(found)})}));
+             found.empty() ? "nil" : array({array({in_quotes("x"), array(found)})}));
 }
 
 void check_all(StreamModel& model) {
@@ -124,12 +124,12 @@ void check_all(StreamModel& model) {
   if (!model.there) return;
   const Words facts = parts_of(run.ask({"XINFO", "STREAM", "x"}));
   const auto fact = [&](const char* name) {
-    const auto at = std::find(facts.begin(), facts.end(), quoted(name));
+    const auto at = std::find(facts.begin(), facts.end(), in_quotes(name));
     run.must(at != facts.end());
     return *(at + 1);
   };
   run.must(fact("length") == number(std::ssize(all)));
-  run.must(fact("last-generated-id") == quoted(text_of(model.last)));
+  run.must(fact("last-generated-id") == in_quotes(text_of(model.last)));
   run.must(fact("entries-added") == number(model.added));
   run.must(fact("first-entry") == (all.empty() ? "nil" : all.front()));
   run.must(fact("last-entry") == (all.empty() ? "nil" : all.back()));

@@ -143,7 +143,7 @@ TEST_CASE("streams: as many entries as there are, up to COUNT") {
       if (i % 5 == 0) {
         s.run({"xdel", "x", id});
       } else {
-        entries.push_back(array({quoted(id), bulks({"f", "v"})}));
+        entries.push_back(array({in_quotes(id), bulks({"f", "v"})}));
       }
     }
     for (const size_t count : {1, 15, 16, 17, 39, 40, 41}) {
@@ -151,7 +151,7 @@ TEST_CASE("streams: as many entries as there are, up to COUNT") {
       std::vector<std::string> found(
           entries.begin(),
           entries.begin() + static_cast<ptrdiff_t>(std::min(count, entries.size())));
-      const std::string read = array({array({quoted("x"), array(found)})});
+      const std::string read = array({array({in_quotes("x"), array(found)})});
       CHECK(s.run({"xrange", "x", "-", "+", "count", limit}) == array(found));
       CHECK(s.run({"xread", "count", limit, "streams", "x", "0"}) == read);
       s.run({"xgroup", "create", "x", limit, "0"});

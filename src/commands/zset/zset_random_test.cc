@@ -51,8 +51,8 @@ std::vector<Element> ordered(const Members& members) {
 std::string shown(const std::vector<Element>& elements, bool with_scores) {
   Words parts;
   for (const auto& [score, name] : elements) {
-    parts.push_back(quoted(name));
-    if (with_scores) parts.push_back(quoted(text_of(score)));
+    parts.push_back(in_quotes(name));
+    if (with_scores) parts.push_back(in_quotes(text_of(score)));
   }
   return array(parts);
 }
@@ -101,7 +101,7 @@ void add(SortedSets& sets, const std::string& key) {
   }
   if (nan) return run.expect(words, "-ERR resulting score is not a number (NaN)");
   if (!increment) return run.expect(words, number(added + (changed ? updated : 0)));
-  run.expect(words, incremented ? quoted(text_of(*incremented)) : "nil");
+  run.expect(words, incremented ? in_quotes(text_of(*incremented)) : "nil");
 }
 
 void erase(SortedSets& sets, const std::string& key) {
@@ -129,7 +129,7 @@ void erase(SortedSets& sets, const std::string& key) {
   Words pairs;
   for (const Element& element : elements) pairs.push_back(shown({element}, true));
   run.expect({"ZMPOP", "1", key, smallest ? "MIN" : "MAX", "COUNT", std::to_string(count)},
-             pairs.empty() ? "nil" : array({quoted(key), array(pairs)}));
+             pairs.empty() ? "nil" : array({in_quotes(key), array(pairs)}));
 }
 
 void look_at_member(SortedSets& sets, const std::string& key) {
@@ -144,7 +144,7 @@ void look_at_member(SortedSets& sets, const std::string& key) {
   const std::vector<Element> elements = ordered(members);
   const auto at = std::find(elements.begin(), elements.end(), Element(known->second.score, name));
   const int64_t rank = at - elements.begin();
-  const std::string score = quoted(text_of(known->second.score));
+  const std::string score = in_quotes(text_of(known->second.score));
   run.expect({"ZSCORE", key, name}, score);
   run.expect({"ZMSCORE", key, "no such", name}, array({"nil", score}));
   run.expect({"ZRANK", key, name}, number(rank));
@@ -283,7 +283,7 @@ void check_all(SortedSets& sets, const std::string& key) {
   run.expect({"ZRANGE", key, "0", "-1", "WITHSCORES"}, shown(elements, true));
   run.expect({"ZCARD", key}, number(std::ssize(elements)));
   Words names, scanned;
-  for (const auto& [score, name] : elements) names.push_back(quoted(name));
+  for (const auto& [score, name] : elements) names.push_back(in_quotes(name));
   std::string cursor = "0";
   do {
     const Words reply = parts_of(run.ask({"ZSCAN", key, cursor, "COUNT", "7"}));

@@ -54,7 +54,7 @@ Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::s
     }
     if (part.path.empty() || part.path.find('/', folder.size() + 1) != std::string::npos ||
         part.number <= 0 || (type != 'b' && type != 'i' && type != 'h'))
-      return Error{path + ": cannot read the line " + quoted(line)};
+      return Error{path + ": cannot read the line " + in_quotes(line)};
     part.is_base = type == 'b';
     if (type != 'h') parts.push_back(std::move(part));  // h: an old file that is to be deleted
   }
@@ -258,7 +258,8 @@ class Importer {
     if (failed.ok() && !failed->empty() && to_lower(words[0]).starts_with("eval"))
       failed = Error{"a script fails with " + printable(*failed, kNameShown)};
     if (!failed.ok()) {
-      std::string key = words.size() > 1 ? " (" + quoted(words[1].substr(0, kNameShown)) + ")" : "";
+      std::string key =
+          words.size() > 1 ? " (" + in_quotes(words[1].substr(0, kNameShown)) + ")" : "";
       return Error{failed.error() + key +
                    ". If this server has no such type, delete the key on the server that wrote the "
                    "file. Then let it write the file anew: BGREWRITEAOF"};

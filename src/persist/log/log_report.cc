@@ -29,7 +29,7 @@ std::string as_date(int64_t unix_ms) {
   return text;
 }
 
-std::string quoted(Bytes text) {
+std::string in_quotes(Bytes text) {
   std::string out;
   append_quoted(out, text.substr(0, kShownBytes));
   if (text.size() > kShownBytes) out += "... (" + std::to_string(text.size()) + " bytes)";
@@ -46,8 +46,8 @@ std::string and_marks(uint32_t marks) {
 // Of the kinds that concern no single key. read_record() has refused malformed ones.
 std::string other_line_of(const Record& record) {
   if (const auto rename = rename_in(record)) {
-    return std::string(rename->command_name()) + ": the value of " + quoted(rename->from) +
-           " goes to " + quoted(rename->to) + " in database " + std::to_string(rename->to_db);
+    return std::string(rename->command_name()) + ": the value of " + in_quotes(rename->from) +
+           " goes to " + in_quotes(rename->to) + " in database " + std::to_string(rename->to_db);
   }
   if (const auto bookmark = bookmark_in(record))
     return "bookmark: offset " + std::to_string(bookmark->offset) + " of " + bookmark->id;
@@ -58,13 +58,13 @@ std::string other_line_of(const Record& record) {
            std::to_string(1u << marks->shards_log2) + ", count";
   }
   if (const auto clear = clear_in(record)) {
-    std::string line = "no key any more that begins with " + quoted(clear->prefix);
-    for (const Bytes longer : clear->longer) line += ", except with " + quoted(longer);
+    std::string line = "no key any more that begins with " + in_quotes(clear->prefix);
+    for (const Bytes longer : clear->longer) line += ", except with " + in_quotes(longer);
     return line;
   }
   const StoreContent store = *store_in(record);
   return "store: " + std::to_string(store.what) + " " + std::to_string(store.number) + " " +
-         quoted(store.map) + " " + quoted(store.key);
+         in_quotes(store.map) + " " + in_quotes(store.key);
 }
 
 std::string line_of(const Record& record) {
@@ -79,11 +79,11 @@ std::string line_of(const Record& record) {
   if (!record.has_key() && record.kind != Record::Kind::kWords) return line + other_line_of(record);
   if (record.kind == Record::Kind::kPart) line += "part of the ";
   if (record.kind != Record::Kind::kWords) {
-    line += "value of " + quoted(record.key);
+    line += "value of " + in_quotes(record.key);
     if (record.expiry_ms != -1) line += " until " + std::to_string(record.expiry_ms);
-    return line + ": " + quoted(record.value);
+    return line + ": " + in_quotes(record.value);
   }
-  for (const Bytes word : record.words) line += quoted(word) + " ";
+  for (const Bytes word : record.words) line += in_quotes(word) + " ";
   line.pop_back();
   return line;
 }
