@@ -12,10 +12,10 @@
 //   leave    leaves the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
-// session adds no more commands to the batch. When that command is the session's next one, the batch
-// runs, and the loop waits some microseconds for the shard while it holds none. If the shard stays
-// busy, the command goes into its queue, or through the sequencer if it needs several shards, and
-// the session waits for the reply. Commands marked kSolo run alone, between batches.
+// session adds no more commands to the batch. When that command is the session's next one, the
+// batch runs, and the loop waits some microseconds for the shard while it holds none. If the shard
+// stays busy, the command goes into its queue, or through the sequencer if it needs several shards,
+// and the session waits for the reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
 // the batch, if each command of its queue could. Scripts run one after the other when the batch has
