@@ -88,6 +88,10 @@ constexpr const char* kSecond[] = {
     "zrem ranks n",
     "xadd stream maxlen 2 4-1 f z",
     "xack stream group 1-1",
+    "setrange wide 20000 x",  // so long that RENAME and MOVE are recorded as themselves
+    "rename wide gone",
+    "setrange wide 20000 x",
+    "move wide 5",
     "del gone",
     "rename hash renamed",
     "multi",

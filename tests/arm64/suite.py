@@ -151,7 +151,8 @@ def replies(pair: Pair) -> None:
     requests = [*doubles(), *large_values()]
     for request, one, other in zip(requests, replies_to(arm, requests), replies_to(x86, requests)):
         assert one == other, (request[:2], one, other)
-    assert [server.ask("INCRBYFLOAT", "sum", "1000.1") for server in (arm, x86)] == [b"1000.1", b"1000.09999999999999998"]
+    sums = [server.ask("INCRBYFLOAT", "sum", "1000.1") for server in (arm, x86)]
+    assert sums == [b"1000.1", b"1000.09999999999999998"]
 
 
 def package(pair: Pair) -> None:
@@ -174,8 +175,9 @@ def package(pair: Pair) -> None:
 
 def main() -> int:
     runner = Runner(__doc__, named([logs, dumps, replicas, replies, package]))
-    runner.add_argument("--other", required=True, type=os.path.abspath, metavar="PROGRAM")
-    runner.add_argument("--build", default=os.path.join(ROOT, "build-arm64"), type=os.path.abspath,
+    runner.add_argument("--other", required=True, metavar="PROGRAM")
+    runner.add_argument("--build", default=os.path.join(ROOT, "build-arm64"),
                         help="has the programs and the sysroot for `package`; default: build-arm64")
     options = runner.parse()
-    return runner.run(runner.plays(functools.partial(Pair, options.other, options.build)))
+    pair = functools.partial(Pair, os.path.abspath(options.other), os.path.abspath(options.build))
+    return runner.run(runner.plays(pair))

@@ -64,7 +64,8 @@ def scaling_table(scaling: Scaling) -> str:
         lines.append(f"| {figure.case} | {' | '.join(map(rounded, figure.values))} | "
                      f"{'' if gain is None else rounded(gain)} | {limits} |")
     if scaling.handover_ns:
-        least, median, most = (rounded(pick(scaling.handover_ns)) for pick in (min, statistics.median, max))
+        times = scaling.handover_ns
+        least, median, most = map(rounded, (min(times), statistics.median(times), max(times)))
         lines.append(f"\nA cache line took {median} ns from one core to another ({least} to {most} during the run).")
     return "\n".join(lines)
 

@@ -98,8 +98,8 @@ bool Stopping::awaits_copy(const BusContext& bus) const {
   });
 }
 
-// A backup acknowledges writes until its master does without it, so no reply waits. But a group that
-// stops as a whole keeps its roster. Either copy can then be elected after the restart.
+// A backup acknowledges writes until its master does without it, so no reply waits. But a group
+// that stops as a whole keeps its roster. Either copy can then be elected after the restart.
 bool Stopping::awaits_release(BusContext& bus) const {
   if (master_goes_too_ || !holds_up_replies(bus) || is_last_copy(bus)) return false;
   const int64_t waited_ms = bus.since(handed_ms_);
