@@ -121,6 +121,14 @@ int64_t expiry_of_chain(const STACK_OF(X509) * chain) {
   return first_s;
 }
 
+int64_t beginning_of(const SSL_SESSION* session) {
+#if OPENSSL_VERSION_PREREQ(3, 3)
+  return SSL_SESSION_get_time_ex(session);
+#else
+  return SSL_SESSION_get_time(session);
+#endif
+}
+
 // A resumed handshake checks no certificate, so a session must end when the peer's chain expires.
 // The timeout ends a session in the cache. A ticket carries the time itself, because each
 // resumption of TLS 1.3 issues a new ticket whose timeout begins again.
@@ -129,7 +137,7 @@ int verify_and_limit_session(X509_STORE_CTX* store, void*) {
   SSL_SESSION* const session = SSL_get0_session(
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx())));
   const int64_t expiry_s = expiry_of_chain(X509_STORE_CTX_get0_chain(store));
-  const int64_t left_s = expiry_s - 1 - SSL_SESSION_get_time(session);
+  const int64_t left_s = expiry_s - 1 - beginning_of(session);
   SSL_SESSION_set_timeout(session,
                           std::clamp<int64_t>(left_s, 0, SSL_SESSION_get_timeout(session)));
   return SSL_SESSION_set1_ticket_appdata(session, &expiry_s, sizeof expiry_s);
