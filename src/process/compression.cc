@@ -29,8 +29,8 @@ uint64_t bytes_of_map(const MapTable& table, MapNumber map) {
 }
 
 // Higher levels save about a tenth. Data that are further above their limit are left to eviction.
-bool can_be_squeezed(uint64_t limit, uint64_t used, uint64_t stored_bytes) {
-  return limit > 0 && used > limit && used - limit <= stored_bytes / 8;
+bool can_be_squeezed(uint64_t limit, uint64_t used, uint64_t stored_bytes, uint64_t reserve = 0) {
+  return limit > 0 && used + reserve > limit && used <= limit + stored_bytes / 8;
 }
 
 }  // namespace
@@ -124,9 +124,8 @@ MapSet Compression::maps_to_squeeze() const {
   constexpr uint64_t kContextBytes = 128 << 10;  // that each thread takes at its first read
   constexpr uint64_t kOtherThreads = 3;          // which save, compact the log, and replicate
   const MapTable& table = server_.maps.in_force();
-  const uint64_t used =
-      server_.budget.used() + kContextBytes * (server_.loops.size() + kOtherThreads);
-  if (can_be_squeezed(server_.options.current().maxmemory, used, facts().stored_bytes))
+  if (can_be_squeezed(server_.options.current().maxmemory, server_.budget.used(),
+                      facts().stored_bytes, kContextBytes * (server_.loops.size() + kOtherThreads)))
     return table.sets().compressed;
   MapSet maps = 0;
   for_maps(table.sets().compressed & table.sets().limited, [&](MapNumber map) {

@@ -24,7 +24,8 @@ def fill(server: Server) -> tuple[int, bytes]:
 
 def check_all_there(server: Server, before: tuple[int, bytes], limit: int = LIMIT) -> None:
     assert (server.ask("DBSIZE"), digest(server)) == before
-    assert used_memory(server) <= limit and server.info("stats")["evicted_keys"] == "0"
+    assert used_memory(server) <= limit, (used_memory(server), figure(server, "compression_overhead_bytes"))
+    assert server.info("stats")["evicted_keys"] == "0"
 
 
 def test_restart_from_log(scene: Scene) -> None:
