@@ -28,10 +28,14 @@ bool Compressor::take_news() {
   return std::exchange(has_news_, false);
 }
 
-void Compressor::train_if_due() {
+bool Compressor::train_if_due() {
+  bool has_trained = false;
   for_maps(maps_, [&](MapNumber map) {
-    if (lanes_[map].learner->is_due()) lanes_[map].learner->train();
+    if (!lanes_[map].learner->is_due()) return;
+    lanes_[map].learner->train();
+    has_trained = true;
   });
+  return has_trained;
 }
 
 // ---- values

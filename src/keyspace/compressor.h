@@ -35,7 +35,7 @@ class Compressor {
   void follow(const MapTable& table);
   // Whether a map has got or lost its compression, or has another dictionary, since the last call.
   bool take_news();
-  void train_if_due();  // waits for the training
+  bool train_if_due();  // waits for the training. False: none was due
 
   // Both replace the plain value of `content` by a compressed one in `buffer`, if that pays.
   // `keys`: about so many are in the map, on all shards.

@@ -132,9 +132,10 @@ bool Keyspace::repack_slice(int64_t budget_us, const RoomOf& room_of) {
 void Keyspace::compress_all_now() {
   constexpr int64_t kSliceUs = 1000;  // the walk itself may fill a sample
   const RoomOf always = [](MapNumber) { return Room::kYes; };
-  do {
-    parts_->compressor.train_if_due();
-  } while (repack_slice(kSliceUs, always));
+  for (bool has_work = true; has_work;) {
+    has_work = repack_slice(kSliceUs, always);
+    has_work |= parts_->compressor.train_if_due();
+  }
 }
 
 Position Keyspace::squeeze(int db, Position from, MapSet maps, compression::Squeezer& squeezer) {
