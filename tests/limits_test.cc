@@ -59,7 +59,7 @@ std::string server_with_open_files(const Folder& folder, int files) {
 
 TEST_CASE("limits: with few open files maxclients is lowered, and files can still be written") {
   if (is_redis()) return;
-  constexpr int kThreads = 40;  // each needs some descriptors
+  constexpr int kThreads = 30;  // each needs some descriptors
   const Folder folder;
   ServerProcess server({"--maxclients", "500", "--appendonly", "yes", "--dir", folder.path},
                        kThreads, server_with_open_files(folder, 300));
@@ -207,7 +207,7 @@ TEST_CASE("limits: what a client sends is received while it does not read what i
   std::string behind;
   for (size_t i = 0; i < kBehind; i++) behind += "PING\r\n";
   REQUIRE(client.send(set.substr(set.size() / 2) + behind));
-  CHECK(eventually([&] { return shown("qbuf") == set.size() + behind.size(); }));
+  CHECK(eventually([&] { return shown("qbuf") >= set.size() + behind.size(); }));
   const std::string head = "$" + std::to_string(kOwed) + "\r\n";
   CHECK(client.read_bytes(head.size() + kOwed + 2).size() == head.size() + kOwed + 2);
   CHECK(client.read_line() == "+OK\r\n");

@@ -10,7 +10,8 @@ namespace cobnut {
 // For the log and its rewrite, dump.rdb, nodes.conf, the configuration, and files of replication.
 constexpr size_t kDescriptorsForFiles = 32;
 
-size_t descriptor_limit();  // the process's soft limit now
+size_t descriptor_limit();      // the process's soft limit now
+size_t descriptors_per_loop();  // that libuv opens
 
 // Each socket that was just accepted or made is asked this. False: the caller closes it at once.
 bool fits_descriptor_budget(int socket);

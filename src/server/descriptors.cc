@@ -11,8 +11,6 @@
 namespace cobnut {
 namespace {
 
-// libuv opens these for each loop: an epoll, an event, and both ends of the pipe for signals.
-constexpr rlim_t kDescriptorsPerLoop = 4;
 // The terminal, the listeners, and the loops of replication and of the cluster.
 constexpr rlim_t kDescriptorsOfProcess = 32;
 // Links to replicas and to the master, of slot migrations and of MIGRATE.
@@ -36,7 +34,8 @@ rlim_t raise_descriptor_limit(rlim_t needed) {
 }  // namespace
 
 int64_t room_for_clients(const Options& options, size_t threads) {
-  const rlim_t own = kDescriptorsOfProcess + kDescriptorsForFiles + kDescriptorsPerLoop * threads;
+  const rlim_t own =
+      kDescriptorsOfProcess + kDescriptorsForFiles + descriptors_per_loop() * threads;
   const auto wanted = static_cast<rlim_t>(options.maxclients);
   const rlim_t others = other_connections(options);
   const rlim_t limit = raise_descriptor_limit(own + others + wanted);
