@@ -61,6 +61,8 @@ _cobnut_flags="
   --memory-page-size
   --memory-min-block-size
   --metadata-space-percentage
+  --compression
+  --compression-sample
   --activedefrag
   --active-defrag-ignore-bytes
   --active-defrag-threshold-lower
@@ -342,6 +344,8 @@ _cobnut() {
     --memory-page-size) words="4mb" ;;
     --memory-min-block-size) words="16" ;;
     --metadata-space-percentage) words="12.5" ;;
+    --compression) words="yes no" ;;
+    --compression-sample) words="2000" ;;
     --activedefrag) words="yes no" ;;
     --active-defrag-ignore-bytes) words="4mb" ;;
     --active-defrag-threshold-lower) words="10" ;;
@@ -510,7 +514,7 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction persistence appendfsync backup-count store store-address store-password-file store-ca-file table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags
