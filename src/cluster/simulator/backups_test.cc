@@ -47,12 +47,19 @@ class BackedCluster : public SimulatedCluster {
     for (const auto& [slot, each] : ledgers) all += each.losses();
     return all;
   }
-  void set_backup_count(int64_t count) {
+  template <typename Change>
+  void change_settings(Change change) {
     for (size_t i = 0; i < size(); i++) {
-      (*this)[i].settings.backup_count = count;
+      change((*this)[i].settings);
       const Machine& machine = (*this)[i];
       if (machine.is_alive()) step(i, machine.settings);
     }
+  }
+  void set_backup_count(int64_t count) {
+    change_settings([count](BusSettings& settings) { settings.backup_count = count; });
+  }
+  void set_node_timeout(int64_t ms) {
+    change_settings([ms](BusSettings& settings) { settings.node_timeout_ms = ms; });
   }
 
   // Whether each list that names the victim has a backup to spare.
@@ -217,6 +224,7 @@ TEST_CASE("backups: if a pair stops together, either copy can lead alone") {
   for (const auto& [first, second] : {std::pair(3, 0), std::pair(0, 3)}) {
     for (const size_t returns : {0, 3}) {
       BackedCluster cluster(3, 1, {.backup_count = 1});
+      cluster.set_node_timeout(3 * kSecondMs);  // the last to stop waits a second for the other
       cluster.step(first, input::Stop{});
       cluster.run_for(kSecondMs / 2);
       cluster.step(second, input::Stop{});
