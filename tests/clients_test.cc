@@ -130,15 +130,16 @@ TEST_CASE("clients: redis-cli's walks over keys of every type") {
   CHECK(pipe.status == 0);
   CHECK_MESSAGE(contains(pipe.output, "errors: 0, replies: 125"), pipe.output);
   const auto walk = [&](std::vector<std::string> words, std::initializer_list<const char*> lines) {
-    const Finished walked = cli(server, std::move(words));
+    Finished walked = cli(server, std::move(words));
+    std::erase(walked.output, '\'');  // redis-cli 7.0 puts these around a quoted name
     CHECK(walked.status == 0);
     for (const char* line : lines) CHECK_MESSAGE(contains(walked.output, line), walked.output);
   };
   walk({"--bigkeys"},
-       {"Sampled 11 keys", "\"\\xfe large RPUSH\"' has 2000 items",
-        "\"\\xfe large SADD\"' has 2000 members", "\"\\xfe large ZADD\"' has 1000 members",
-        "\"\\xfe large HSET\"' has 1000 fields", "stream found '\"stream\"' has 2 entries",
-        "\"\\x00\\xff \\\"\\r\\n\"' has 2000 bytes", "2 lists with 2050 items",
+       {"Sampled 11 keys", "\"\\xfe large RPUSH\" has 2000 items",
+        "\"\\xfe large SADD\" has 2000 members", "\"\\xfe large ZADD\" has 1000 members",
+        "\"\\xfe large HSET\" has 1000 fields", "stream found \"stream\" has 2 entries",
+        "\"\\x00\\xff \\\"\\r\\n\" has 2000 bytes", "2 lists with 2050 items",
         "2 sets with 2060 members", "2 hashs with 1003 fields", "2 zsets with 1004 members",
         "1 streams with 2 entries", "2 strings with 2005 bytes"});
   for (const std::vector<std::string>& words :

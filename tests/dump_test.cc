@@ -184,7 +184,13 @@ TEST_CASE("dump: of strings the payloads are the same bytes") {
     CAPTURE(sample.name);
     make(mine, sample);
     make(real, sample);
-    CHECK(mine.run({"DUMP", "k"}).text() == real.run({"DUMP", "k"}).text());
+    const std::string ours_dumped(mine.run({"DUMP", "k"}).text());
+    const std::string theirs_dumped(real.run({"DUMP", "k"}).text());
+    REQUIRE(ours_dumped.size() == theirs_dumped.size());
+    // The version and the checksum come last. A later Redis writes its own version.
+    const size_t version_at = ours_dumped.size() - 10;
+    const size_t compared = theirs_dumped[version_at] > 10 ? version_at : ours_dumped.size();
+    CHECK(ours_dumped.substr(0, compared) == theirs_dumped.substr(0, compared));
   }
 }
 

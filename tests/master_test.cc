@@ -71,8 +71,12 @@ TEST_CASE("a replica has the deadlines of members that its kind knows") {
   follow(redis, server);  // which does not know these commands, and goes on
   add("after");
   CHECK(are_equal(master, replica));
-  CHECK(are_equal(master, redis));
+  CHECK(eventually([&] { return redis.run({"EXISTS", "copy after"}).integer() == 1; }));
+  const bool knows_field_deadlines = redis.run({"COMMAND", "DOCS", "HPEXPIRETIME"}).size() > 0;
   for (const std::string name : {"before", "after"}) {
+    if (knows_field_deadlines)
+      CHECK(redis.run({"HPEXPIRETIME", "hash " + name, "FIELDS", "1", "a"}).part(0)->integer ==
+            33000000000000);
     CHECK(replica.run({"HPEXPIRETIME", "hash " + name, "FIELDS", "1", "a"}).part(0)->integer ==
           33000000000000);
     for (const std::string set : {"set ", "copy "})
@@ -80,7 +84,10 @@ TEST_CASE("a replica has the deadlines of members that its kind knows") {
             33000000000000);
     // The digest does not cover STICK, which was the last write.
     CHECK(eventually([&] { return replica.run({"BLESS", "GET", "set " + name}).size() == 1; }));
+    // The digest of Redis 7.4 and later covers such a deadline.
+    if (knows_field_deadlines) master.run({"HPERSIST", "hash " + name, "FIELDS", "1", "a"});
   }
+  CHECK(are_equal(master, redis));
   CHECK(info_value(redis, "errorstats", "errorstat_ERR").empty());
 }
 

@@ -362,10 +362,11 @@ TEST_CASE("tools: redis-cli's --stat, --bigkeys, --memkeys, --latency and info")
   const auto cli = [&](const std::string& word) {
     return run_program({"redis-cli", "-p", port, word});
   };
-  const Finished big = cli("--bigkeys");
+  Finished big = cli("--bigkeys");
+  std::erase(big.output, '\'');  // redis-cli 7.0 puts these around a quoted name
   CHECK(big.status == 0);
   CHECK_MESSAGE(contains(big.output, "Sampled 200 keys in the keyspace!"), big.output);
-  CHECK_MESSAGE(contains(big.output, "\"key199\"' has 199 bytes"), big.output);
+  CHECK_MESSAGE(contains(big.output, "\"key199\" has 199 bytes"), big.output);
   const Finished memory = cli("--memkeys");
   CHECK(memory.status == 0);
   CHECK_MESSAGE(contains(memory.output, "200 strings with "), memory.output);

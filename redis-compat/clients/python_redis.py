@@ -416,6 +416,23 @@ def more_hashes(client):
 
 
 @test
+def newer_methods(client):
+    """Debian 12 has a version of the library without these."""
+    if not hasattr(client, "hsetex"):
+        return
+    late = 4102444800
+    client.hset("h", mapping={"a": 1, "b": 2})
+    equal((client.hexpire("h", 900, "a", "none"), client.hpexpire("h", 900_000, "b")), ([1, -2], [1]))
+    assert 0 < client.httl("h", "a")[0] <= 900 < client.hpttl("h", "b")[0]
+    equal((client.hexpireat("h", late, "a"), client.hpexpireat("h", late * 1000, "b")), ([1], [1]))
+    equal((client.hexpiretime("h", "b"), client.hpexpiretime("h", "a")), ([late], [late * 1000]))
+    equal((client.hpersist("h", "a"), client.hsetex("h", "c", 3, ex=900)), ([1], 1))
+    equal((client.hgetex("h", "c", persist=True), client.hgetdel("h", "a")), ([b"3"], [b"1"]))
+    client.set("bits", "a")
+    equal(client.bitfield_ro("bits", "u8", 0), [97])
+
+
+@test
 def more_sorted_sets(client):
     client.zadd("z", {"a": 1, "b": 2, "c": 3.25, "d": float("-inf"), "e": float("inf")})
     equal(client.zadd("z", {"a": 5, "f": 1}, xx=True, ch=True), 1)

@@ -33,7 +33,7 @@ class Authority:
     def __init__(self, folder: str, kind: tuple[str, ...] = ECDSA) -> None:
         os.makedirs(folder, exist_ok=True)
         self.folder, self.kind = folder, kind
-        self.own = self.make("ca")
+        self.own = self.make("ca", "-addext", "keyUsage=keyCertSign,cRLSign")  # Python 3.13 asks for it
         self.server, self.client = self.sign("server"), self.sign("client")
 
     def make(self, name: str, *options: str) -> Identity:
@@ -52,7 +52,8 @@ class Authority:
         made, rules = self.make(name), pathlib.Path(self.folder, "ca.cnf")
         pathlib.Path(self.folder, "index").write_text("", encoding="ascii")
         rules.write_text(f"[rules]\ndatabase={self.folder}/index\nserial={self.folder}/serial\npolicy=names\n"
-                         "[names]\nCN=supplied\n[signs]\nbasicConstraints=CA:true\n", encoding="ascii")
+                         "[names]\nCN=supplied\n[signs]\nbasicConstraints=critical,CA:true\n"
+                         "keyUsage=keyCertSign,digitalSignature\n", encoding="ascii")
         request = os.path.join(self.folder, f"{name}.csr")
         openssl("req", "-new", "-key", made.key, "-subj", f"/CN={name}", "-out", request)
         openssl("ca", "-batch", "-notext", "-config", str(rules), "-name", "rules", "-extensions", "signs",

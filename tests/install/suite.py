@@ -4,6 +4,7 @@ A server is started with the words that the installed service or the image start
 """
 import json
 import os
+import pathlib
 import re
 import select
 import shutil
@@ -122,8 +123,8 @@ class InstallTest(Scene, unittest.TestCase):
         for library in ("libuv1", "libpq5", "libsqlite3-0", "libcurl"):
             self.assertIn(library, output("dpkg-deb", "-f", package, "Depends"))
         self.assertEqual(output("dpkg-deb", "-I", package, "conffiles"), "/etc/cobnut/cobnut.toml\n")
-        self.assertIn("ExecStart=/usr/bin/cobnut /etc/cobnut/cobnut.toml ",
-                      read(self.path("root/lib/systemd/system/cobnut.service")))
+        [service] = pathlib.Path(self.path("root")).rglob("cobnut.service")  # in /lib, or in /usr/lib
+        self.assertIn("ExecStart=/usr/bin/cobnut /etc/cobnut/cobnut.toml ", read(str(service)))
 
     def test_time_of_the_sources(self) -> None:
         """Each commit makes a newer package; so does a change that is not committed, and a folder without git."""
@@ -254,6 +255,7 @@ class InstallTest(Scene, unittest.TestCase):
         libraries = [paths[name] for name in needed if name in paths]
         owners = {output("dpkg", "-S", "*" + library).split(":")[0] for library in libraries}
         owners = {"libcurl4" if owner.startswith("libcurl") else owner for owner in owners}  # see tools/setup
+        owners = {owner.removesuffix("t64") for owner in owners}  # Debian 13 has renamed some
         self.assertEqual(set(installed.group(1).split()), owners - PACKAGES_OF_APT)
 
         self.make("install-files", PREFIX="/usr", DESTDIR=self.folder)
