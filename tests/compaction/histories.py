@@ -117,7 +117,8 @@ def random_history(scene: Stage, seed: int) -> Counts:
     history.fill()
     history.ripen()
     events = history.dice.choices(list(WEIGHTS), list(WEIGHTS.values()), k=EVENTS)
-    for number, event in enumerate([*events, "kill", "ripen", "kill"]):
+    # What a flush has left may fit into one file, which no compaction would keep.
+    for number, event in enumerate([*events, "kill", "fill", "ripen", "kill"]):
         try:
             history.play(event)
         except AssertionError as error:
