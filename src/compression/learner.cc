@@ -118,7 +118,7 @@ Learner::Trained Learner::train_on(std::vector<std::string> sample,
   for (size_t i = 0; i < sample.size(); i++)
     (i % kHeldOutOneIn == 1 ? held_out : taught).push_back(std::move(sample[i]));
   if (held_out.empty()) return {};
-  const Trained as_before{.share = old == nullptr ? 1 : share_with(*old, held_out)};
+  Trained as_before{.share = old == nullptr ? 1 : share_with(*old, held_out)};
   DictionaryPointer dictionary = Dictionary::train(taught, map_);
   if (dictionary == nullptr) return as_before;
   const double share = share_with(*dictionary, held_out);

@@ -9,9 +9,10 @@ namespace cobnut {
 void Compressor::follow(const MapTable& table) {
   maps_ = table.sets().compressed;
   lanes_.resize(std::max<size_t>(lanes_.size(), std::bit_width(maps_)));
-  for (MapNumber map = 0; map < lanes_.size(); map++) {
-    if (lanes_[map].learner == table[map].learner) continue;
-    lanes_[map] = {.learner = table[map].learner};
+  for (size_t map = 0; map < lanes_.size(); map++) {
+    const auto& learner = table[static_cast<MapNumber>(map)].learner;
+    if (lanes_[map].learner == learner) continue;
+    lanes_[map] = {.learner = learner};
     has_news_ = true;
   }
 }
