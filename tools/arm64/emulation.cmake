@@ -23,6 +23,7 @@ foreach(test ${all_tests})
     list(APPEND chosen ${test})
   endif()
 endforeach()
+list(REMOVE_ITEM chosen world)  # the simulation of whole clusters has no threads and no intrinsics, and takes longest
 
 add_test(NAME arm64_beside_x86 COMMAND ${suite} arm64 --other ${X86_SERVER} --build ${CMAKE_BINARY_DIR})
 add_test(NAME arm64_replicas COMMAND ${suite} replicas rounds --master cobnut ${X86_SERVER} --replica ${X86_SERVER} cobnut
