@@ -91,7 +91,8 @@ TEST_CASE("a block takes at most a quarter more than was asked for, and a page o
       REQUIRE(block != nullptr);
       const size_t held = allocator.held_bytes(block, bytes);
       CHECK(held >= bytes);
-      CHECK(held <= std::max<size_t>(bytes + bytes / 4, 16) + (bytes > 14 << 10 ? 4096 : 0));
+      const size_t page = bytes > kMiB ? 64 << 10 : 4096;  // jemalloc has larger ones on arm64
+      CHECK(held <= std::max<size_t>(bytes + bytes / 4, 16) + (bytes > 14 << 10 ? page : 0));
       allocator.release(block, bytes);
     }
   }
