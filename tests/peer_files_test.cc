@@ -366,10 +366,11 @@ TEST_CASE("peer files: append-only files, as RDB and as commands") {
     }));
     fill(there, "later ", {add_streams});
     REQUIRE(there.run({"FUNCTION", "LOAD", kLibrary}).text() == "lib");
+    // Not all that it knows is in its files: it says now what it would know after a start.
+    // That also writes the commands which it holds back during a slow fsync.
+    REQUIRE(there.run({"DEBUG", "LOADAOF"}).text() == "OK");
     std::filesystem::copy(theirs.path + "/appendonlydir", ours.path + "/appendonlydir",
                           std::filesystem::copy_options::recursive);
-    // Not all that it knows is in its files: it says now what it would know after a start.
-    REQUIRE(there.run({"DEBUG", "LOADAOF"}).text() == "OK");
     HowToRead how;
     how.left_out.insert({"seen-time", "active-time"});  // no command says them
     // XCLAIM of an entry that is deleted leaves no new consumer there.
