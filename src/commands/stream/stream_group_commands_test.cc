@@ -229,6 +229,10 @@ constexpr Step kConsumers[] = {
      "-ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be "
      "specified."},
     {"xread streams x +", "[[\"x\", [[\"2-0\", [\"a\", \"2\"]]]]]"},
+    {"xdel x 2", ":1"},
+    {"xread streams x +", "[[\"x\", [[\"1-0\", [\"a\", \"1\"]]]]]"},
+    {"xgroup create empty g $ mkstream", "+OK"},
+    {"xread streams empty +", "nil"},
     {"xread streams x y 0",
      "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or "
      "'$' must be specified."},

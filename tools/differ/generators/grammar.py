@@ -76,7 +76,7 @@ class Grammar:
             if about.get(b"group") != group or command in LEFT_OUT:
                 continue
             found += self.row([command], about)
-            for subcommand, inner in as_pairs(about.get(b"subcommands", [])):
+            for subcommand, inner in by_name(about.get(b"subcommands", [])):
                 found += self.row(subcommand.split(b"|"), as_dict(inner))
         found += [(1, self.bulk)] * (self.name in BULK) + [(2, self.config)] * (self.name in CONFIG)
         return found
@@ -405,6 +405,11 @@ def as_dict(reply):
     return reply if isinstance(reply, dict) else dict(as_pairs(reply))
 
 
+def by_name(reply: list[object]) -> list[tuple[bytes, object]]:
+    """Each start of a server lists commands in another order. A seed must give the same requests all the same."""
+    return sorted(as_pairs(reply), key=lambda pair: pair[0])
+
+
 def documents(client):
     """[(name, description)] of COMMAND DOCS, by name."""
-    return sorted(as_pairs(client.call("COMMAND", "DOCS")), key=lambda pair: pair[0])
+    return by_name(client.call("COMMAND", "DOCS"))

@@ -176,15 +176,20 @@ def without_idle(reply):
 
 
 def read(words, ours, theirs):
-    """We refuse to wait, which Redis does for a millisecond."""
-    if isinstance(ours, resp.Error) and "waiting with BLOCK" in ours:
-        return not theirs
+    """Redis 7.2 has no id `+`. Valkey 8.0 takes it for the last id that was added, and Redis 8 for the last entry.
+    We follow Redis: so an empty stream is no error, and a stream whose last entry was deleted gives the one before."""
+    if b"+" in words and theirs == "ERR the stream last element ID is 0-0":
+        return True
+    if b"+" in words and isinstance(ours, list) and not isinstance(theirs, resp.Error):
+        ids = words[[word.upper() for word in words].index(b"STREAMS") + 1:]
+        from_last = {key for key, after in zip(ids, ids[len(ids) // 2:]) if after == b"+"}
+        found = [stream for stream in theirs if stream[0] not in from_last] if isinstance(theirs, list) else []
+        return rules.identical([stream for stream in ours if stream[0] not in from_last], found)
     return rules.same(words, ours, theirs)
 
 
 RULES = {
     b"XREAD": read,
-    b"XREADGROUP": read,
     b"XINFO": rules.masked(without_moments),
     b"XPENDING": rules.masked(without_idle),
 }
