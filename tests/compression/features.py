@@ -1,5 +1,6 @@
-"""Compression beside snapshots, the log's collector, clusters, stores and monitoring."""
+"""Compression beside snapshots, the log's collector, clusters, users, stores and monitoring."""
 from tests.cluster import moves
+from tests.cluster.failures import QUICK_FAILOVER
 from tests.harness import Scene, Server, until
 from tests.harness.cluster import Cluster
 from tests.harness.compression import figure
@@ -64,12 +65,48 @@ def test_compaction(scene: Scene) -> None:
     check_values(server, values | records(1000, shape=1))
 
 
-def test_slot_migration(scene: Scene) -> None:
-    """slots move between nodes, each of which has its own dictionary"""
+def compressing_cluster(scene: Scene, *flags: object) -> Cluster:
     cluster = Cluster([scene.binary], scene.folder)
     scene.endings.enter_context(cluster.endings)
     cluster.servers = scene.servers
-    cluster.flags += map(str, [*BASE, *ON])
+    cluster.flags += map(str, [*BASE, *ON, *flags])
+    return cluster
+
+
+def test_failover(scene: Scene) -> None:
+    """the backup of a killed master has every acknowledged value, and goes on compressing"""
+    cluster = compressing_cluster(scene, *QUICK_FAILOVER, "--backup-count", 1)
+    master, _, _, backup = cluster.form(replicas=1)
+    wanted = {"cluster_backups_missing": "0", "cluster_roster_settled": "1"}
+    until("the master has its backup", lambda: master.info("cluster").items() >= wanted.items())
+    write(master, early := records(500, tag_of(5) + "early:"))
+    await_compressed(master, 500)
+    write(master, late := records(500, tag_of(5) + "late:"))
+    cluster.kill(master)
+    until("the backup serves", lambda: backup.is_master() and not is_error(backup.ask("DEL", tag_of(5))))
+    write(backup, new := records(500, tag_of(5) + "new:"))
+    await_compressed(backup, 1500)
+    check_values(backup, early | late | new)
+
+
+def test_acl(scene: Scene) -> None:
+    """a user reads only the compressed values of its keys, and cannot turn compression off"""
+    server = start(scene, "--map", "a:* compression yes", "--map", "b:* compression yes")
+    write(server, values := records(200, "a:") | records(200, "b:"))
+    await_compressed(server, 400)
+    server.order("ACL", "SETUSER", "reader", "on", ">secret", "~a:*", "+@all", "-@admin")
+    with server.connect() as client:
+        client.ok("AUTH reader secret")
+        assert client.call("GET", "a:1") == values["a:1"]
+        assert b"compressed-bytes" in client.call("MAP.ENTRY", "a:1")
+        for request in ("GET b:1", "MAP.ENTRY b:1", "MEMORY USAGE b:1", "COPY b:1 a:copy", "MAP.SET a:* compression no",
+                        "CONFIG SET compression-sample 8"):
+            assert is_error(reply := client.call(*request.split()), "NOPERM"), (request, reply)
+
+
+def test_slot_migration(scene: Scene) -> None:
+    """slots move between nodes, each of which has its own dictionary"""
+    cluster = compressing_cluster(scene)
     source, target = cluster.form_groups([range(0, 8000), range(8000, 16384)], [])
     write(source, values := records(1000, tag_of(5)))
     await_compressed(source, 1000)
