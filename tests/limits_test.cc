@@ -208,6 +208,7 @@ TEST_CASE("limits: what a client sends is received while it does not read what i
   for (size_t i = 0; i < kBehind; i++) behind += "PING\r\n";
   REQUIRE(client.send(set.substr(set.size() / 2) + behind));
   CHECK(eventually([&] { return shown("qbuf") >= set.size() + behind.size(); }));
+  CHECK(shown("qbuf") < set.size() + behind.size() + 1024);  // it also counts the parser's lists
   const std::string head = "$" + std::to_string(kOwed) + "\r\n";
   CHECK(client.read_bytes(head.size() + kOwed + 2).size() == head.size() + kOwed + 2);
   CHECK(client.read_line() == "+OK\r\n");

@@ -11,6 +11,7 @@
 #include "base/numbers.h"
 #include "memory/large.h"
 #include "memory/pages.h"
+#include "memory/test_heap.h"
 
 namespace cobnut {
 namespace {
@@ -373,7 +374,7 @@ TEST_CASE("appending byte by byte moves a large value seldom") {
   // A value that was set, and not grown, has no room to spare.
   const size_t before = s.keyspace.used_bytes();
   s.set("exact", std::string(1'000'000, 'x'));
-  CHECK(s.keyspace.used_bytes() - before < 1'120'000);  // 1 MiB, and a page of up to 64 KiB
+  CHECK(s.keyspace.used_bytes() - before < 1'090'000 + testing::kHeapPageBytes);
 }
 
 TEST_CASE("integers change in place") {

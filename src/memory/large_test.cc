@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "memory/budget.h"
+#include "memory/test_heap.h"
 
 namespace cobnut {
 namespace {
@@ -83,6 +84,7 @@ TEST_CASE("large blocks keep their content through every change of size") {
 }
 
 TEST_CASE("a block takes at most a quarter more than was asked for, and a page of padding") {
+  constexpr size_t kPage = testing::kHeapPageBytes;
   for (AllocatorKind kind : {AllocatorKind::kPooled, AllocatorKind::kStandard}) {
     LargeAllocator& allocator = large_allocator(kind);
     for (size_t bytes : {size_t{1}, size_t{2049}, size_t{5000}, size_t{100'000}, 2 * kMiB,
@@ -91,8 +93,8 @@ TEST_CASE("a block takes at most a quarter more than was asked for, and a page o
       REQUIRE(block != nullptr);
       const size_t held = allocator.held_bytes(block, bytes);
       CHECK(held >= bytes);
-      const size_t page = bytes > kMiB ? 64 << 10 : 4096;  // jemalloc has larger ones on arm64
-      CHECK(held <= std::max<size_t>(bytes + bytes / 4, 16) + (bytes > 14 << 10 ? page : 0));
+      const size_t padding = bytes > kPage * 7 / 2 ? kPage : 0;
+      CHECK(held <= std::max<size_t>(bytes + bytes / 4, 16) + padding);
       allocator.release(block, bytes);
     }
   }

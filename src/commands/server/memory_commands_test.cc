@@ -5,6 +5,7 @@
 #include "commands/testing.h"
 #include "keyspace/compaction.h"
 #include "memory/large.h"
+#include "memory/test_heap.h"
 
 namespace cobnut::testing {
 namespace {
@@ -102,8 +103,9 @@ TEST_CASE("MEMORY DOCTOR tells gaps in the pools once, and not as gaps in the he
   const std::string report = server.run("memory doctor");
   INFO(report);
   CHECK(report.find("The pools hold") != std::string::npos);
-  // The pools have gaps of 40 MB. With pages of 64 KiB, earlier tests leave some MB in the heap.
-  CHECK(heap_gaps().bytes < 20 << 20);
+  CHECK(heap_gaps().bytes < 20 << 20);  // those of the pools are 40 MB
+  // With larger pages, earlier tests leave gaps in the heap that are worth a line.
+  if (kHeapPageBytes == 4096) CHECK(report.find("gaps between long strings") == std::string::npos);
 }
 
 }  // namespace
