@@ -1,4 +1,5 @@
 """Connections of every kind at the limit of open files: the log still opens its files."""
+import ctypes
 import socket
 
 from tests.harness import WAIT_SECONDS, Client, Scene, until
@@ -82,11 +83,17 @@ def test_replicas_leave_files_to_the_log(scene: Scene) -> None:
         assert can_migrate(server)
 
 
+def descriptors_per_loop() -> int:
+    """libuv 1.45 and later also open an io_uring."""
+    return 4 if ctypes.CDLL("libuv.so.1").uv_version() < (1 << 16 | 45 << 8) else 5
+
+
 def test_maxclients_leaves_room_for_other_connections(scene: Scene) -> None:
     flags = ["--cluster-enabled", "yes", "--cluster-port", str(scene.free_port())]
     with Capped(scene, flags, files=FILES) as server:
         allowed = int(server.field("maxclients"))
-        assert allowed == (FILES - 64 - 2 * 4) * 3 // 4
+        room = FILES - 64 - 2 * descriptors_per_loop()
+        assert allowed == room - room // 4
         assert server.admin.call("CONFIG", "SET", "maxclients", allowed + 1).endswith(f"try with {allowed}")
         server.ok("CONFIG", "SET", "maxclients", 10)
         server.ok("CONFIG", "SET", "maxclients", allowed)
