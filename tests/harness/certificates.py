@@ -1,14 +1,27 @@
 """Certificates for tests and benches, made by the `openssl` program. They are valid for two days."""
 
+import ctypes
 import os
 import pathlib
 import ssl
 import subprocess
 import time
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 ECDSA = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 RSA = ("rsa:2048",)
+
+
+class TlsSocket(ssl.SSLSocket):
+    """After a write to a reset connection, Python 3.13 leaves the error in the queue of OpenSSL 3.5. The thread's next
+    read would raise it again, on whichever connection."""
+
+    def send(self, data: Any, flags: int = 0) -> int:
+        try:
+            return super().send(data, flags)
+        except ConnectionError:
+            ctypes.CDLL("libcrypto.so.3").ERR_clear_error()
+            raise
 
 
 class Identity(NamedTuple):
@@ -80,6 +93,7 @@ class Authority:
     def context(self, identity: Identity | None) -> ssl.SSLContext:
         """Of a client that trusts this authority, and shows `identity`."""
         context = ssl.create_default_context(cafile=self.own.cert)
+        context.sslsocket_class = TlsSocket
         if identity:
             context.load_cert_chain(*identity)
         return context
