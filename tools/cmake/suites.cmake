@@ -101,7 +101,7 @@ add_test(NAME compressed_values COMMAND ${suite} compression shapes retirement w
          slow_reader flush_during_save --binary $<TARGET_FILE:cobnut>)
 add_test(NAME compressed_caches COMMAND ${suite} compression same_replies swapdb other_servers on_and_off noise options
          restart_from_log restart_from_dump full_sync full_map off_without_eviction off_with_eviction compaction
-         slot_migration store monitoring --binary $<TARGET_FILE:cobnut>)
+         failover acl slot_migration store monitoring --binary $<TARGET_FILE:cobnut>)
 add_test(NAME differ_with_compression COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --compression
          --count 20000 --resp 2 --types string,key,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(compressed_values compressed_caches differ_with_compression PROPERTIES TIMEOUT 600
