@@ -211,3 +211,20 @@ def test_evictions_are_announced(scene: Stage) -> None:
             assert as_text(watcher.call_all(lines("MULTI; PING; EXEC"))[-1]) == "(nil array)", line
             assert as_text(cache.read()) == "[invalidate [m:key]]", line
             assert listener.read()[-1] == b"m:key", line
+
+
+def test_exec_without_keys(scene: Stage) -> None:
+    """an EXEC that holds no shard runs while the maps change; the thread sanitizer sees whether it reads them"""
+    server = scene.server({"m:*": "max-size 10 eviction lru"})
+
+    def transact(client: Client) -> None:
+        for _ in range(500):
+            assert run(client, lines("MULTI; PING; EXEC"))[-1] == [b"PONG"]
+
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        transactions = [threads.submit(transact, scene.connect(server)) for _ in range(4)]
+        while not all(each.done() for each in transactions):
+            for size in (10, 11):
+                server.order("MAP.SET", "m:*", "max-size", size)
+    for each in transactions:
+        each.result()

@@ -59,7 +59,8 @@ add_test(NAME maps COMMAND ${suite} maps ttl_in_every_way refusal_in_every_way e
          promotion digest replica_restarts failover during_migration migration_by_keys rewrite config_set monitoring
          exactly_once clear_promise client_leaves shop shop_without_maps
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults> --rounds 2)
-set_tests_properties(maps PROPERTIES TIMEOUT 600 LABELS integration)
+add_test(NAME map_races COMMAND ${suite} maps exec_without_keys --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(maps map_races PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same rounds of faults in a cluster with maps.
 add_test(NAME backups_with_maps COMMAND ${suite} backups crash --binary $<TARGET_FILE:cobnut> --maps all

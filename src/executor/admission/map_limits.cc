@@ -29,17 +29,20 @@ struct WrittenKey {
   size_t bytes;  // its share of the request
 };
 
-// Calls f(const WrittenKey&) for the keys of limited maps among them.
+// Calls f(const WrittenKey&) for the keys of limited maps among them. It reads the maps only for a
+// key, because an EXEC without keys holds no shard.
 template <typename F>
-void for_each_written_key(const AdmissionRequest& q, const MapTable& table, F f) {
+void for_each_written_key(const AdmissionRequest& q, F f) {
   int db = q.client.db;
   for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
     const auto note = [&](int its_db, const Key& key, size_t bytes = 1) {
+      const MapTable& table = q.server.maps.in_force();
       const MapNumber map = table.match(its_db, key.bytes);
       if (table.sets().limited & map_bit(map)) f({its_db, key, map, bytes});
     };
     // A key that moves within its map adds nothing to it.
     const auto note_move = [&](int to_db, const Key& to) {
+      const MapTable& table = q.server.maps.in_force();
       if (table.match(db, args[1]) != table.match(to_db, to.bytes)) note(to_db, to);
     };
     if (!(spec.flags & kDenyOom)) {
@@ -108,7 +111,7 @@ bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
   MapDemand demand;
   AbsentKeys absent(*q.keys);
   Shard* written = nullptr;
-  for_each_written_key(q, table, [&](const WrittenKey& key) {
+  for_each_written_key(q, [&](const WrittenKey& key) {
     if (key.map != map) return;
     demand.bytes += key.bytes;
     demand.keys += policy.max_keys > 0 && absent.is_another(key.db, key.key);
@@ -127,13 +130,14 @@ bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
 // The first look is quick: it counts every key as new, and adds up the demand of all maps.
 std::string map_refusal(const AdmissionRequest& q) {
   if (q.server.replication.is_replica.load()) return {};
-  const MapTable& table = q.server.maps.in_force();
   MapSet written = 0;
   MapDemand most;
-  for_each_written_key(q, table, [&](const WrittenKey& key) {
+  for_each_written_key(q, [&](const WrittenKey& key) {
     written |= map_bit(key.map);
     most = {most.keys + 1, most.bytes + key.bytes};
   });
+  if (written == 0) return {};
+  const MapTable& table = q.server.maps.in_force();
   MapNumber full = kNoMap;
   for_maps(written, [&](MapNumber map) {
     const bool may_be_too_large = table[map].max_bytes > 0 && most.bytes > table[map].max_bytes;
@@ -149,7 +153,6 @@ std::string map_refusal(const AdmissionRequest& q) {
 
 void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
   if (!server.maps.any_limit() || server.replication.is_replica.load()) return;
-  const MapTable& table = server.maps.in_force();
   const AdmissionRequest q{request, request.session->client, server, &keys};
   const auto for_each_script = [&](const auto& f) {
     for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
@@ -158,7 +161,9 @@ void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
   };
   uint64_t keys_most = 0;
   for_each_script([&](const CommandSpec&, const Args& args) { keys_most += args.size(); });
-  for_maps(keys_most == 0 ? 0 : table.sets().evicted_last, [&](MapNumber map) {
+  if (keys_most == 0) return;  // an EXEC without scripts may hold no shard
+  const MapTable& table = server.maps.in_force();
+  for_maps(table.sets().evicted_last, [&](MapNumber map) {
     if (has_room(table, map, {.keys = keys_most, .bytes = 1})) return;
     MapDemand demand;
     AbsentKeys absent(keys);
