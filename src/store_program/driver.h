@@ -22,11 +22,18 @@ struct Failure {
   enum Cause : uint8_t {
     kAway,           // may pass by itself
     kMisconfigured,  // needs the operator; only --check tells it from kAway
-    kRefused,        // lies in a key or a value
     kFenced,
+    // The store has answered these, and the session goes on.
+    kRefused,   // lies in a key or a value
+    kFailed,    // may lie in a key or a value, or in the store
+    kLater,     // is in the way of some keys for a while: a locked row, a request that was not sent
+    kSlowDown,  // the store asks for fewer requests
   };
   Cause cause;
   std::string text;
+  int64_t wait_ms = 0;  // kSlowDown; 0: the store has not said how long
+
+  bool ends_session() const { return cause < kRefused; }
 };
 using MaybeFailure = std::optional<Failure>;
 
@@ -42,6 +49,7 @@ struct Row {
   std::string value;                          // of a string
   std::map<std::string, std::string> fields;  // of a hash
   std::optional<int64_t> expires_ms;          // Unix time
+  MaybeFailure failure;  // of a load that has failed for this key alone; all else is then empty
 };
 
 using Rows = std::map<std::string, std::optional<Row>>;  // by key
@@ -51,7 +59,30 @@ struct Write {
   Action action;
   std::string key;
   Row row;
-  bool found = false;  // the driver sets it if the write has changed a row
+
+  // kSave: what becomes of the fields that neither `row` nor `removed` names.
+  enum Scope : uint8_t {
+    kWhole,    // they become NULL
+    kPatch,    // they stay
+    kCreate,   // they stay, but those of an expired row get their defaults
+    kReplace,  // they get their defaults
+  };
+  Scope scope = kWhole;
+  std::vector<std::string> removed;  // fields that become NULL
+  bool has_value = true;             // of a string. False: the value stays
+  bool keeps_expiry = false;         // the expiry column stays
+
+  // The driver sets these.
+  bool found = false;         // the write has changed a row
+  bool has_defaults = false;  // the database has filled fields that the write did not name
+  MaybeFailure failure;       // of this write alone, if the store has no transactions
+};
+
+// Who has had a name since its owner last had it.
+enum class Claim : uint8_t {
+  kKept,  // nobody else
+  kFree,  // that cannot be known
+  kUsed,  // another owner
 };
 
 struct Page {
@@ -72,7 +103,12 @@ class Driver {
   virtual MaybeFailure fields(std::vector<std::string>& /*names*/) {
     return unknown_command("COLUMNS");
   }
-  virtual MaybeFailure fence(Bytes /*name*/) { return unknown_command("FENCE"); }
+  // Takes the name from whoever holds it. `owner` may be empty.
+  virtual MaybeFailure fence(Bytes /*name*/, Bytes /*owner*/) { return unknown_command("FENCE"); }
+  // The same, but it fails with kFenced while another owner holds the name.
+  virtual MaybeFailure claim(Bytes /*name*/, Bytes /*owner*/, Claim&) {
+    return unknown_command("CLAIM");
+  }
   virtual MaybeFailure scan(const std::optional<std::string>& /*after*/, size_t /*count*/, Page&) {
     return unknown_command("SCAN");
   }

@@ -262,7 +262,7 @@ MaybeFailure Session::run_other(Bytes name, Words arguments) {
     if (auto failure = noted(driver_.ping())) return failure;
     reply("+PONG\r\n");
   } else if (name == "FENCE") {
-    if (auto failure = noted(driver_.fence(arguments[0]))) return failure;
+    if (auto failure = noted(driver_.fence(arguments[0], {}))) return failure;
     reply("+OK\r\n");
   } else {
     if (!settings_.has_hashes()) return wrong_type(settings_);

@@ -167,8 +167,8 @@ MaybeFailure SqlDriver::fields(std::vector<std::string>& names) {
   return {};
 }
 
-MaybeFailure SqlDriver::fence(Bytes name) {
-  if (settings_.kind == Kind::kSqlite && settings_.is_read_only) return Driver::fence(name);
+MaybeFailure SqlDriver::fence(Bytes name, Bytes owner) {
+  if (settings_.kind == Kind::kSqlite && settings_.is_read_only) return Driver::fence(name, owner);
   lock_ = lock_of(name);
   MaybeFailure failure = connect();
   if (!failure) failure = take_lock();

@@ -20,7 +20,7 @@ class SqlDriver : public Driver {
   MaybeFailure load(Rows& rows) final;
   MaybeFailure write(std::span<Write> writes) final;
   MaybeFailure fields(std::vector<std::string>& names) final;
-  MaybeFailure fence(Bytes name) final;
+  MaybeFailure fence(Bytes name, Bytes owner) final;
   MaybeFailure scan(const std::optional<std::string>& after, size_t count, Page& page) final;
 
  protected:
