@@ -114,7 +114,7 @@ class Driver {
   }
 };
 
-// The settings outlive the driver.
+// The settings outlive the driver. Their `timeout_ms` may change between any two calls.
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings);
 std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings);
 std::unique_ptr<Driver> make_http_driver(const Settings& settings);

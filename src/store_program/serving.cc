@@ -35,7 +35,8 @@ bool has_input(int socket) {
   return poll(&watched, 1, 0) > 0;
 }
 
-void converse(const Settings& settings, int socket) {
+// Each client has its own copy of the settings, because TIMEOUT changes them.
+void converse(Settings settings, int socket) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
   Session session(
       settings, *driver, [socket](Bytes bytes) { send_all(socket, bytes); }, tell_operator);

@@ -17,19 +17,37 @@ constexpr size_t kRequestBytesMax = 1 << 30;        // also of a transaction
 constexpr size_t kWordOverheadBytes = 64;           // counts against these limits
 constexpr size_t kOutputBytesMax = 64 * 1024;
 constexpr size_t kErrorBytesMax = 1'000;
+constexpr size_t kOwnerBytesMax = 200;
 constexpr int64_t kScanCountDefault = 100;
 constexpr ParserLimits kRequestLimits{.bulk_bytes_max = kValueBytesMax, .args_max = 10'000};
 
 std::string numbered(char type, int64_t number) { return type + to_text(number) + "\r\n"; }
 
+std::string error_code(const Failure& failure) {
+  switch (failure.cause) {
+    case Failure::kAway:
+    case Failure::kMisconfigured:
+      break;
+    case Failure::kFenced:
+      return "FENCED";
+    case Failure::kRefused:
+      return "ERR";
+    case Failure::kFailed:
+      return "FAILED";
+    case Failure::kLater:
+      return "LATER";
+    case Failure::kSlowDown:
+      return "SLOWDOWN " + to_text(failure.wait_ms);
+  }
+  return "TRYAGAIN";
+}
+
 std::string error_reply(const Failure& failure) {
-  const char* code = failure.cause == Failure::kRefused  ? "-ERR "
-                     : failure.cause == Failure::kFenced ? "-FENCED "
-                                                         : "-TRYAGAIN ";
-  return code + one_line(failure.text) + "\r\n";
+  return "-" + error_code(failure) + " " + one_line(failure.text) + "\r\n";
 }
 
 std::string expiry_reply(const std::optional<Row>& row) {
+  if (row && row->failure) return error_reply(*row->failure);
   return numbered(':', row ? row->expires_ms.value_or(-1) : -2);
 }
 
@@ -43,6 +61,34 @@ Failure wrong_arguments(Bytes name) { return refused("wrong arguments for " + in
 
 Failure wrong_type(const Settings& settings) {
   return refused(settings.has_hashes() ? "this store holds hashes" : "this store holds strings");
+}
+
+// The arguments are: key scope expiry count [field value]... [field]...
+std::optional<Write> parse_put(std::span<const Bytes> arguments, bool has_hashes) {
+  static const std::map<Bytes, Write::Scope> scopes = {
+      {"PATCH", Write::kPatch}, {"CREATE", Write::kCreate}, {"REPLACE", Write::kReplace}};
+  if (arguments.size() < 4) return std::nullopt;
+  const auto scope = scopes.find(to_upper(arguments[1]));
+  const int64_t count = parse_int(arguments[3]).value_or(-1);
+  const std::span<const Bytes> rest = arguments.subspan(4);
+  if (scope == scopes.end() || count < 0 || count > std::ssize(rest) / 2) return std::nullopt;
+  Write write{.action = Write::kSave,
+              .key = std::string(arguments[0]),
+              .row = {.expires_ms = parse_int(arguments[2])},
+              .scope = scope->second,
+              .removed = {rest.begin() + 2 * count, rest.end()},
+              .has_value = count > 0,
+              .keeps_expiry = equal_ignore_case(arguments[2], "KEEP")};
+  if (!write.row.expires_ms && !write.keeps_expiry && !equal_ignore_case(arguments[2], "NONE")) {
+    return std::nullopt;
+  }
+  if (has_hashes) {
+    for (int64_t i = 0; i < 2 * count; i += 2) write.row.fields[std::string(rest[i])] = rest[i + 1];
+    return write;
+  }
+  if (count > 1 || !write.removed.empty()) return std::nullopt;
+  if (count == 1) write.row.value = rest[1];
+  return write;
 }
 
 }  // namespace
@@ -161,6 +207,8 @@ void Session::answer(const Read& read) {
       reply(expiry_reply(row));
     } else if (!row) {
       reply(read.command == Read::kHgetall ? "*0\r\n" : "$-1\r\n");
+    } else if (row->failure) {
+      reply(error_reply(*row->failure));
     } else if (read.command != Read::kHgetall) {
       reply_bulk(row->value);
     } else {
@@ -180,7 +228,8 @@ void Session::end_question() {
 // ---- Writes
 
 MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words arguments) const {
-  if (name != "SET" && name != "DEL" && name != "HSET" && name != "PEXPIREAT") {
+  const bool is_put = name == "PUT" && settings_.kind != Kind::kHttp && settings_.save_sql.empty();
+  if (!is_put && name != "SET" && name != "DEL" && name != "HSET" && name != "PEXPIREAT") {
     return transaction_ ? refused(in_quotes(name) + " cannot be part of a transaction")
                         : unknown_command(name);
   }
@@ -188,7 +237,7 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
   if (name == (settings_.has_hashes() ? "SET" : "HSET")) return wrong_type(settings_);
   transaction.bytes += bytes_of(arguments);
   if (transaction.bytes > kRequestBytesMax ||
-      transaction.replies.size() == kTransactionCommandsMax) {
+      transaction.commands.size() == kTransactionCommandsMax) {
     return refused("a transaction has at most 30000 commands and 1 GiB");
   }
   const size_t count = arguments.size();
@@ -200,11 +249,15 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
   };
   const std::optional<int64_t> time = count > 1 ? parse_int(arguments.back()) : std::nullopt;
   std::string fixed_reply;
-  if (name == "DEL" && count == 1) {
+  if (is_put) {
+    std::optional<Write> write = parse_put(arguments, settings_.has_hashes());
+    if (!write) return wrong_arguments(name);
+    writes.push_back(std::move(*write));
+  } else if (name == "DEL" && count == 1) {
     writes.push_back({Write::kDelete, key});
   } else if (name == "SET" &&
              (count == 2 || (count == 4 && equal_ignore_case(arguments[2], "PXAT") && time))) {
-    writes.push_back({Write::kSave, key, {.value = std::string(arguments[1])}});
+    writes.push_back({Write::kSave, key, {.value = std::string(arguments[1])}, Write::kPatch});
     if (count == 4) writes.back().row.expires_ms = time;
     fixed_reply = "+OK\r\n";
   } else if (name == "HSET" && count % 2 == 1) {
@@ -214,7 +267,8 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
     for (size_t i = 1; i < count; i += 2) fields[std::string(arguments[i])] = arguments[i + 1];
     fixed_reply = numbered(':', fields.size());
   } else if (name == "PEXPIREAT" && count == 2 && time) {
-    if (follows(Write::kSave)) {
+    // It joins SET and HSET, which have fixed replies. PUT brings its own expiry.
+    if (follows(Write::kSave) && !transaction.commands.back().reply.empty()) {
       fixed_reply = numbered(':', 1);
     } else {
       writes.push_back({Write::kExpire, key});
@@ -223,16 +277,23 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
   } else {
     return wrong_arguments(name);
   }
-  transaction.replies.emplace_back(fixed_reply, writes.size() - 1);
+  transaction.commands.push_back({writes.size() - 1, fixed_reply});
   return {};
 }
 
 MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
   if (transaction.failure) return transaction.failure;
   if (auto failure = noted(driver_.write(transaction.writes))) return failure;
-  if (as_array) reply(numbered('*', transaction.replies.size()));
-  for (const auto& [fixed_reply, write] : transaction.replies) {
-    reply(fixed_reply.empty() ? numbered(':', transaction.writes[write].found) : fixed_reply);
+  if (as_array) reply(numbered('*', transaction.commands.size()));
+  for (const Queued& command : transaction.commands) {
+    const Write& write = transaction.writes[command.write];
+    if (write.failure) {
+      reply(error_reply(*write.failure));
+    } else if (!command.reply.empty()) {
+      reply(command.reply);
+    } else {
+      reply(numbered(':', write.found && write.has_defaults ? 2 : int{write.found}));
+    }
   }
   return {};
 }
@@ -241,6 +302,13 @@ MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
 
 MaybeFailure Session::run_other(Bytes name, Words arguments) {
   if (name == "SCAN") return scan(arguments);
+  if (name == "FENCE" || name == "CLAIM") return take_name(name, arguments);
+  if (name == "TIMEOUT") {
+    if (arguments.size() != 1) return wrong_arguments(name);
+    if (const Status set = set_timeout(settings_, arguments[0]); !set) return refused(set.error());
+    reply("+OK\r\n");
+    return {};
+  }
   if (name == "EXEC" || name == "DISCARD") {
     std::optional<Transaction> ended = std::exchange(transaction_, std::nullopt);
     if (!ended) return refused(std::string(name) + " without MULTI");
@@ -249,27 +317,41 @@ MaybeFailure Session::run_other(Bytes name, Words arguments) {
     reply("+OK\r\n");
     return {};
   }
-  if (name != "MULTI" && name != "PING" && name != "FENCE" && name != "COLUMNS") {
+  if (name != "MULTI" && name != "PING" && name != "COLUMNS") {
     Transaction alone;
     alone.failure = add_write(alone, name, arguments);
     return commit(alone, false);
   }
-  if (arguments.size() != (name == "FENCE" ? 1 : 0)) return wrong_arguments(name);
+  if (!arguments.empty()) return wrong_arguments(name);
   if (name == "MULTI") {
     transaction_ = Transaction{};
     reply("+OK\r\n");
   } else if (name == "PING") {
     if (auto failure = noted(driver_.ping())) return failure;
     reply("+PONG\r\n");
-  } else if (name == "FENCE") {
-    if (auto failure = noted(driver_.fence(arguments[0], {}))) return failure;
-    reply("+OK\r\n");
   } else {
     if (!settings_.has_hashes()) return wrong_type(settings_);
     std::vector<std::string> names;
     if (auto failure = noted(driver_.fields(names))) return failure;
     reply_array(names);
   }
+  return {};
+}
+
+MaybeFailure Session::take_name(Bytes command, Words arguments) {
+  const Bytes owner = arguments.size() == 2 ? arguments[1] : Bytes();
+  if (arguments.empty() || arguments.size() > 2 || owner.size() > kOwnerBytesMax ||
+      (command == "CLAIM" && owner.empty())) {
+    return wrong_arguments(command);
+  }
+  if (command == "FENCE") {
+    if (auto failure = noted(driver_.fence(arguments[0], owner))) return failure;
+    reply("+OK\r\n");
+    return {};
+  }
+  Claim claim = Claim::kFree;
+  if (auto failure = noted(driver_.claim(arguments[0], owner, claim))) return failure;
+  reply(claim == Claim::kKept ? "+KEPT\r\n" : claim == Claim::kUsed ? "+USED\r\n" : "+FREE\r\n");
   return {};
 }
 
@@ -293,7 +375,7 @@ MaybeFailure Session::scan(Words arguments) {
 
 // Tells the operator when the store fails in a new way, and when it works again.
 MaybeFailure Session::noted(MaybeFailure failure) {
-  if (failure && failure->cause == Failure::kRefused) return failure;
+  if (failure && !failure->ends_session()) return failure;
   const std::string text = failure ? one_line(failure->text) : "";
   const bool is_known = told_failure_.empty() ? !failure : text.starts_with(told_failure_);
   if (is_known) return failure;

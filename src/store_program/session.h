@@ -20,8 +20,9 @@ class Session {
  public:
   using Sink = std::function<void(Bytes)>;
 
-  // `send` gets the replies, and `tell` single lines for the operator.
-  Session(const Settings& settings, Driver& driver, Sink send, Sink tell)
+  // `send` gets the replies, and `tell` single lines for the operator. TIMEOUT changes `settings`,
+  // which the driver reads too.
+  Session(Settings& settings, Driver& driver, Sink send, Sink tell)
       : settings_(settings), driver_(driver), send_(std::move(send)), tell_(std::move(tell)) {}
 
   // Runs the requests that these bytes complete, except that reads are only gathered.
@@ -40,10 +41,13 @@ class Session {
     Command command;
     std::vector<Rows::const_iterator> rows;
   };
+  struct Queued {
+    size_t write;
+    std::string reply;  // if the write passes. Empty: the reply tells what the write has changed
+  };
   struct Transaction {
     std::vector<Write> writes;
-    // One for each command: its reply, or else the write whose `found` is the reply.
-    std::vector<std::pair<std::string, size_t>> replies;
+    std::vector<Queued> commands;
     size_t bytes = 0;
     MaybeFailure failure;
   };
@@ -52,6 +56,7 @@ class Session {
   MaybeFailure gather(Read::Command command, Words keys);
   void answer(const Read& read);
   MaybeFailure run_other(Bytes name, Words arguments);
+  MaybeFailure take_name(Bytes command, Words arguments);
   MaybeFailure scan(Words arguments);
   MaybeFailure add_write(Transaction& transaction, Bytes name, Words arguments) const;
   MaybeFailure commit(Transaction& transaction, bool as_array);
@@ -60,7 +65,7 @@ class Session {
   void reply_bulk(Bytes bytes);
   void reply_array(std::span<const std::string> elements);
 
-  const Settings& settings_;
+  Settings& settings_;
   Driver& driver_;
   Sink send_;
   Sink tell_;

@@ -65,13 +65,6 @@ Status set_columns(Settings& settings, Bytes text) {
   return Ok{};
 }
 
-Status set_timeout(Settings& settings, Bytes text) {
-  const int64_t ms = parse_int(text).value_or(0);
-  if (ms < 1 || ms > kTimeoutMsMax) return Error{"timeout-ms must be between 1 and 3600000"};
-  settings.timeout_ms = static_cast<int>(ms);
-  return Ok{};
-}
-
 Status set_read_only(Settings& settings, Bytes text) {
   if (text != "yes" && text != "no") return Error{"read-only must be yes or no"};
   settings.is_read_only = text == "yes";
@@ -145,6 +138,13 @@ Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words) 
     if (const Status set = setting->set(settings, value); !set) return Error{set.error()};
   }
   return if_complete(settings);
+}
+
+Status set_timeout(Settings& settings, Bytes text) {
+  const int64_t ms = parse_int(text).value_or(0);
+  if (ms < 1 || ms > kTimeoutMsMax) return Error{"timeout-ms must be between 1 and 3600000"};
+  settings.timeout_ms = static_cast<int>(ms);
+  return Ok{};
 }
 
 Result<std::string> read_password(const Settings& settings) {

@@ -36,6 +36,8 @@ struct Settings {
 // `words` are names and values in turn. An empty value counts as not given.
 Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words);
 
+Status set_timeout(Settings& settings, Bytes text);
+
 // The file's text without the line end. It is empty if the settings name no file.
 Result<std::string> read_password(const Settings& settings);
 

@@ -43,7 +43,7 @@ cobnut_result echo_get(void* state, cobnut_bytes key, cobnut_bytes* value, int64
 }
 
 std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_size) {
-  const Settings settings{.value_column = has_hashes ? "" : "body"};
+  Settings settings{.value_column = has_hashes ? "" : "body"};
   EchoDriver driver;
   std::string replies;
   Session session(
