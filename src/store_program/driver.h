@@ -99,6 +99,9 @@ class Driver {
   virtual MaybeFailure load(Rows& rows) = 0;
   virtual MaybeFailure write(std::span<Write> writes) = 0;
 
+  // False if the last call has not failed as a whole, but has not shown that the store works.
+  virtual bool has_worked() const { return true; }
+
   // REQUIRES: rows are hashes.
   virtual MaybeFailure fields(std::vector<std::string>& /*names*/) {
     return unknown_command("COLUMNS");

@@ -14,80 +14,133 @@ namespace cobnut::store_program {
 namespace {
 
 constexpr size_t kParallelRequestsMax = 16;
-constexpr size_t kUrlKeyBytesMax = 1'024;  // three times as many still fit into most servers' URLs
+// Requests begin during this share of the timeout, and each has the whole timeout. So a call
+// returns after 1.4 timeouts at most.
+constexpr int64_t kBeginningPercent = 40;
 constexpr int kCurlPollMs = 1'000;
+constexpr size_t kErrorBodyBytesMax = 32 * 1024;  // holds the longest password, to be hidden
+constexpr size_t kSecretBytesLeast = 8;           // of a word in a header
 constexpr char kPingKey[] = "cobnut-ping";
 
-// An empty key would name the whole collection.
-bool fits_url(Bytes key) { return !key.empty() && key.size() <= kUrlKeyBytesMax; }
-
+// One request, and what has come of it.
 struct Exchange {
   Bytes key;
-  Write* write = nullptr;             // for PUT and DELETE
-  std::optional<Row>* row = nullptr;  // for GET
+  const Write* write = nullptr;  // for PUT and DELETE
+
+  long status = 0;  // 0: there is no whole response
+  MaybeFailure failure;
+  std::string value;  // of a GET
+  Lifetimes lifetimes;
+  int64_t began_ms = 0;  // Unix time
+
+  Bytes method() const {
+    if (write == nullptr) return "GET";
+    return write->action == Write::kSave ? "PUT" : "DELETE";
+  }
+  bool has_found() const { return !failure && status / 100 == 2; }
 };
 
 struct Transfer {
-  Exchange exchange;
+  Exchange& exchange;
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy{curl_easy_init(), curl_easy_cleanup};
   std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{nullptr, curl_slist_free_all};
   std::string body;
 
-  const char* method() const {
-    if (exchange.write == nullptr) return "GET";
-    return exchange.write->action == Write::kSave ? "PUT" : "DELETE";
-  }
   void add_header(const std::string& line) {
     headers.reset(curl_slist_append(headers.release(), line.c_str()));
   }
+  long status() const {
+    long code = 0;
+    curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &code);
+    return code;
+  }
+  bool brings_value() const { return exchange.write == nullptr && status() / 100 == 2; }
+  std::optional<std::string> header(const char* name, size_t line = 0) const {
+    curl_header* found = nullptr;
+    if (curl_easy_header(easy.get(), name, line, CURLH_HEADER, -1, &found) != CURLHE_OK) return {};
+    return found->value;
+  }
+  TimeHeaders time_headers() const {
+    std::string directives;
+    for (size_t line = 0; const auto text = header("Cache-Control", line); line++) {
+      directives += *text + ",";
+    }
+    return {directives, header("Expires"), header("Date"), header("Age"), header("Retry-After")};
+  }
 };
 
-size_t append_to_body(char* data, size_t /*one*/, size_t size, void* body) {
-  std::string& text = *static_cast<std::string*>(body);
-  if (text.size() + size > kValueBytesMax) return 0;
-  text.append(data, size);
+// libcurl has decoded the data, so the limit also holds for a small body that unpacks to much.
+size_t append_to_body(char* data, size_t /*one*/, size_t size, void* owner) {
+  Transfer& transfer = *static_cast<Transfer*>(owner);
+  std::string& body = transfer.body;
+  if (!transfer.brings_value()) {
+    body.append(data, std::min(size, kErrorBodyBytesMax - body.size()));
+    return size;
+  }
+  if (body.size() + size > kValueBytesMax) return 0;
+  body.append(data, size);
   return size;
 }
 
 Failure failure_of_curl(CURLcode code) {
-  if (code == CURLE_WRITE_ERROR) return refused("the value exceeds 512 MiB");
-  const bool is_ours = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
-                       code == CURLE_URL_MALFORMAT;
-  return {is_ours ? Failure::kMisconfigured : Failure::kAway, curl_easy_strerror(code)};
+  switch (code) {
+    case CURLE_WRITE_ERROR:
+      return refused("the value exceeds 512 MiB, or cannot be unpacked");
+    case CURLE_BAD_CONTENT_ENCODING:
+      return {Failure::kFailed, "the response has an unknown Content-Encoding, or is damaged"};
+    case CURLE_PEER_FAILED_VERIFICATION:
+      return misconfigured(
+          "the service's certificate is not trusted: set store-ca-file to the authority that has "
+          "signed it. It must also be valid today, and name the host of store-address");
+    case CURLE_SSL_CACERT_BADFILE:
+      return misconfigured(
+          "cannot read the trusted certificates: store-ca-file must be a PEM file");
+    case CURLE_URL_MALFORMAT:
+      return misconfigured(curl_easy_strerror(code));
+    default:
+      return away(curl_easy_strerror(code));
+  }
 }
 
-// With max-age=0 the value exists, so it is answered with the shortest life.
-std::optional<int64_t> expiry_of_response(CURL* easy) {
-  curl_header* header = nullptr;
-  for (size_t i = 0;
-       curl_easy_header(easy, "Cache-Control", i, CURLH_HEADER, -1, &header) == CURLHE_OK; i++) {
-    if (const std::optional<int64_t> seconds = max_age_of(header->value)) {
-      return wall_clock_ms() + std::max<int64_t>(*seconds * 1000, 1);
-    }
+// A failure that ends the session goes into the log, so it shows neither the key nor the body.
+MaybeFailure failure_of_status(const Transfer& transfer, std::span<const std::string> secrets) {
+  const Exchange& exchange = transfer.exchange;
+  const long status = exchange.status;
+  const bool is_absent = (status == 404 || status == 410) && exchange.method() != "PUT";
+  if (status / 100 == 2 || is_absent) return {};
+  const std::string text = "HTTP " + to_text(status) + " for " + std::string(exchange.method());
+  if (status == 401) {
+    return misconfigured(text + ": check the credentials in store-password-file or store-headers");
   }
-  return std::nullopt;
+  std::string cause =
+      status / 100 == 3 ? "redirects are not followed" : excerpt_of(transfer.body, secrets);
+  if (!cause.empty()) cause.insert(0, ": ");
+  if (status == 429 || status == 503) {
+    return Failure{Failure::kSlowDown, text + cause,
+                   retry_after_ms(transfer.time_headers(), wall_clock_ms())};
+  }
+  const bool is_refused = status == 400 || status == 409 || status == 413 || status == 422;
+  return Failure{is_refused ? Failure::kRefused : Failure::kFailed,
+                 text + " of " + in_quotes(exchange.key) + cause};
 }
 
-MaybeFailure take_response(Transfer& transfer, CURLcode code) {
-  if (code != CURLE_OK) return failure_of_curl(code);
-  long status = 0;
-  curl_easy_getinfo(transfer.easy.get(), CURLINFO_RESPONSE_CODE, &status);
-  if (status == 404 && Bytes(transfer.method()) != "PUT") return {};
-  if (status / 100 == 2) {
-    if (transfer.exchange.write) {
-      transfer.exchange.write->found = true;
-    } else {
-      *transfer.exchange.row = Row{.value = std::move(transfer.body),
-                                   .expires_ms = expiry_of_response(transfer.easy.get())};
-    }
-    return {};
+void take_response(Transfer& transfer, CURLcode code, std::span<const std::string> secrets) {
+  Exchange& exchange = transfer.exchange;
+  const bool is_body_wrong = code == CURLE_BAD_CONTENT_ENCODING || code == CURLE_WRITE_ERROR;
+  if (code != CURLE_OK && (!is_body_wrong || transfer.brings_value())) {
+    exchange.failure = failure_of_curl(code);
+    return;
   }
-  const std::string text = "HTTP " + to_text(status) + " for " + transfer.method();
-  if (status == 400 || status == 409 || status == 413 || status == 422) {
-    return refused(text + " of " + in_quotes(transfer.exchange.key));
-  }
-  if (status / 100 == 3) return misconfigured(text + ": redirects are not followed");
-  return status >= 500 || status == 408 || status == 429 ? away(text) : misconfigured(text);
+  exchange.status = transfer.status();
+  exchange.failure = failure_of_status(transfer, secrets);
+  if (!transfer.brings_value()) return;
+  exchange.value = std::move(transfer.body);
+  exchange.lifetimes = lifetimes_of(transfer.time_headers(), wall_clock_ms());
+}
+
+// Whether other requests would fail too.
+bool stops_others(const MaybeFailure& failure) {
+  return failure && (failure->ends_session() || failure->cause == Failure::kSlowDown);
 }
 
 class HttpDriver final : public Driver {
@@ -96,55 +149,137 @@ class HttpDriver final : public Driver {
     curl_multi_setopt(multi_.get(), CURLMOPT_MAXCONNECTS, long{kParallelRequestsMax});
   }
 
-  // A service that refuses the key has shown that it works.
+  // An error for this one key says nothing about other keys. Only --check reports it.
   MaybeFailure ping() override {
-    std::optional<Row> row;
-    const MaybeFailure failure = perform({{.key = kPingKey, .row = &row}});
-    return failure && failure->cause == Failure::kRefused ? MaybeFailure() : failure;
+    Exchange exchange{.key = kPingKey};
+    if (auto failure = perform({&exchange, 1})) return failure;
+    const long status = exchange.status;
+    if (status >= 502 && status <= 504) return away("HTTP " + to_text(status) + " for GET");
+    const MaybeFailure& failure = exchange.failure;
+    if (!settings_.is_check || !failure || failure->cause == Failure::kRefused) return {};
+    const bool may_pass = status >= 500 || status == 408 || status == 429;
+    return may_pass ? away(failure->text) : misconfigured(failure->text);
   }
 
   MaybeFailure load(Rows& rows) override {
     std::vector<Exchange> exchanges;
-    for (auto& [key, row] : rows) {
-      if (fits_url(key)) exchanges.push_back({.key = key, .row = &row});
+    for (const auto& entry : rows) {
+      if (fits_url(settings_.address, entry.first)) exchanges.push_back({.key = entry.first});
     }
-    return perform(exchanges);
+    expiries_.clear();
+    if (auto failure = perform(exchanges)) return failure;
+    for (Exchange& exchange : exchanges) {
+      std::optional<Row>& row = rows[std::string(exchange.key)];
+      if (exchange.failure) row = Row{.failure = exchange.failure};
+      if (exchange.has_found()) {
+        row = Row{.value = std::move(exchange.value), .expires_ms = note_expiry(exchange)};
+      }
+    }
+    return {};
   }
 
-  // Requests run in parallel, so only the last write of each key is sent.
+  // Requests run in parallel, so only the last write of each key is sent. Earlier ones share its
+  // failure.
   MaybeFailure write(std::span<Write> writes) override {
-    std::map<Bytes, size_t> places;
-    std::vector<Exchange> exchanges;
+    std::map<Bytes, const Write*> last_writes;
     for (Write& write : writes) {
-      if (!fits_url(write.key)) return refused("a key in a URL must have 1 to 1024 bytes");
-      if (write.action == Write::kExpire) continue;
-      const auto [place, is_new] = places.emplace(write.key, exchanges.size());
-      if (is_new) exchanges.push_back({.key = write.key});
-      exchanges[place->second].write = &write;
+      if (!fits_url(settings_.address, write.key)) {
+        write.failure = refused(
+            "a key in a URL must have 1 to 1024 bytes, and in a path no part between slashes may "
+            "be empty, '.' or '..'");
+      } else if (write.action != Write::kExpire) {
+        last_writes[write.key] = &write;
+      }
     }
-    return perform(exchanges);
+    std::vector<Exchange> exchanges;
+    std::map<Bytes, size_t> places;
+    for (const Write& write : writes) {
+      const auto last = last_writes.find(write.key);
+      if (last == last_writes.end() || last->second != &write) continue;
+      places[write.key] = exchanges.size();
+      exchanges.push_back({.key = write.key, .write = &write});
+    }
+    if (auto failure = perform(exchanges)) return failure;
+    for (Write& write : writes) {
+      const auto place = places.find(write.key);
+      if (place == places.end()) continue;
+      const Exchange& exchange = exchanges[place->second];
+      write.failure = exchange.failure;
+      write.found = exchange.write == &write && exchange.has_found();
+    }
+    return {};
   }
+
+  bool has_worked() const override { return has_worked_; }
 
  private:
-  // After a failure no request begins. Those under way are awaited, so that none lands later.
-  MaybeFailure perform(const std::vector<Exchange>& exchanges) {
-    MaybeFailure first = read_credentials();
+  // The server keeps the expiry of a row by asking for it just before the write. A service must get
+  // its own max-age back then, and not the time for which the value may be cached.
+  struct Expiry {
+    int64_t answered_ms;
+    std::optional<int64_t> stored_ms;
+  };
+
+  // A stale value exists, so it is answered with the shortest life.
+  std::optional<int64_t> note_expiry(const Exchange& exchange) {
+    const auto& [cached_ms, stored_ms] = exchange.lifetimes;
+    if (!cached_ms) return std::nullopt;
+    Expiry& expiry = expiries_[std::string(exchange.key)];
+    const int64_t soonest_ms = wall_clock_ms() + 1;
+    expiry.answered_ms = std::max(exchange.began_ms + *cached_ms, soonest_ms);
+    if (stored_ms) expiry.stored_ms = std::max(exchange.began_ms + *stored_ms, soonest_ms);
+    return expiry.answered_ms;
+  }
+
+  std::optional<int64_t> expiry_to_send(const Write& write) const {
+    const auto noted = expiries_.find(write.key);
+    const bool is_kept =
+        noted != expiries_.end() && noted->second.answered_ms == write.row.expires_ms;
+    return is_kept ? noted->second.stored_ms : write.row.expires_ms;
+  }
+
+  // Gives each exchange its result. It returns a failure only if that is true for all of them.
+  MaybeFailure perform(std::span<Exchange> exchanges) {
+    has_worked_ = false;
+    if (auto failure = read_credentials()) return failure;
+    if (exchanges.empty()) return {};
+    const std::span<Exchange> begun = exchanges.first(transfer_all(exchanges));
+    const auto is_away = [](const Exchange& each) {
+      return each.failure && each.failure->ends_session();
+    };
+    if (std::ranges::all_of(begun, is_away)) return begun[0].failure;
+    const auto stop = std::ranges::find_if(begun, stops_others, &Exchange::failure);
+    const std::string cause = stop == begun.end() ? "the time has run out" : stop->failure->text;
+    for (Exchange& exchange : exchanges.subspan(begun.size())) {
+      exchange.failure = Failure{Failure::kLater, "the request was not sent: " + cause};
+    }
+    has_worked_ = std::ranges::any_of(begun, [](const Exchange& each) { return !each.failure; });
+    return {};
+  }
+
+  // Begins the requests in their order, and returns how many have begun: at least one. Those under
+  // way are always awaited, so that none lands after a later batch.
+  size_t transfer_all(std::span<Exchange> exchanges) {
+    const int64_t until_ms = monotonic_clock_ms() + settings_.timeout_ms * kBeginningPercent / 100;
     std::list<Transfer> transfers;
-    for (size_t next = 0;;) {
-      while (!first && next < exchanges.size() && transfers.size() < kParallelRequestsMax) {
-        transfers.push_back({exchanges[next++]});
-        first = begin(transfers.back());
-        if (first) transfers.pop_back();
+    size_t begun = 0;
+    for (bool stops = false;; stops |= monotonic_clock_ms() > until_ms) {
+      while (!stops && begun < exchanges.size() && transfers.size() < kParallelRequestsMax) {
+        Exchange& exchange = exchanges[begun++];
+        transfers.push_back({exchange});
+        exchange.failure = begin(transfers.back());
+        stops = exchange.failure.has_value();
+        if (stops) transfers.pop_back();
       }
-      if (transfers.empty()) return first;
+      if (transfers.empty()) return begun;
       const size_t under_way = transfers.size();
       int unused = 0;
       curl_multi_perform(multi_.get(), &unused);
       while (const CURLMsg* done = curl_multi_info_read(multi_.get(), &unused)) {
         const auto transfer = std::ranges::find_if(
             transfers, [&](const Transfer& each) { return each.easy.get() == done->easy_handle; });
-        MaybeFailure failure = take_response(*transfer, done->data.result);
-        if (!first) first = std::move(failure);
+        take_response(*transfer, done->data.result, secrets_);
+        stops |= stops_others(transfer->exchange.failure);
         curl_multi_remove_handle(multi_.get(), transfer->easy.get());
         transfers.erase(transfer);
       }
@@ -165,27 +300,41 @@ class HttpDriver final : public Driver {
         curl_url_set(url.get(), CURLUPART_URL, url_of(address, "k").c_str(), 0) != CURLUE_OK) {
       return misconfigured("the address must be like https://host/path/{key}");
     }
-    char* user = nullptr;
-    curl_url_get(url.get(), CURLUPART_USER, &user, CURLU_URLDECODE);
-    user_ = user ? user : "";
-    curl_free(user);
+    const auto part_of_url = [&](CURLUPart part) {
+      char* found = nullptr;
+      curl_url_get(url.get(), part, &found, CURLU_URLDECODE);
+      std::string text = found ? found : "";
+      curl_free(found);
+      return text;
+    };
     Result<std::string> password = read_password(settings_);
     if (!password) return misconfigured(password.error());
+    user_ = part_of_url(CURLUPART_USER);
     password_ = *password;
+    secrets_ = {password_, part_of_url(CURLUPART_PASSWORD)};
+    for (const auto& [name, value] : settings_.headers) {
+      const std::string word = value.substr(value.rfind(' ') + 1);  // as in "Bearer TOKEN"
+      const bool is_type =
+          equal_ignore_case(name, "Content-Type") || equal_ignore_case(name, "Accept");
+      if (!is_type && word.size() >= kSecretBytesLeast) secrets_.push_back(word);
+    }
     return {};
   }
 
   MaybeFailure begin(Transfer& transfer) {
     CURL* easy = transfer.easy.get();
-    curl_easy_setopt(easy, CURLOPT_URL, url_of(settings_.address, transfer.exchange.key).c_str());
-    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, transfer.method());
+    Exchange& exchange = transfer.exchange;
+    exchange.began_ms = wall_clock_ms();
+    curl_easy_setopt(easy, CURLOPT_URL, url_of(settings_.address, exchange.key).c_str());
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, std::string(exchange.method()).c_str());
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, long{settings_.timeout_ms});
     curl_easy_setopt(easy, CURLOPT_USERAGENT, "cobnut-store");
+    curl_easy_setopt(easy, CURLOPT_ACCEPT_ENCODING, "identity");  // other codings are decoded too
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_to_body);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, &transfer.body);
+    curl_easy_setopt(easy, CURLOPT_WRITEDATA, &transfer);
     if (!settings_.ca_file.empty()) {
       curl_easy_setopt(easy, CURLOPT_CAINFO, settings_.ca_file.c_str());
       curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
@@ -196,22 +345,36 @@ class HttpDriver final : public Driver {
       curl_easy_setopt(easy, CURLOPT_USERNAME, user_.c_str());
       curl_easy_setopt(easy, CURLOPT_PASSWORD, password_.c_str());
     }
-    if (const Write* write = transfer.exchange.write; write && write->action == Write::kSave) {
-      const Row& row = write->row;
-      curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                       static_cast<curl_off_t>(row.value.size()));
-      curl_easy_setopt(easy, CURLOPT_POSTFIELDS, row.value.data());
-      transfer.add_header("Content-Type: application/octet-stream");
-      transfer.add_header("Expect:");  // saves a round trip for large values
-      if (row.expires_ms) {
-        const int64_t now = wall_clock_ms();
-        const int64_t seconds = (std::max(*row.expires_ms, now) - now + 999) / 1000;
-        transfer.add_header("Cache-Control: max-age=" + to_text(seconds));
-      }
+    if (exchange.method() == "PUT") {
+      const std::string& value = exchange.write->row.value;
+      curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(value.size()));
+      curl_easy_setopt(easy, CURLOPT_POSTFIELDS, value.data());
     }
+    add_headers(transfer);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer.headers.get());
     const CURLMcode code = curl_multi_add_handle(multi_.get(), easy);
     return code == CURLM_OK ? MaybeFailure() : away(curl_multi_strerror(code));
+  }
+
+  // Only a PUT has a Content-Type. A client's TTL replaces the operator's Cache-Control.
+  void add_headers(Transfer& transfer) const {
+    const bool is_put = transfer.exchange.method() == "PUT";
+    const auto expires_ms = is_put ? expiry_to_send(*transfer.exchange.write) : std::nullopt;
+    std::string type = "application/octet-stream";
+    for (const HeaderLine& header : settings_.headers) {
+      if (equal_ignore_case(header.name, "Content-Type")) {
+        type = header.value;
+      } else if (!expires_ms || !equal_ignore_case(header.name, "Cache-Control")) {
+        transfer.add_header(header.name + ": " + header.value);
+      }
+    }
+    if (!is_put) return;
+    transfer.add_header("Content-Type: " + type);
+    transfer.add_header("Expect:");  // saves a round trip for large values
+    if (!expires_ms) return;
+    const int64_t now_ms = wall_clock_ms();
+    const int64_t seconds = (std::max(*expires_ms, now_ms) - now_ms + 999) / 1000;
+    transfer.add_header("Cache-Control: max-age=" + to_text(seconds));
   }
 
   const Settings& settings_;
@@ -219,6 +382,9 @@ class HttpDriver final : public Driver {
                                                                curl_multi_cleanup};
   std::string user_;
   std::string password_;
+  std::vector<std::string> secrets_;
+  std::map<std::string, Expiry> expiries_;  // of the last load, by key
+  bool has_worked_ = false;
 };
 
 }  // namespace

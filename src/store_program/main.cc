@@ -29,6 +29,7 @@ Settings:
   --address TEXT         'host=db dbname=app', a SQLite file, or 'https://host/path/{key}'
   --password-file PATH   PostgreSQL's password, or the token or password for HTTP
   --ca-file PATH         the authorities that HTTPS trusts, in place of the system's
+  --headers TEXT         for HTTP: lines like 'Content-Type: application/json'
   --table NAME           or SCHEMA.NAME
   --columns TEXT         'id, body' for strings, 'id, *' for hashes; a third column has the expiry
   --load SQL             SQL of your own: $1 is the key, with PostgreSQL an array of keys

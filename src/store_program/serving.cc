@@ -13,6 +13,7 @@
 
 #include "base/numbers.h"
 #include "base/thread.h"
+#include "store_program/one_line.h"
 #include "store_program/session.h"
 
 namespace cobnut::store_program {
@@ -38,8 +39,8 @@ bool has_input(int socket) {
 // Each client has its own copy of the settings, because TIMEOUT changes them.
 void converse(Settings settings, int socket) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
-  Session session(
-      settings, *driver, [socket](Bytes bytes) { send_all(socket, bytes); }, tell_operator);
+  static Outage outage(tell_operator);
+  Session session(settings, *driver, outage, [socket](Bytes bytes) { send_all(socket, bytes); });
   std::string buffer(kReceiveBytes, '\0');
   for (bool goes_on = true; goes_on;) {
     const ssize_t size = recv(socket, buffer.data(), buffer.size(), 0);

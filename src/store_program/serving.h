@@ -19,6 +19,7 @@ Result<int> inherited_listener(Bytes number);
 void serve(const Settings& settings, int listener, bool ends_with_stdin);
 
 std::unique_ptr<Driver> make_driver(const Settings& settings);
-void tell_operator(Bytes text);  // as one line on stderr; any thread
+// As one line on stderr. The server's pipe does not block, so a full one loses it. Any thread.
+void tell_operator(Bytes text);
 
 }  // namespace cobnut::store_program

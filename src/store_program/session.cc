@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/numbers.h"
-#include "base/quoting.h"
 #include "base/text.h"
 #include "store_program/hex.h"
+#include "store_program/one_line.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -16,7 +16,6 @@ constexpr size_t kTransactionCommandsMax = 30'000;  // 10,000 hashes with their 
 constexpr size_t kRequestBytesMax = 1 << 30;        // also of a transaction
 constexpr size_t kWordOverheadBytes = 64;           // counts against these limits
 constexpr size_t kOutputBytesMax = 64 * 1024;
-constexpr size_t kErrorBytesMax = 1'000;
 constexpr size_t kOwnerBytesMax = 200;
 constexpr int64_t kScanCountDefault = 100;
 constexpr ParserLimits kRequestLimits{.bulk_bytes_max = kValueBytesMax, .args_max = 10'000};
@@ -63,6 +62,10 @@ Failure wrong_type(const Settings& settings) {
   return refused(settings.has_hashes() ? "this store holds hashes" : "this store holds strings");
 }
 
+void keep_worse(MaybeFailure& worst, const MaybeFailure& failure) {
+  if (failure && (!worst || (failure->ends_session() && !worst->ends_session()))) worst = failure;
+}
+
 // The arguments are: key scope expiry count [field value]... [field]...
 std::optional<Write> parse_put(std::span<const Bytes> arguments, bool has_hashes) {
   static const std::map<Bytes, Write::Scope> scopes = {
@@ -92,19 +95,6 @@ std::optional<Write> parse_put(std::span<const Bytes> arguments, bool has_hashes
 }
 
 }  // namespace
-
-std::string one_line(Bytes text) {
-  std::string line;
-  for (const char c : text) {
-    if (!is_space(c)) {
-      line += c;
-    } else if (!line.empty() && line.back() != ' ') {
-      line += ' ';
-    }
-  }
-  if (line.ends_with(' ')) line.pop_back();
-  return printable(line, kErrorBytesMax);
-}
 
 bool Session::receive(Bytes bytes) {
   input_ += bytes;
@@ -182,7 +172,12 @@ MaybeFailure Session::gather(Read::Command command, Words keys) {
 void Session::load() {
   if (reads_.empty()) return;
   owed_expiries_.clear();
-  const MaybeFailure failure = noted(driver_.load(rows_));
+  const MaybeFailure failure = driver_.load(rows_);
+  MaybeFailure worst = failure;
+  for (const auto& [key, row] : rows_) {
+    if (row) keep_worse(worst, row->failure);
+  }
+  noted(worst, Outage::kLoad);
   const std::string error = failure ? error_reply(*failure) : "";
   for (const Read& read : reads_) {
     failure ? reply(error) : answer(read);
@@ -283,7 +278,16 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
 
 MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
   if (transaction.failure) return transaction.failure;
-  if (auto failure = noted(driver_.write(transaction.writes))) return failure;
+  MaybeFailure failure = driver_.write(transaction.writes);
+  MaybeFailure worst = failure;
+  unsigned needs = 0;
+  for (const Write& write : transaction.writes) {
+    keep_worse(worst, write.failure);
+    if (write.action == Write::kSave) needs |= Outage::kSave;
+    if (write.action == Write::kDelete) needs |= Outage::kDelete;
+  }
+  noted(worst, needs);
+  if (failure) return failure;
   if (as_array) reply(numbered('*', transaction.commands.size()));
   for (const Queued& command : transaction.commands) {
     const Write& write = transaction.writes[command.write];
@@ -344,6 +348,7 @@ MaybeFailure Session::take_name(Bytes command, Words arguments) {
       (command == "CLAIM" && owner.empty())) {
     return wrong_arguments(command);
   }
+  wants_name_ = true;
   if (command == "FENCE") {
     if (auto failure = noted(driver_.fence(arguments[0], owner))) return failure;
     reply("+OK\r\n");
@@ -373,14 +378,11 @@ MaybeFailure Session::scan(Words arguments) {
   return {};
 }
 
-// Tells the operator when the store fails in a new way, and when it works again.
-MaybeFailure Session::noted(MaybeFailure failure) {
-  if (failure && !failure->ends_session()) return failure;
-  const std::string text = failure ? one_line(failure->text) : "";
-  const bool is_known = told_failure_.empty() ? !failure : text.starts_with(told_failure_);
-  if (is_known) return failure;
-  tell_(failure ? text : "the store works again");
-  told_failure_ = text;
+// The operator hears only of failures that end the session. Others may show a key or a value.
+MaybeFailure Session::noted(MaybeFailure failure, unsigned needs) {
+  needs |= wants_name_ ? Outage::kWriter : Outage::kReader;
+  if (failure && failure->ends_session()) outage_.note_failure(needs, failure->text);
+  if (!failure && driver_.has_worked()) outage_.note_success(needs);
   return failure;
 }
 

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "resp/parser.h"
 #include "store_program/driver.h"
+#include "store_program/outage.h"
 
 namespace cobnut::store_program {
 
@@ -20,10 +21,9 @@ class Session {
  public:
   using Sink = std::function<void(Bytes)>;
 
-  // `send` gets the replies, and `tell` single lines for the operator. TIMEOUT changes `settings`,
-  // which the driver reads too.
-  Session(Settings& settings, Driver& driver, Sink send, Sink tell)
-      : settings_(settings), driver_(driver), send_(std::move(send)), tell_(std::move(tell)) {}
+  // `send` gets the replies. TIMEOUT changes `settings`, which the driver reads too.
+  Session(Settings& settings, Driver& driver, Outage& outage, Sink send)
+      : settings_(settings), driver_(driver), outage_(outage), send_(std::move(send)) {}
 
   // Runs the requests that these bytes complete, except that reads are only gathered.
   // Returns false after a protocol error, which ends the conversation.
@@ -60,15 +60,15 @@ class Session {
   MaybeFailure scan(Words arguments);
   MaybeFailure add_write(Transaction& transaction, Bytes name, Words arguments) const;
   MaybeFailure commit(Transaction& transaction, bool as_array);
-  MaybeFailure noted(MaybeFailure failure);
+  MaybeFailure noted(MaybeFailure failure, unsigned needs = 0);
   void reply(Bytes bytes);
   void reply_bulk(Bytes bytes);
   void reply_array(std::span<const std::string> elements);
 
   Settings& settings_;
   Driver& driver_;
+  Outage& outage_;
   Sink send_;
-  Sink tell_;
 
   RequestParser parser_;
   Arena arena_;
@@ -82,10 +82,7 @@ class Session {
   std::map<std::string, std::string> owed_expiries_;
 
   std::optional<Transaction> transaction_;  // between MULTI and EXEC
-  std::string told_failure_;                // empty while the store works
+  bool wants_name_ = false;                 // the client has sent FENCE or CLAIM
 };
-
-// The text with single spaces in place of line ends and tabs, and without control characters.
-std::string one_line(Bytes text);
 
 }  // namespace cobnut::store_program

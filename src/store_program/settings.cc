@@ -65,6 +65,13 @@ Status set_columns(Settings& settings, Bytes text) {
   return Ok{};
 }
 
+Status set_headers(Settings& settings, Bytes text) {
+  std::optional<std::vector<HeaderLine>> headers = parse_header_lines(text);
+  if (!headers) return Error{"headers must be " + std::string(kHeaderLinesAllowed)};
+  settings.headers = std::move(*headers);
+  return Ok{};
+}
+
 Status set_read_only(Settings& settings, Bytes text) {
   if (text != "yes" && text != "no") return Error{"read-only must be yes or no"};
   settings.is_read_only = text == "yes";
@@ -87,6 +94,7 @@ constexpr Setting kSettings[] = {
     {"address", "postgres sqlite http", set_text<&Settings::address>},
     {"password-file", "postgres http", set_text<&Settings::password_file>},
     {"ca-file", "http", set_text<&Settings::ca_file>},
+    {"headers", "http", set_headers},
     {"table", "postgres sqlite", set_table},
     {"columns", "postgres sqlite", set_columns},
     {"load", "postgres sqlite", set_text<&Settings::load_sql>},
@@ -100,6 +108,9 @@ Result<Settings> if_complete(const Settings& settings) {
   if (settings.address.empty()) return Error{"the setting address is missing"};
   if (!settings.ca_file.empty() && !settings.address.starts_with("https://")) {
     return Error{"ca-file needs an address that begins with https://"};
+  }
+  if (has_authorization(settings.headers) && !settings.password_file.empty()) {
+    return Error{"password-file sets the header Authorization, so headers must not have it"};
   }
   if (settings.kind == Kind::kHttp) return settings;
   if (settings.key_column.empty()) return Error{"the setting columns is missing"};

@@ -1,5 +1,5 @@
 // What the operator says about a store: the flags of cobnut-store, or the array on its stdin.
-// No error of this file repeats a value, because the address may contain a password.
+// No error of this file repeats a value, because the address or a header may contain a password.
 #pragma once
 
 #include <optional>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/header_lines.h"
 #include "base/result.h"
 
 namespace cobnut::store_program {
@@ -19,7 +20,8 @@ struct Settings {
   std::string address;
   std::string password_file;
   std::string ca_file;
-  std::vector<std::string> table;  // its name, perhaps after that of its schema; or nothing
+  std::vector<HeaderLine> headers;  // of each HTTP request
+  std::vector<std::string> table;   // its name, perhaps after that of its schema; or nothing
   std::string key_column;
   std::string value_column;   // empty if rows are hashes
   std::string expiry_column;  // may be empty

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "resp/request_encoder.h"
+#include "store_program/hex.h"
 #include "store_program/http_text.h"
 #include "store_program/session.h"
 #include "store_program/store.h"
@@ -16,16 +17,30 @@ using namespace cobnut::store_program;
 
 namespace {
 
-// Every key exists. The keys "a" and "r" fail.
+// Every key exists. The keys "a" and "r" fail their whole request, and "f" fails alone.
 class EchoDriver final : public Driver {
  public:
   MaybeFailure ping() override { return away("two\r\nlines"); }
   MaybeFailure load(Rows& rows) override {
-    for (auto& [key, row] : rows) row = Row{key, {{key, key}}, 7};
+    for (auto& [key, row] : rows) row = Row{key, {{key, key}}, 7, failure_of(key)};
     return rows.contains("a") ? ping() : MaybeFailure();
   }
   MaybeFailure write(std::span<Write> writes) override {
+    for (Write& write : writes) {
+      ASSERT(!write.keeps_expiry || !write.row.expires_ms);
+      write.failure = failure_of(write.key);
+      write.found = write.has_defaults = write.has_value;
+    }
     return std::ranges::count(writes, "r", &Write::key) > 0 ? refused("no") : MaybeFailure();
+  }
+  MaybeFailure claim(Bytes, Bytes owner, Claim& claim) override {
+    claim = Claim::kUsed;
+    return failure_of(owner);
+  }
+
+ private:
+  static MaybeFailure failure_of(Bytes key) {
+    return key == "f" ? Failure{Failure::kSlowDown, "two\r\nlines", 5} : MaybeFailure();
   }
 };
 
@@ -46,8 +61,8 @@ std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_siz
   Settings settings{.value_column = has_hashes ? "" : "body"};
   EchoDriver driver;
   std::string replies;
-  Session session(
-      settings, driver, [&](Bytes bytes) { replies += bytes; }, [](Bytes) {});
+  Outage outage([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
+  Session session(settings, driver, outage, [&](Bytes bytes) { replies += bytes; });
   for (size_t at = 0; at < requests.size(); at += piece_size) {
     if (!session.receive(requests.substr(at, piece_size))) break;
     session.load();
@@ -91,16 +106,68 @@ size_t count_replies(Bytes replies) {
 // Each byte chooses a request.
 std::string requests_of(Bytes choices) {
   static const std::vector<std::vector<Bytes>> requests = {
-      {"GET", "k"},   {"MGET", "k", "j"}, {"MGET", "k", "a"}, {"PEXPIRETIME", "k"},
-      {"MULTI"},      {"EXEC"},           {"HGETALL", "k"},   {"PEXPIRETIME", "j"},
-      {"DISCARD"},    {"DEL", "k"},       {"SET", "r", "v"},  {"SET", "k", "v", "PXAT", "5"},
-      {"PING"},       {"HSET", "k"},      {"SCAN", "k6"},     {"HSET", "k", "f", "v"},
-      {"FENCE", "n"}, {"COLUMNS"},        {"SET", "k"},       {"PEXPIREAT", "k", "5"}};
+      {"GET", "k"},
+      {"MGET", "k", "j"},
+      {"MGET", "k", "a"},
+      {"PEXPIRETIME", "k"},
+      {"MULTI"},
+      {"EXEC"},
+      {"HGETALL", "k"},
+      {"PEXPIRETIME", "j"},
+      {"DISCARD"},
+      {"DEL", "k"},
+      {"SET", "r", "v"},
+      {"SET", "k", "v", "PXAT", "5"},
+      {"PING"},
+      {"HSET", "k"},
+      {"SCAN", "k6"},
+      {"HSET", "k", "f", "v"},
+      {"FENCE", "n"},
+      {"COLUMNS"},
+      {"SET", "k"},
+      {"PEXPIREAT", "k", "5"},
+      {"MGET", "f", "k"},
+      {"PEXPIRETIME", "f"},
+      {"HGETALL", "f"},
+      {"DEL", "f"},
+      {"FENCE", "n", "o"},
+      {"CLAIM", "n", "o"},
+      {"CLAIM", "n", "f"},
+      {"TIMEOUT", "5"},
+      {"PUT", "k", "PATCH", "KEEP", "1", "", "v"},
+      {"PUT", "f", "CREATE", "5", "0"},
+      {"PUT", "k", "REPLACE", "NONE", "1", "f", "v", "g"}};
   std::string stream;
   for (const char choice : choices) {
     append_request(stream, requests[static_cast<uint8_t>(choice) % requests.size()]);
   }
   return stream;
+}
+
+// Each byte chooses an argument.
+std::string put_of(Bytes choices) {
+  constexpr Bytes kWords[] = {"PATCH", "KEEP", "NONE", "0", "1", "2", "-1", "9223372036854775807"};
+  std::vector<Bytes> words = {"PUT", "k", "PATCH"};
+  for (const char choice : choices.substr(0, 8)) {
+    words.push_back(kWords[static_cast<uint8_t>(choice) % std::size(kWords)]);
+  }
+  return encode_request(words);
+}
+
+void check_http_texts(const std::string& text) {
+  for (const std::string& directives : {text, "max-age=" + text, std::string()}) {
+    const TimeHeaders headers{directives, text, text.substr(text.size() / 2), text, text};
+    const auto [cached_ms, stored_ms] = lifetimes_of(headers, 1'000);
+    ASSERT(cached_ms >= 0 && stored_ms.value_or(0) >= 0 && retry_after_ms(headers, 1'000) >= 0);
+  }
+  ASSERT(url_of("{key}", text).find_first_of(Bytes("/?#{ \r\n\0", 8)) == Bytes::npos);
+  ASSERT(!fits_url("/{key}", "../" + text) && !fits_url("/{key}?{key}", text + "/"));
+  const std::string secrets[] = {text.substr(0, 2), text};
+  ASSERT(excerpt_of(text, secrets).find('\n') == Bytes::npos);
+  for (const auto& [name, value] :
+       parse_header_lines("a:" + text).value_or(std::vector<HeaderLine>())) {
+    ASSERT(!value.empty() && (name + value).find_first_of(Bytes("\r\n\0", 3)) == Bytes::npos);
+  }
 }
 
 }  // namespace
@@ -112,13 +179,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     Result<Settings> settings = parse_settings("sqlite", words);
     ASSERT(!settings || (!settings->key_column.empty() && !settings->table.back().empty()));
   }
-  ASSERT(max_age_of("max-age=" + text).value_or(0) >= 0);
-  ASSERT(url_of("{key}", text).find_first_of(Bytes("/?#{ \r\n\0", 8)) == Bytes::npos);
+  check_http_texts(text);
   ASSERT(from_hex(to_hex(text)) == text && from_hex(text).value_or("").size() <= text.size());
 
   const std::string requests = requests_of(text);
   ASSERT(count_replies(replies_of_session(requests, size % 2, 1 + size % 200)) == text.size());
   ASSERT(count_replies(replies_of_header(requests)) == text.size());
+  ASSERT(count_replies(replies_of_session(put_of(text), size % 2, 100)) == 1);
   const std::string damaged = requests.substr(0, size % 40) + text;
   count_replies(replies_of_session(damaged, size % 2, 7));
   count_replies(replies_of_header(damaged));

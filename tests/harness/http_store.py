@@ -21,7 +21,7 @@ class Request(NamedTuple):
 
 
 class Response(NamedTuple):
-    status: int
+    status: int  # 0: the service closes the connection without an answer
     body: bytes = b""
     headers: dict[str, str] = {}
 
@@ -36,7 +36,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                           dict(self.headers), self.rfile.read(int(self.headers.get("Content-Length", 0))))
         self.server.requests.append(request)
         response = self.server.intercept(request) or self.server.respond(request)
-        self.send_response(response.status)
+        if response.status == 0:
+            self.close_connection = True
+            return
+        self.send_response_only(response.status)
         for name, value in {"Content-Length": str(len(response.body)), **response.headers}.items():
             self.send_header(name, value)
         self.end_headers()

@@ -192,6 +192,9 @@ def test_check(stage: SqlStage) -> None:
         fails(client.call(*request), "TRYAGAIN", "later")
     stage.sql("ALTER TABLE t RENAME TO later")
     client.expect("PING", "PONG")
+    client.expect("GET k", "None")
+    assert not stage.describe().splitlines()[1:], "no write has passed yet"
+    client.ok("SET k v")
     assert stage.describe().splitlines()[1:] == ["the store works again"]
     stage.sql("ALTER TABLE later DROP COLUMN body")
     fails(client.call("PING"), "TRYAGAIN", "body")

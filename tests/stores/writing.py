@@ -151,10 +151,10 @@ def test_http(scene: Stage) -> None:
         MGET m:a m:none -> [1 None]
         INCR m:a -> 2
         DEL m:b -> 0
-        SET m:../x?y 1 -> OK
+        SET m:..x/?y 1 -> OK
         SET m:bad 1 -> STORE *422*
         MAP.LOAD {MAP} -> ERR an HTTP store cannot list its keys""")
-    assert has_map_ttl(client, "m:aged") and service.values == {b"a": b"2", b"../x?y": b"1"}
+    assert has_map_ttl(client, "m:aged") and service.values == {b"a": b"2", b"..x/?y": b"1"}
     assert all(request.path.count("/") == 2 and "?" not in request.path for request in service.requests)
     service.intercept = lambda _: Response(401)
     client.expect("GET m:c", "STORE *401*")
