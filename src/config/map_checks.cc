@@ -1,6 +1,7 @@
 // Whether maps fit the other options of the server.
 #include <algorithm>
 
+#include "base/header_lines.h"
 #include "base/text.h"
 #include "config/map_fields.h"
 
@@ -30,6 +31,9 @@ std::string store_problem(const MapDefinition& map) {
     return "table, load, save and delete are only for postgres and sqlite";
   if (store.kind == "http" && !store.columns.empty()) return "an HTTP store has no columns";
   if (store.kind != "http" && !store.ca_file.empty()) return "store-ca-file is only for http";
+  if (store.kind != "http" && !store.headers.empty()) return "store-headers is only for http";
+  if (!store.password_file.empty() && has_authorization(parse_header_lines(store.headers).value()))
+    return "store-password-file sets the header Authorization, so store-headers must not have it";
   if (store.kind == "sqlite" && !store.password_file.empty()) return "SQLite takes no password";
   return {};
 }

@@ -30,7 +30,7 @@ enum class StoreOnError : uint8_t { kError, kMiss };
 // Where the rows of a map are (docs/STORES.md). Another source is another store.
 struct StoreSource {
   std::string kind;  // "postgres", "sqlite", "http" or "unix:PATH"; empty: the map has no store
-  std::string address, password_file, ca_file;
+  std::string address, password_file, ca_file, headers;
   std::string table, columns;
   std::string load_sql, save_sql, delete_sql;
   std::string writer;  // the name under which a server outside of a cluster fences

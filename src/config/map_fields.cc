@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/header_lines.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -162,6 +163,12 @@ bool read_store_kind(Map& map, Bytes text) {
   return true;
 }
 
+bool read_store_headers(Map& map, Bytes text) {
+  if (!parse_header_lines(text)) return false;
+  map.store.headers = text;
+  return true;
+}
+
 bool read_store_queue(Map& map, Bytes text) {
   const int64_t keys = parse_int(text).value_or(0);
   if (keys > 0) map.store_tuning.queue_keys = keys;
@@ -264,6 +271,13 @@ constexpr MapField kMapFields[] = {
                                             "A file with the password of the store."),
     store_text<&StoreSource::ca_file>("store-ca-file",
                                       "The authorities that an HTTP store must be certified by."),
+    {.name = "store-headers",
+     .read = read_store_headers,
+     .text = [](const Map& map) { return map.store.headers; },
+     .allowed = kHeaderLinesAllowed,
+     .doc = "Headers for the requests to an HTTP store, one on each line.",
+     .guarded = true,
+     .secret = true},
     store_text<&StoreSource::table>("table", "The table that holds the rows."),
     store_text<&StoreSource::columns>(
         "columns",

@@ -57,7 +57,7 @@ int check_configuration(CommandLine& line) {
     if (map.store.kind.empty()) continue;
     if (!line.options.dir.empty() && !enter_folder(line.options).ok())  // for relative paths
       line.notes.emplace_back("dir cannot be entered, so stores are checked from here");
-    const store::StoreCheck check = store::check_store(map.store);
+    const store::StoreCheck check = store::check_store(map);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {
       fprintf(stderr, "cobnut: %s cannot work: %s\n", about.c_str(),

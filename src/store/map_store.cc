@@ -13,7 +13,9 @@ namespace {
 class MapStore final : public Store {
  public:
   MapStore(Server& server, const MapDefinition& map)
-      : Store(map.name, map.store), context_{server, *this} {}
+      : Store(map.name, map.store), context_{server, *this} {
+    timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
+  }
   ~MapStore() override {
     stop();
     await_stop();

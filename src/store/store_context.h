@@ -39,7 +39,7 @@ class Bell {
 struct StoreContext {
   Server& server;
   Store& store;
-  StoreProgram program{store.source};
+  StoreProgram program{store.source, store.name, store.timeout_ms};
   StoreHealth health{store.name};
   std::atomic<bool> stops{false};
   // The ReplicationState::epoch in which the writer has fenced. No load may come before it (O7).

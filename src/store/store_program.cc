@@ -18,12 +18,16 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/numbers.h"
+#include "base/text.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut::store {
 namespace {
 
 constexpr int kListenFd = 3;
+constexpr int64_t kProgramTimeoutLeastMs = 10'000;  // a late answer still fills the cache
+constexpr size_t kToldLineBytesMax = 4096;
 
 Error system_error(const std::string& what, int error = errno) {
   return Error{what + ": " + strerror(error)};
@@ -68,13 +72,20 @@ Result<int> listen_without_name(int socket) {
   return file >= 0 ? Result<int>(file) : error;
 }
 
-std::string settings_of(const StoreSource& source) {
+std::string settings_of(const StoreSource& source, int64_t timeout_ms) {
   const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
-  const Bytes words[] = {"address",   source.address,  "password-file", source.password_file,
-                         "ca-file",   source.ca_file,  "table",         source.table,
-                         "columns",   source.columns,  "load",          source.load_sql,
-                         "save",      source.save_sql, "delete",        source.delete_sql,
-                         "read-only", read_only};
+  const std::string timeout = to_text(std::max(timeout_ms, kProgramTimeoutLeastMs));
+  const Bytes words[] = {"address",       source.address,
+                         "password-file", source.password_file,
+                         "ca-file",       source.ca_file,
+                         "headers",       source.headers,
+                         "table",         source.table,
+                         "columns",       source.columns,
+                         "load",          source.load_sql,
+                         "save",          source.save_sql,
+                         "delete",        source.delete_sql,
+                         "read-only",     read_only,
+                         "timeout-ms",    timeout};
   return encode_request(words);
 }
 
@@ -84,27 +95,34 @@ struct Child {
 };
 
 // It has a process group of its own, so that Ctrl-C does not end it before the outbox is drained.
-// `passed` becomes its descriptor `as`.
-Result<Child> spawn_program(const StoreSource& source, std::vector<std::string> words, int passed,
-                            int as) {
+// `told` becomes its stderr. Without a listener, which is -1, it checks the store and ends.
+Result<Child> spawn_program(const StoreSource& source, int64_t timeout_ms, int told, int listener) {
+  signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, waitpid never learns how a child has ended
   std::error_code ignored;
   const std::string path =
       std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("cobnut-store");
-  words.insert(words.begin(), {path, source.kind, "--settings-from-stdin"});
+  std::vector<std::string> words = {path, source.kind, "--settings-from-stdin", "--check"};
+  if (listener >= 0) {
+    words.back() = "--listen-fd";
+    words.push_back(to_text(kListenFd));
+  }
   std::vector<char*> arguments;
   arguments.reserve(words.size() + 1);
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
-  const std::string settings = settings_of(source);  // at most 8 texts of 4 KiB: the pipe has room
+  // These are at most 9 texts of 4 KiB, so the pipe has room.
+  const std::string settings = settings_of(source, timeout_ms);
   int error = write(ends[1], settings.data(), settings.size()) < 0 ? errno : 0;
 
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, passed, as);
-  posix_spawn_file_actions_addclosefrom_np(&actions, std::max(as, STDERR_FILENO) + 1);
+  posix_spawn_file_actions_adddup2(&actions, told, STDERR_FILENO);
+  if (listener >= 0) posix_spawn_file_actions_adddup2(&actions, listener, kListenFd);
+  posix_spawn_file_actions_addclosefrom_np(&actions,
+                                           (listener >= 0 ? kListenFd : STDERR_FILENO) + 1);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;
@@ -128,23 +146,70 @@ std::string end_of(int status) {
              : "cobnut-store has ended with status " + std::to_string(WEXITSTATUS(status));
 }
 
+// Calls `take` for each line until the pipe ends, and closes it. A long line comes in parts.
+template <typename Take>
+void read_lines(int pipe, Take take) {
+  std::string line;
+  char piece[512];
+  for (ssize_t got = 0;
+       (got = read(pipe, piece, sizeof piece)) > 0 || (got < 0 && errno == EINTR);) {
+    for (ssize_t i = 0; i < got; i++) {
+      if (piece[i] != '\n') line += piece[i];
+      if (piece[i] == '\n' || line.size() == kToldLineBytesMax) take(std::exchange(line, {}));
+    }
+  }
+  if (!line.empty()) take(line);
+  close(pipe);
+}
+
+// Starts the thread that copies a pipe into the log, and returns the pipe's other end. That does
+// not block, so a log that hangs costs cobnut-store its lines, and holds up no request.
+Result<int> start_logger(const std::string& shown_name, Thread* logger) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
+  fcntl(ends[1], F_SETFL, O_NONBLOCK);
+  Result<Thread> thread = start_thread("store-log", [shown_name, pipe = ends[0]] {
+    read_lines(pipe, [&](const std::string& line) {
+      if (line == "the store works again") {
+        log::info("store", "cobnut-store of map '%s': %s", shown_name.c_str(), line.c_str());
+      } else {
+        log::warning("store", "cobnut-store of map '%s': %s", shown_name.c_str(), line.c_str());
+      }
+    });
+  });
+  if (thread.ok()) {
+    *logger = std::move(*thread);
+    return ends[1];
+  }
+  close(ends[0]);
+  close(ends[1]);
+  return Error{thread.error()};
+}
+
 }  // namespace
 
 int64_t back_off_ms(uint32_t failures) {
   return failures == 0 ? 0 : std::min<int64_t>(int64_t{100} << std::min(failures - 1, 9u), 30'000);
 }
 
+StoreProgram::StoreProgram(const StoreSource& source, Bytes map_name,
+                           const std::atomic<int64_t>& timeout_ms)
+    : source_(source), shown_name_(printable(map_name)), timeout_ms_(timeout_ms) {}
+
 StoreProgram::~StoreProgram() {
   const MutexLock lock(mutex_);
+  if (child_ != 0) {
+    kill(child_, SIGKILL);  // it keeps no state, and a driver may hang
+    waitpid(child_, nullptr, 0);
+  }
   close_all();
-  if (child_ == 0) return;
-  kill(child_, SIGKILL);  // it keeps no state, and a driver may hang
-  waitpid(child_, nullptr, 0);
 }
 
+// REQUIRES: no child runs.
 void StoreProgram::close_all() {
   close_descriptor(socket_file_);
   close_descriptor(settings_);
+  if (logger_.joinable()) logger_.join();
 }
 
 Status StoreProgram::start() {
@@ -152,10 +217,10 @@ Status StoreProgram::start() {
   if (listener < 0) return system_error("cannot make the socket of cobnut-store");
   Result<int> file = listen_without_name(listener);
   if (file.ok()) socket_file_ = *file;
+  Result<int> told = file.ok() ? start_logger(shown_name_, &logger_) : Error{file.error()};
   Result<Child> child =
-      file.ok()
-          ? spawn_program(source_, {"--listen-fd", std::to_string(kListenFd)}, listener, kListenFd)
-          : Error{file.error()};
+      told.ok() ? spawn_program(source_, timeout_ms_.load(), *told, listener) : Error{told.error()};
+  if (told.ok()) close(*told);
   close(listener);
   if (!child.ok()) return Error{child.error()};
   child_ = child->pid;
@@ -166,11 +231,12 @@ Status StoreProgram::start() {
 Status StoreProgram::keep_running() {
   int status = 0;
   if (child_ != 0 && waitpid(child_, &status, WNOHANG) == 0) return Ok{};
+  close_all();
   if (std::exchange(child_, 0) != 0) {
     last_end_ = end_of(status);
-    log::warning("store", "%s, and is started again", last_end_.c_str());
+    log::warning("store", "map '%s': %s, and is started again", shown_name_.c_str(),
+                 last_end_.c_str());
   }
-  close_all();
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms < started_ms_ + back_off_ms(starts_)) return Error{last_end_};
   starts_++;
@@ -203,27 +269,27 @@ Result<int> StoreProgram::connect() {
   return error;
 }
 
-StoreCheck check_store(const StoreSource& source) {
+StoreCheck check_store(const MapDefinition& map) {
   using enum StoreCheck::Is;
-  if (!source.socket_path().empty()) {
-    Result<int> link = StoreProgram(source).connect();
+  const std::atomic<int64_t> timeout_ms = map.store_tuning.timeout_ms;
+  if (!map.store.socket_path().empty()) {
+    Result<int> link = StoreProgram(map.store, map.name, timeout_ms).connect();
     if (link.ok()) close(*link);
     return link.ok() ? StoreCheck{kGood} : StoreCheck{kAway, link.error()};
   }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
-  Result<Child> child = spawn_program(source, {"--check"}, ends[1], STDERR_FILENO);
+  Result<Child> child = spawn_program(map.store, timeout_ms.load(), ends[1], -1);
   close(ends[1]);
   std::string cause;
-  char piece[512];
-  for (ssize_t got = 0; child.ok() && (got = read(ends[0], piece, sizeof piece)) > 0;)
-    cause.append(piece, static_cast<size_t>(got));
-  close(ends[0]);
+  read_lines(ends[0],
+             [&](const std::string& line) { cause += (cause.empty() ? "" : "\n") + line; });
   if (!child.ok()) return {kWrong, child.error()};
   int status = 0;
-  waitpid(child->pid, &status, 0);
+  const bool has_ended = waitpid(child->pid, &status, 0) == child->pid;
+  const Error error = system_error("cannot learn how cobnut-store has ended");
   close(child->settings);
-  if (cause.ends_with('\n')) cause.pop_back();
+  if (!has_ended) return {kWrong, error.message};
   if (status == 0) return {kGood};
   return {WIFEXITED(status) && WEXITSTATUS(status) == 2 ? kAway : kWrong,
           cause.empty() ? end_of(status) : cause};

@@ -3,16 +3,18 @@
 //
 // The socket of cobnut-store has no name, so no other process can reach it and a crash leaves no
 // file behind. Its settings go through a pipe, so no password is in the process list. It ends when
-// that pipe closes.
+// that pipe closes. A thread copies the lines of its stderr into the log.
 #pragma once
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 
 #include "base/mutex.h"
 #include "base/result.h"
+#include "base/thread.h"
 #include "config/map_definition.h"
 
 namespace cobnut::store {
@@ -22,7 +24,8 @@ int64_t back_off_ms(uint32_t failures);
 
 class StoreProgram {
  public:
-  explicit StoreProgram(const StoreSource& source) : source_(source) {}
+  // `timeout_ms` is the map's store-timeout, which each start reads. It outlives this object.
+  StoreProgram(const StoreSource& source, Bytes map_name, const std::atomic<int64_t>& timeout_ms);
   ~StoreProgram();
   StoreProgram(const StoreProgram&) = delete;
   StoreProgram& operator=(const StoreProgram&) = delete;
@@ -36,10 +39,13 @@ class StoreProgram {
   void close_all() NEEDS(mutex_);
 
   const StoreSource source_;
+  const std::string shown_name_;
+  const std::atomic<int64_t>& timeout_ms_;
   Mutex mutex_;
   pid_t child_ GUARDED_BY(mutex_) = 0;
   int socket_file_ GUARDED_BY(mutex_) = -1;  // an O_PATH descriptor
   int settings_ GUARDED_BY(mutex_) = -1;     // the end of the pipe
+  Thread logger_ GUARDED_BY(mutex_);         // ends after the child
   uint32_t starts_ GUARDED_BY(mutex_) = 0;   // since its last answer
   int64_t started_ms_ GUARDED_BY(mutex_) = 0;
   std::string last_end_ GUARDED_BY(mutex_);
@@ -50,6 +56,6 @@ struct StoreCheck {
   enum class Is : uint8_t { kGood, kAway, kWrong } is;
   std::string cause;
 };
-StoreCheck check_store(const StoreSource& source);
+StoreCheck check_store(const MapDefinition& map);
 
 }  // namespace cobnut::store

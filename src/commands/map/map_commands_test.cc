@@ -134,6 +134,7 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
        R"("lfu", "compression", "no", "persistence", "yes", "appendfsync", "server", )"
        R"("backup-count", "server", )"
        R"("store", "none", "store-address", "", "store-password-file", "", "store-ca-file", "", )"
+       R"("store-headers", "", )"
        R"("table", "", "columns", "", "strip-prefix", "no", "load", "", "save", "", "delete", "", )"
        R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"
        R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
