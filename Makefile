@@ -190,7 +190,7 @@ maps:           ## maps beside every other feature, and Django and RQ during a f
 	@tests/run maps $(MAPS)
 
 stores:         ## maps with PostgreSQL, SQLite and other stores, through outages, kills and failovers; STORES=--help
-	@tools/setup run test
+	@tools/setup run test stores
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut disk_faults)
 	@tests/run stores $(STORES)

@@ -8,10 +8,11 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import positive, tests_in, with_seeds
 
-from . import clusters, failures, races, reading, replicas, restarts, safety, walks, writing
+from . import children, clusters, failures, races, reading, replicas, restarts, safety, walks, web_servers, writing
 from .stage import Stage, by_kind
 
-SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters))
+SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters, children,
+                             web_servers))
 SCENARIOS["random_walk"] = walks.random_walk
 
 

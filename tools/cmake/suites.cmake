@@ -124,6 +124,7 @@ add_test(NAME stores COMMAND ${suite} stores what_loads_postgres transactions_sq
          change_during_batch replies_wait store_waits_for_disk key_expires_before_batch key_leaves_in_transaction
          only_clients_write permissions moved text_stays_text_sqlite passwords check_config_sqlite changing_the_map
          log_own unanswered_write graceful_stop dump log_snapshot promotion_own full_sync equal_replicas fencing_sqlite
+         store_headers program_log sigchld_ignored
          atomic_migration migration_by_keys store_waits_for_backup random_walk --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
