@@ -430,7 +430,6 @@ constexpr Bytes kStoreDrains =
 constexpr Bytes kStoreQueueFull = "STORE too many writes are waiting for the store: see MAP.STORE";
 constexpr Bytes kStoreCannotScan = "ERR an HTTP store cannot list its keys";
 constexpr Bytes kFillRuns = "ERR MAP.LOAD is already running for this map";
-constexpr Bytes kEntryNotSetAside = "ERR only a write that is set aside can be dropped";
 constexpr Bytes kSwapdbWithStore =
     "ERR SWAPDB is not allowed for database 0 while a map has a store";
 constexpr Bytes kMigrateUnsent = "STORE the store still lacks writes to these keys: see MAP.STORE";

@@ -16,6 +16,7 @@
 namespace cobnut::log {
 namespace {
 
+std::atomic<bool> g_hides_user_data{false};
 std::atomic<Level> g_level{Level::kNotice};
 Mutex g_mutex;
 FILE* g_file GUARDED_BY(g_mutex) = stdout;
@@ -55,6 +56,12 @@ void write(Level level, const char* name, const char* scope, const char* format,
 }
 
 }  // namespace
+
+void hide_user_data(bool hides) { g_hides_user_data.store(hides); }
+
+std::string user_data(Bytes text, size_t bytes_max) {
+  return g_hides_user_data.load() ? "*redacted*" : printable(text, bytes_max);
+}
 
 void set_level(Level level) { g_level.store(level, std::memory_order_relaxed); }
 

@@ -13,6 +13,9 @@ namespace cobnut::log {
 enum class Level { kDebug, kVerbose, kNotice, kWarning, kNothing };  // redis.conf's loglevel
 
 void set_level(Level level);
+void hide_user_data(bool hides);  // hide-user-data-from-log
+// For a text that may hold a key or a value: its printable beginning, or a mark that it is hidden.
+std::string user_data(Bytes text, size_t bytes_max);
 Status open_file(const std::string& path);  // empty: stdout
 // Opens the file by its name again, which a log rotation has given to a new one. On an error the
 // old one stays.

@@ -154,6 +154,8 @@ struct SetRole {
   bool drops_keys = false;  // all of them: a replica was reset
   uint64_t first_gate = 0;  // earlier gates were meant for the role before; 0: there were none
   std::string master_id;    // only this node may send data
+  // Of a new master: it has won by the rule of backups, or has caught up with a paused master.
+  bool has_backups = false, was_handed_over = false;
 };
 struct WriteRoster {
   std::shared_ptr<const Roster> roster;

@@ -233,6 +233,7 @@ struct Options {
 
   // log
   LogLevel loglevel = LogLevel::kNotice;
+  bool hide_user_data_from_log = false;
   std::string logfile;  // empty: stdout
   bool syslog_enabled = false;
   std::string syslog_ident = "redis";

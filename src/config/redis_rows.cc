@@ -37,7 +37,6 @@ constexpr Bytes kPlainStop =
     "a signal stops the server cleanly, and saves if there are save points";
 constexpr Bytes kNoSocketMark = "sockets are not marked";
 constexpr Bytes kByteOrder = "texts are compared byte by byte, on every machine";
-constexpr Bytes kNoUserData = "the log holds no keys and no values";
 constexpr Bytes kOneLogFormat = "the log has one format";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
 constexpr Bytes kRepliesAsRedis = "replies are always those of Redis";
@@ -198,7 +197,6 @@ const Option kTable[] = {
     yes_no("disable-thp", "yes", kOwnPages, {.start_only = true}),
     yes_no("jemalloc-bg-thread", "yes", kOwnPages),
     // -- redis: the log, and the logs of commands
-    yes_no("hide-user-data-from-log", "no", kNoUserData),
     name_of(kLogFormats, "log-format", "legacy", kOneLogFormat),
     name_of(kLogTimes, "log-timestamp-format", "legacy", kOneLogFormat),
     number("slowlog-entry-max-argc", "32", 2, INT_MAX, kOwnSlowlog),

@@ -70,11 +70,7 @@ Outcome Call::perform_saved() {
   if (verdict == StoreGate::Verdict::kRefused)
     return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
   const Outcome outcome = perform_saved();
-  if (wait != nullptr && keys.effects() != nullptr) {
-    const Effects::Tickets tickets = keys.effects()->take_tickets();
-    wait->tickets.insert(wait->tickets.end(), tickets.all.begin(), tickets.all.end());
-    if (!tickets.all.empty()) wait->tickets_until_ms = monotonic_clock_ms() + tickets.timeout_ms;
-  }
+  gate.close();
   return outcome;
 }
 

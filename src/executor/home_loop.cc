@@ -52,6 +52,7 @@ void HomeLoop::begin_wait(Session& session) {
 void HomeLoop::wake_due(int64_t now_ms) {
   blocked.wake_due(now_ms);
   if (held.next_wake_ms() <= now_ms) held.resume();
+  signals.wake_due(now_ms);
 }
 
 void HomeLoop::forget(Session& session) {

@@ -1,8 +1,9 @@
 // The loop that a client belongs to, as the client's commands see it: ClientInfo::home. It has the
-// loop's clock, its lists of sessions, and the three ways in which a client waits:
+// loop's clock, its lists of sessions, and the four ways in which a client waits:
 //
 //   held      before a command: the request stays in the input (waits/wait_reason.h)
 //   blocked   inside a command: for a key, for replicas or for the disk
+//   signals   before or after a command: for a store (waits/fetch.h)
 //   gate      after a command: the reply stays in the output
 //
 // None of these runs a command; executor.h does. Owner: the loop's thread.
@@ -20,6 +21,7 @@
 #include "executor/waits/blocked_clients.h"
 #include "executor/waits/held_requests.h"
 #include "executor/waits/reply_gate.h"
+#include "executor/waits/signal_waits.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -36,7 +38,7 @@ struct HomeLoop {
   void begin_wait(Session& session);  // the command has begun to wait for keys
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
-  int64_t next_wake_ms() const { return std::min(blocked.next_wake_ms(), held.next_wake_ms()); }
+  int64_t next_wake_ms() const { return std::min({blocked.next_wake_ms(), held.next_wake_ms(), signals.next_wake_ms()}); }
   void wake_due(int64_t now_ms);
 
   // The session is about to be destroyed. REQUIRES: its state is neither kAwaitsLetter nor
@@ -52,6 +54,7 @@ struct HomeLoop {
   CommandClock clock;
   EnteredShards entered;
   HeldRequests held;
+  SignalWaits signals{port};
   ReplyGate gate;
   BlockedClients blocked;
 };

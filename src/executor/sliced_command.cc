@@ -65,13 +65,13 @@ void SlicedCommand::finished(LoopPort&) {
 // The next slice begins when the stores have the write-throughs of this one.
 void SlicedCommand::go_on() {
   const int64_t now_ms = monotonic_clock_ms();
-  if (!session_.closing && store_wait_.awaits_tickets(now_ms))
-    return home_.held.hold_until([this] { go_on(); }, store_wait_.tickets_until_ms);
+  if (Signal* const ticket = store_wait_.next_ticket(now_ms); ticket != nullptr && !session_.closing)
+    return home_.signals.hold(*ticket, store_wait_.tickets_until_ms, [this] { go_on(); });
   if (const std::string error = store_wait_.tickets_error(); !error.empty()) fail(error);
   if (is_over_) return end();
-  if (waits_for_store_ && !session_.closing &&
-      store_wait_.goes_on(server().stores.generation(), now_ms))
-    return home_.held.hold_until([this] { go_on(); }, store_wait_.until_ms);
+  Signal* const signal = waits_for_store_ ? store_wait_.next_signal(now_ms) : nullptr;
+  if (signal != nullptr && !session_.closing)
+    return home_.signals.hold(*signal, store_wait_.until_ms, [this] { go_on(); });
   waits_for_store_ = false;
   if (!waits_for_) return next_slice();
   home_.held.hold([this] { next_slice(); }, *waits_for_);
@@ -172,6 +172,7 @@ std::optional<Bytes> SlicedCommand::call(const CommandSpec& spec, std::span<cons
   scratch_.close();
   if (waits_for_store_) return std::nullopt;
   store_wait_.began_ms = 0;
+  store_wait_.fetches.clear();  // the next slice may hold another shard
   if (held_.effects != nullptr) awaits_ |= held_.effects->take_awaits(one);
   const Bytes reply = scratch_.joined();
   if (scratch_.is_cut()) {

@@ -178,16 +178,17 @@ void Completion::try_again() {
 }
 
 bool Completion::awaits_store() {
-  if (!store_wait_.goes_on(home_.server.stores.generation(), monotonic_clock_ms())) return false;
-  home_.held.hold_until([this] { try_again(); }, store_wait_.until_ms);
-  return true;
+  Signal* const signal = store_wait_.next_signal(monotonic_clock_ms());
+  if (signal != nullptr) home_.signals.hold(*signal, store_wait_.until_ms, [this] { try_again(); });
+  return signal != nullptr;
 }
 
 // If the store refuses a write, or is too slow, its error replaces the reply.
 bool Completion::awaits_write_through() {
-  if (!session_.closing && store_wait_.awaits_tickets(monotonic_clock_ms())) {
-    home_.held.hold_until([this] { awaits_write_through() ? void() : reply(); },
-                          store_wait_.tickets_until_ms);
+  Signal* const ticket = store_wait_.next_ticket(monotonic_clock_ms());
+  if (ticket != nullptr && !session_.closing) {
+    home_.signals.hold(*ticket, store_wait_.tickets_until_ms,
+                       [this] { awaits_write_through() ? void() : reply(); });
     return true;
   }
   const std::string error = store_wait_.tickets_error();

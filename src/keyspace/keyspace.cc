@@ -80,7 +80,13 @@ void Keyspace::remove_due(int db, const Key& key) {
 // For eviction and for the statistics of maps, or not at all.
 [[gnu::noinline]] void Keyspace::count_use(Found found, bool write) {
   const MapNumber map = found->map();
-  if (map != kNoMap && !write) parts_->maps.stats(map).hits.add();
+  if (!write) {
+    const std::unordered_set<Position>& loaded = parts_->maps.just_loaded;
+    const bool is_hit = loaded.empty() || !loaded.contains(Key(found->key()).position);
+    (is_hit ? stats_.hits : stats_.misses).add(1);
+    MapStats& stats = parts_->maps.stats(map);
+    if (map != kNoMap) (is_hit ? stats.hits : stats.misses).add();
+  }
   if (!parts_->entries.touch(found.entry)) return;
   if (map != kNoMap && (map_table().sets().own_hand & map_bit(map))) {
     if (write || map_table()[map].order != EvictionOrder::kLrm)
@@ -92,13 +98,19 @@ void Keyspace::remove_due(int db, const Key& key) {
 
 [[gnu::always_inline]] inline void Keyspace::note_use(Found found, bool write) {
   const EntryStore& entries = parts_->entries;
-  if (!entries.is_use_new(*found.entry)) return;
-  if (entries.only_times()) [[likely]]
-    return entries.note_time(found.entry);
-  count_use(found, write);
+  if (entries.is_use_new(*found.entry)) {
+    if (!entries.only_times()) [[unlikely]]
+      return count_use(found, write);
+    entries.note_time(found.entry);
+  }
+  if (!write) stats_.hits.add(1);
 }
 
 void Keyspace::set_touching(bool touching) { parts_->entries.set_touching(touching); }
+
+void Keyspace::tell_outdated(int db, const Key& key) {
+  if (heard_) tell({Mutation::Kind::kRemoved, Event::kOutdated, static_cast<uint16_t>(db), key});
+}
 
 void Keyspace::tell_miss(int db, const Key& key) {
   if (has_maps_) parts_->maps.stats(map_table().match(db, key.bytes)).misses.add();
@@ -115,7 +127,6 @@ Found Keyspace::find(int db, const Key& key) {
       tell_miss(db, key);
     return found;
   }
-  stats_.hits.add(1);
   note_use(found, false);
   return found;
 }

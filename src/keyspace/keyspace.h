@@ -211,6 +211,8 @@ class Keyspace {
   Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms,
                      Event event);  // kNoExpiry: persist
   void remove(int db, const Key& key, Found found, Event event);
+  // Tells the listeners that an absent key may have a new row in its store.
+  void tell_outdated(int db, const Key& key);
   void remove_due(int db, const Key& key);  // one that is left because expiry is paused
   // Notes how the key was used before it came here: for eviction, and for OBJECT.
   void set_past_use(Found found, const PastUse& use);

@@ -92,6 +92,7 @@ constexpr EventRow kEvents[] = {
     {Event::kXautoclaim, "xautoclaim", 't'},
     {Event::kXreadgroup, "xreadgroup", 't'},
     {Event::kLoaded, "", '-'},
+    {Event::kOutdated, "", '-'},
 };
 
 consteval bool in_order() {

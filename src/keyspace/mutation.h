@@ -92,7 +92,9 @@ enum class Event : uint8_t {
   kXclaim,
   kXautoclaim,
   kXreadgroup,
-  kLoaded,  // from a store. It is not announced
+  // These two are not announced.
+  kLoaded,    // from a store
+  kOutdated,  // the row of an absent key may have changed in its store
   kCount,
 };
 const char* event_name(Event event);

@@ -15,6 +15,7 @@
 #include <array>
 #include <cstdint>
 #include <set>
+#include <unordered_set>
 #include <utility>
 
 #include "base/clock.h"
@@ -58,6 +59,9 @@ class ShardMaps {
   // The large values among MapTable::refilled() that the log has got whole since the last change of
   // the maps, by database.
   std::set<std::pair<int, Position>> logged_whole;
+
+  // The keys that were loaded for the request that runs now. Its reads of them count as misses.
+  std::unordered_set<Position> just_loaded;
 
   // -- M3
   void set_time(const Moment& now) { now_ = now; }

@@ -54,11 +54,20 @@ constexpr MapFigure kMapFigures[] = {
      "changes that the store has refused"},
     {"store_failures", kCounter, of_store<&StoreFacts::failures>,
      "questions and batches that found the store away"},
+    {"store_questions", kCounter, of_store<&StoreFacts::questions>,
+     "questions for rows, each of up to 100 keys"},
+    {"store_questions_us", kCounter, of_store<&StoreFacts::questions_us>,
+     "microseconds that the store took for them"},
+    {"store_batches", kCounter, of_store<&StoreFacts::batches>, "batches of writes that were sent"},
+    {"store_batches_us", kCounter, of_store<&StoreFacts::batches_us>,
+     "microseconds that the store took for them"},
     {"outbox_keys", kGauge, of_store<&StoreFacts::outbox_keys>,
      "keys whose last change the store lacks"},
     {"outbox_bytes", kGauge, of_store<&StoreFacts::outbox_bytes>, "the memory of these changes"},
     {"outbox_set_aside", kGauge, of_store<&StoreFacts::set_aside>,
      "those of them that wait for MAP.STORE RETRY or DROP"},
+    {"outbox_oldest_ms", kGauge, of_store<&StoreFacts::oldest_ms>,
+     "how long the oldest of the others has waited"},
 };
 
 }  // namespace

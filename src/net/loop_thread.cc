@@ -165,7 +165,7 @@ void LoopThread::run_background() {
     if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
       period_ms = kTickOverdueMs;
     server_.tracking.tend(i);
-    server_.shards[i]->loads.sweep(keyspace.clock_ms());
+    server_.shards[i]->fetches.sweep(keyspace.clock_ms());
   }
   compaction_.end();
   if (free_discarded()) period_ms = kTickOverdueMs;
@@ -235,6 +235,7 @@ void LoopThread::stop_now() {
   }
   executor_.travelling().drop_queued();
   executor_.home().held.resume();  // a command in slices ends when it sees its connection closed
+  executor_.home().signals.wake_due(INT64_MAX);
   stopped_.store(true);
 }
 

@@ -28,6 +28,19 @@ void tune(Store& store, const StoreTuning& tuning, const Options& options) {
 
 }  // namespace
 
+SignalPointer Store::next_change() {
+  const MutexLock lock(mutex_);
+  if (next_change_ == nullptr) next_change_ = std::make_shared<Signal>();
+  return next_change_;
+}
+
+void Store::note_change() {
+  MutexLock lock(mutex_);
+  const SignalPointer change = std::exchange(next_change_, nullptr);
+  lock.unlock();
+  if (change != nullptr) change->fire();
+}
+
 Status Stores::prepare(const Options& options, const MapTable& after) {
   const MapTable& before = server_.maps.in_force();
   for (MapNumber map = 1; map < kMapNumbers; map++) {
@@ -76,9 +89,11 @@ void Stores::follow(const Options& options) {
   const bool listens = std::ranges::any_of(kept, &Store::writes);
   if (std::exchange(listens_, listens) != listens)
     listens ? server_.change_listeners.listen() : server_.change_listeners.stop_listening();
-  const MutexLock lock(mutex_);
+  MutexLock lock(mutex_);
   all_ = std::move(kept);
   std::ranges::move(gone, std::back_inserter(retired_));
+  lock.unlock();
+  resume_waiting();  // a queue may have grown, or its store may have gone
 }
 
 // A new store takes the entries that a start has found without one.
@@ -141,9 +156,51 @@ void Stores::wake_all() const {
   for (const StorePointer& store : all_) store->wake();
 }
 
-void Stores::resume_waiting() {
-  generation_.fetch_add(1);
-  server_.resume_clients();
+void Stores::resume_waiting() const {
+  for (const StorePointer& store : with_retired()) store->note_change();
+}
+
+void Stores::note_promotion(Succession succession) {
+  if (!server_.replication.is_replica.load()) return;
+  const MutexLock lock(mutex_);
+  promotion_ = {server_.replication.epoch.load() + 1, succession};
+}
+
+Succession Stores::succession_in(uint64_t role) const {
+  const MutexLock lock(mutex_);
+  return promotion_.first == role ? promotion_.second : Succession::kSome;
+}
+
+bool Stores::awaits_fence() const {
+  const uint64_t role = server_.replication.epoch.load();
+  const MutexLock lock(mutex_);
+  return role != first_role && std::ranges::any_of(all_, [role](const StorePointer& store) {
+           return store->writes() && store->fenced_role.load() != role;
+         });
+}
+
+void Stores::note_number(uint64_t number) {
+  uint64_t last = last_number_.load();
+  while (last < number && !last_number_.compare_exchange_weak(last, number)) {
+  }
+}
+
+void Stores::note_filled_by(uint64_t script, const Store& store) {
+  constexpr size_t kScriptsMax = 1000;
+  const MutexLock lock(mutex_);
+  if (filling_scripts_.size() == kScriptsMax) filling_scripts_.erase(filling_scripts_.begin());
+  filling_scripts_.emplace(script, store.name);
+  has_filling_scripts_.store(true);
+}
+
+std::vector<StorePointer> Stores::filled_by(uint64_t script) const {
+  std::vector<StorePointer> stores;
+  if (!has_filling_scripts_.load()) return stores;
+  const MutexLock lock(mutex_);
+  for (const StorePointer& store : all_) {
+    if (filling_scripts_.contains({script, store->name})) stores.push_back(store);
+  }
+  return stores;
 }
 
 void Stores::begin_drain(const std::bitset<kSlots>& slots) {

@@ -8,7 +8,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -16,7 +18,7 @@
 #include "config/options.h"
 #include "keyspace/map_table.h"
 #include "metrics/store_facts.h"
-#include "shard/loads.h"
+#include "shard/fetches.h"
 #include "shard/outbox.h"
 
 namespace cobnut {
@@ -41,22 +43,47 @@ class Store {
   // The ReplicationState::epoch for which rule O6 has been carried out. Until then the keys of a
   // store that writes may be older than its rows.
   std::atomic<uint64_t> taken_over{UINT64_MAX};
+  // The one in which the writer has fenced. No load may come before that (O7).
+  std::atomic<uint64_t> fenced_role{UINT64_MAX};
+  // The writer has tried all changes up to this number at least once.
+  std::atomic<uint64_t> tried_number{0};
+
+  bool is_full(const OutboxLoad& load) const {
+    return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
+  }
+  // Fires when a reason to wait may have ended: the outbox has shrunk, a drain or a takeover has
+  // ended, or the columns are known.
+  SignalPointer next_change();
+  void note_change();
 
   // Queues a load, which is asked after the next wake(). False: too many are queued.
-  virtual bool submit(LoadPointer load) = 0;
+  virtual bool submit(FetchPointer fetch) = 0;
   virtual void wake() = 0;
   // The last error, while the store has failed so often that nobody should wait for it; else empty.
   virtual std::string load_outage() const = 0;
   virtual std::string write_outage() const = 0;
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
+  virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
+  virtual bool has_answered_columns(uint64_t question) const = 0;  // or has failed to
   virtual bool begin_fill() = 0;                     // MAP.LOAD. False: it runs already
   virtual void retry() = 0;                          // at once, also after it was fenced
   virtual StoreFacts facts() const = 0;              // except those of the outbox
   virtual void stop() = 0;
   virtual bool has_stopped() const = 0;
   virtual void await_stop() = 0;  // the main thread, after stop()
+
+ private:
+  Mutex mutex_;
+  SignalPointer next_change_ GUARDED_BY(mutex_);
 };
 using StorePointer = std::shared_ptr<Store>;
+
+// Which changes of its predecessor a new master is sure to have.
+enum class Succession : uint8_t {
+  kSome,
+  kBacked,  // all that waited for backups
+  kAll,     // the predecessor has paused, and handed over
+};
 
 class Stores {
  public:
@@ -64,9 +91,13 @@ class Stores {
 
   // Fixed before the first map is put into force. nullptr: tests without stores.
   std::function<Result<StorePointer>(const MapDefinition&)> open;
-  // The start has read the log of a graceful stop (rule O6c). Fixed before clients are served.
+  // These keep store/tenure.h up to date: before a new replica gets any data, and now and then.
+  std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
+  // The start has read the log of a graceful stop. Fixed before clients are served.
   bool has_all_changes = false;
   uint64_t first_role = 0;  // ReplicationState::epoch of that time
+  // How many writes have passed after they had failed. Each may have been what another one lacks.
+  std::atomic<uint64_t> mended{0};
 
   // -- REQUIRES: all shards are held, or no loop runs
   // Opens the stores that these options add. An error: one cannot be opened, or a store with
@@ -74,6 +105,8 @@ class Stores {
   Status prepare(const Options& options, const MapTable& after);
   // Puts them into force, after the maps. Stores that have gone are closed by tend().
   void follow(const Options& options);
+  // Before a replica becomes a master, if it has more than an asynchronous copy (O9).
+  void note_promotion(Succession succession);
 
   // -- REQUIRES: a shard is held
   Store* of(MapNumber map) const { return in_force_[map].get(); }  // nullptr: it has none
@@ -86,10 +119,20 @@ class Stores {
   int64_t outbox_keys() const;  // of all maps, and of none
   int64_t unsent_keys() const;  // those that are not set aside, and have a store
   void wake_all() const;
-  // Waiting requests look at this number, which rises when something has ended their wait.
-  uint64_t generation() const { return generation_.load(); }
-  void resume_waiting();
+  void resume_waiting() const;  // Store::note_change() of all
+  Succession succession_in(uint64_t role) const;
+  // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
+  bool awaits_fence() const;
   StoreFacts facts(const Store& store, MapNumber map) const;
+
+  // The numbers of changes, which give the order of sending.
+  uint64_t next_number() { return last_number_.fetch_add(1) + 1; }
+  uint64_t last_number() const { return last_number_.load(); }
+  void note_number(uint64_t number);  // that a record has
+
+  // Scripts, by a hash of their name or text, that have filled an outbox with undeclared keys.
+  void note_filled_by(uint64_t script, const Store& store);
+  std::vector<StorePointer> filled_by(uint64_t script) const;
 
   // While slots are drained, entries are sent without delay. Writes that would add one for these
   // slots wait. Each begin_drain() needs an end_drain() with the same slots.
@@ -112,11 +155,14 @@ class Stores {
   std::vector<StorePointer> prepared_;
   bool listens_ = false;
   OutboxLoads outbox_loads_;
-  std::atomic<uint64_t> generation_{0};
+  alignas(64) std::atomic<uint64_t> last_number_{0};
+  alignas(64) std::atomic<bool> has_filling_scripts_{false};
   std::atomic<int> drains_{0};
   mutable Mutex mutex_;
   std::vector<StorePointer> all_ GUARDED_BY(mutex_), retired_ GUARDED_BY(mutex_);
   std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);
+  std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // and their maps
+  std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};                 // by its role
 };
 
 }  // namespace cobnut

@@ -198,6 +198,7 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
     close(socket.fd);
     return;
   }
+  if (peer.port != 0) server_.stores.before_new_replica();
   sender_.adopt(socket, peer, request);
 }
 

@@ -204,7 +204,10 @@ void Replicator::end_handover() {
     begun = handover_.state() == Handover::State::kHandsOver;
     handover_.end();
   }
-  if (begun) lead();
+  if (begun) {
+    server_.stores.note_promotion(Succession::kAll);
+    lead();
+  }
   const bool is_replica = server_.replication.is_replica.load();
   for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
   server_.holds.end(Hold::kFailover);

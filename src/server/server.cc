@@ -180,9 +180,12 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
-  server.stores.open = [&server](const MapDefinition& map) {
-    return store::open_store(server, map);
+  const auto tenure = std::make_shared<store::Tenure>(server, options);
+  server.stores.open = [&server, tenure](const MapDefinition& map) {
+    return store::open_store(server, *tenure, map);
   };
+  server.stores.before_new_replica = [tenure] { tenure->expect_replica(); };
+  server.stores.save_tenure = [tenure] { tenure->follow(); };
   if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
   server.maps.follow(options);
   for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
@@ -226,6 +229,7 @@ int fail_start(const Options& options, const std::string& reason) {
 // What the configuration asks of the process before anything is built. False: said on stderr.
 bool prepare_process(const CommandLine& line, const Options& options, Background& background) {
   log::set_level(static_cast<log::Level>(options.loglevel));
+  log::hide_user_data(options.hide_user_data_from_log);
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
   Status prepared = log::open_file(options.logfile);
   if (prepared.ok()) prepared = background.start();
@@ -261,6 +265,7 @@ class Tender {
     maps_.tick();
     server_.compression.tend();
     server_.stores.tend();
+    server_.stores.save_tenure();
   }
 
  private:
@@ -302,6 +307,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
   if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
+  if (server.lifecycle.has_data()) server.stores.save_tenure();
   server.stores.stop();
   ending.finish();
   server.stores.await_stop();
@@ -364,6 +370,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
                  "again, and see MAP.STORE",
                  static_cast<long long>(keys));
   }
+  server.stores.save_tenure();
   server.lifecycle.enter(Phase::kServing);
 }
 

@@ -1,10 +1,35 @@
 #include "shard/outbox.h"
 
 namespace cobnut {
+namespace {
+
+constexpr char kGivenUp[] = "the write was given up, and may or may not have happened";
+
+}  // namespace
+
+void OutboxEntry::settle_tickets(uint64_t last_number, const std::string& error) {
+  std::erase_if(tickets, [&](const TicketPointer& ticket) {
+    if (ticket->number > last_number) return false;
+    ticket->error = error;
+    ticket->fire();
+    return true;
+  });
+}
+
+TicketPointer Outbox::ticket(const Key& key) {
+  OutboxEntry& entry = entries_.find(key.bytes)->second;
+  if (!entry.tickets.empty() && entry.tickets.back()->number == entry.number)
+    return entry.tickets.back();
+  std::erase_if(entry.tickets, [](const TicketPointer& each) { return each.use_count() == 1; });
+  TicketPointer ticket = entry.tickets.emplace_back(std::make_shared<WriteTicket>());
+  ticket->number = entry.number;
+  if (entry.answer != OutboxEntry::Answer::kNone) entry.settle_tickets(entry.number, entry.refusal);
+  return ticket;
+}
 
 Outbox::Share Outbox::share_of(const Entries::value_type& named) {
   const auto& [key, entry] = named;
-  const size_t value_bytes = entry.change ? sizeof(RowChange) + entry.change->row.bytes() : 0;
+  const size_t value_bytes = entry.change ? entry.change->bytes() : 0;
   return {entry.map, 1, static_cast<int64_t>(sizeof(named) + key.size() + value_bytes),
           !entry.set_aside.empty()};
 }
@@ -35,12 +60,16 @@ std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
 void Outbox::erase(Bytes key) {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return;
+  found->second.settle_tickets(UINT64_MAX, kGivenUp);
   count(share_of(*found), {});
   entries_.erase(found);
 }
 
 void Outbox::clear() {
-  for (const auto& named : entries_) count(share_of(named), {});
+  for (auto& named : entries_) {
+    named.second.settle_tickets(UINT64_MAX, kGivenUp);
+    count(share_of(named), {});
+  }
   entries_.clear();
 }
 

@@ -2,7 +2,7 @@
 // change replaces the entry, so many changes make one write. An entry owns its value, so eviction,
 // expiry and FLUSHALL need not know of it. src/store/README.md has the rules.
 //
-// Cost: about 250 bytes for each entry, plus its key and value. Owner: the thread that holds the
+// Cost: about 500 bytes for each entry, plus its key and value. Owner: the thread that holds the
 // shard.
 #pragma once
 
@@ -16,46 +16,62 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "shard/row.h"
+#include "shard/row_change.h"
+#include "shard/signal.h"
 
 namespace cobnut {
 
-struct RowChange {
-  enum class Kind : uint8_t {
-    kPut,
-    kDelete,
-    kExpire,  // the row gets row.expiry_ms, which has passed
-  };
-  Kind kind = Kind::kPut;
-  Row row;
-  // kPut: the row keeps the expiry that it has in the store. row.expiry_ms is then that of the key,
-  // which may be the TTL of its map.
-  bool keeps_expiry = false;
-};
-
-// Tells a write-through client how its write has ended. Any thread.
-struct WriteTicket {
+// Tells the clients of a write-through how it has ended. Any thread.
+struct WriteTicket : Signal {
   uint64_t number = 0;  // of the change
-  std::string error;    // empty: the store has it. It is written before is_settled
-  std::atomic<bool> is_settled{false};
+  std::string error;    // empty: the store has it. It is written before the ticket fires
 };
 using TicketPointer = std::shared_ptr<WriteTicket>;
 
+// Why an entry may be older than its row (rule O9). The texts are part of the log's format.
+namespace outdated {
+constexpr Bytes kOldFile = "it comes from a dump.rdb or a log snapshot, and its row may be newer";
+constexpr Bytes kNoStore = "a start has found no store for it, and its row may be newer";
+constexpr Bytes kSlotLeft = "its slot has left, and its row may be newer";
+constexpr Bytes kOldLog = "the log that has it was not the last master's, and its row may be newer";
+constexpr Bytes kPromoted = "this node may have missed writes as a replica, and its row may be newer";
+constexpr Bytes kReplaced = "another server may have written since, and its row may be newer";
+constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
+}  // namespace outdated
+
+// How the tries to write one entry have failed (store/retry_rules.h). Times are monotonic.
+struct WriteTrouble {
+  uint32_t failures = 0;
+  int64_t first_ms = 0;
+  int64_t retry_ms = 0;      // 0: none is planned
+  uint64_t first_sweep = 0;  // of the writer
+  uint64_t mended = 0;       // Stores::mended before the last try
+};
+
 struct OutboxEntry {
-  uint64_t number = 0;  // rises with each change of the key
+  uint64_t number = 0;  // rises with each change of any key
   // nullptr: a write-through change of a predecessor, which has travelled without its value
   std::shared_ptr<const RowChange> change;
   bool is_through = false;
-  std::string set_aside;  // why it is not sent; empty: it is
+  std::string set_aside;  // why it waits for the operator; empty: it does not
 
   // of this process alone
   Position position = 0;
   MapNumber map = kNoMap;  // whose store sends it; kNoMap: there is none
+  uint64_t order = 0;      // of sending: the number of its first change, or of its deletion
   int64_t since_ms = 0;    // monotonic: since when the store lacks a change of the key
   std::vector<TicketPointer> tickets;
+  WriteTrouble trouble;
+  bool lacks_defaults = false;  // the row has got cells that the key lacks
   // The store's answer to this number, until the entry may change: writes may be paused.
   enum class Answer : uint8_t { kNone, kStored, kRefused } answer = Answer::kNone;
   std::string refusal;
+
+  bool is_outdated() const {
+    return !set_aside.empty() && std::ranges::count(outdated::kAll, set_aside) > 0;
+  }
+  // Fires the tickets of the changes up to this number. An empty error: the store has them.
+  void settle_tickets(uint64_t last_number, const std::string& error);
 };
 
 // What each map has in the outboxes of all shards. Any thread.
@@ -73,12 +89,19 @@ class Outbox {
 
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
-  uint64_t next_number() const { return last_number_ + 1; }
   const Entries& entries() const { return entries_; }
   const OutboxEntry* find(Bytes key) const {
     const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second;
   }
+
+  // The change that clients see in place of the row (O2); nullptr: there is none.
+  const RowChange* unsent(Bytes key) const {
+    const OutboxEntry* const entry = find(key);
+    return entry == nullptr || entry->is_outdated() ? nullptr : entry->change.get();
+  }
+  // For the last change of the key. REQUIRES: it has an entry.
+  TicketPointer ticket(const Key& key);
 
   // The keys of one slot that have an entry. It takes O(n) for all entries.
   std::vector<Bytes> keys_in_slot(uint32_t slot) const;
@@ -91,9 +114,9 @@ class Outbox {
     if (is_new) at = entries_.emplace_hint(at, key.bytes, OutboxEntry{.position = key.position});
     const Share before = is_new ? Share{} : share_of(*at);
     change(at->second);
-    last_number_ = std::max(last_number_, at->second.number);
     count(before, share_of(*at));
   }
+  // Both fail the tickets that are left.
   void erase(Bytes key);
   void clear();
 
@@ -108,7 +131,6 @@ class Outbox {
 
   Entries entries_;
   size_t bytes_ = 0;
-  uint64_t last_number_ = 0;
   OutboxLoads* loads_ = nullptr;
 };
 

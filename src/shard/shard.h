@@ -11,7 +11,7 @@
 #include "keyspace/watches.h"
 #include "memory/budget.h"
 #include "shard/awaited_positions.h"
-#include "shard/loads.h"
+#include "shard/fetches.h"
 #include "shard/outbox.h"
 #include "shard/shard_lock.h"
 
@@ -64,7 +64,7 @@ struct alignas(64) Shard {
   int64_t published_bytes = 0;
   Counter entry_bytes;        // of the above, without tables: read by INFO from anywhere
   WaitTable waits{keyspace};  // each batch looks whether it is empty, and reads the line before
-  Loads loads{keyspace};
+  Fetches fetches{keyspace};
   Outbox outbox;
   AwaitedPositions log_needs;  // after the last change; only while replies wait
 };

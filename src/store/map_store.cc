@@ -12,8 +12,8 @@ namespace {
 
 class MapStore final : public Store {
  public:
-  MapStore(Server& server, const MapDefinition& map)
-      : Store(map.name, map.store), context_{server, *this} {
+  MapStore(Server& server, const Tenure& tenure, const MapDefinition& map)
+      : Store(map.name, map.store), context_{server, *this, tenure} {
     timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
   }
   ~MapStore() override {
@@ -28,19 +28,24 @@ class MapStore final : public Store {
     return started;
   }
 
-  bool submit(LoadPointer load) override { return loader_.submit(std::move(load)); }
+  bool submit(FetchPointer fetch) override { return loader_.submit(std::move(fetch)); }
   void wake() override {
     loader_.wake();
     if (writes()) writer_.wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
   std::string write_outage() const override { return context_.health.outage(StoreHealth::kWrites); }
-  bool lacks_column(Bytes field) const override { return writer_.lacks_column(field); }
+  bool lacks_column(Bytes field) const override { return context_.columns.lacks(field); }
+  uint64_t ask_columns() override { return context_.columns.ask(); }
+  bool has_answered_columns(uint64_t question) const override {
+    return context_.columns.has_answered(question);
+  }
   bool begin_fill() override { return loader_.begin_fill(); }
   void retry() override { writer_.retry(); }
   StoreFacts facts() const override {
     StoreFacts facts = context_.health.facts();
     facts.is_filling = loader_.is_filling();
+    facts.oldest_ms = static_cast<uint64_t>(writer_.oldest_wait_ms());
     return facts;
   }
   void stop() override {
@@ -74,8 +79,8 @@ class MapStore final : public Store {
 
 }  // namespace
 
-Result<StorePointer> open_store(Server& server, const MapDefinition& map) {
-  const auto store = std::make_shared<MapStore>(server, map);
+Result<StorePointer> open_store(Server& server, const Tenure& tenure, const MapDefinition& map) {
+  const auto store = std::make_shared<MapStore>(server, tenure, map);
   if (Status started = store->start(); !started.ok()) return Error{started.error()};
   return StorePointer(store);
 }

@@ -3,10 +3,11 @@
 
 #include "config/map_definition.h"
 #include "process/server.h"
+#include "store/tenure.h"
 
 namespace cobnut::store {
 
 // An error: a thread cannot be made. A database that is away is none.
-Result<StorePointer> open_store(Server& server, const MapDefinition& map);
+Result<StorePointer> open_store(Server& server, const Tenure& tenure, const MapDefinition& map);
 
 }  // namespace cobnut::store

@@ -11,6 +11,8 @@
 #include "process/server.h"
 #include "store/store_health.h"
 #include "store/store_link.h"
+#include "store/table_columns.h"
+#include "store/tenure.h"
 
 namespace cobnut::store {
 
@@ -39,20 +41,13 @@ class Bell {
 struct StoreContext {
   Server& server;
   Store& store;
+  const Tenure& tenure;
   StoreProgram program{store.source, store.name, store.timeout_ms};
   StoreHealth health{store.name};
   std::atomic<bool> stops{false};
-  // The ReplicationState::epoch in which the writer has fenced. No load may come before it (O7).
-  std::atomic<uint64_t> fenced_role{UINT64_MAX};
+  TableColumns columns;
 
-  // A link gives up much later than its clients do, since the answer still fills the cache.
-  StoreLink make_link() {
-    return {program, store.source, store.name, [this](int64_t silent_ms) {
-              constexpr int64_t kSilenceLeastMs = 15'000;
-              return stops.load() ||
-                     silent_ms > std::max(kSilenceLeastMs, 2 * store.timeout_ms.load());
-            }};
-  }
+  StoreLink make_link() { return {program, store, stops}; }
 
   // Runs f(Shard&, MapNumber, Effects*) as soon as the shard is free. False: it has not run, since
   // the store is not in force or is stopping.

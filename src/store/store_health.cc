@@ -8,20 +8,50 @@ namespace cobnut::store {
 
 StoreHealth::StoreHealth(const std::string& map_name) : shown_name_(printable(map_name)) {}
 
-void StoreHealth::note_success(Side side) {
-  if (failures_in_a_row_[side].exchange(0) == 0) return;
+void StoreHealth::note_success(Side side, Of what) {
+  failures_in_a_row_[side].store(0);
+  MutexLock lock(mutex_);
+  if (!logged_[side] || (what == Of::kSession && logged_[side] != Of::kSession)) return;
+  logged_[side].reset();
+  lock.unlock();
   log::info("store", "the store of map '%s' %s again", shown_name_.c_str(),
             side == kLoads ? "answers" : "takes writes");
 }
 
-void StoreHealth::note_failure(Side side, const std::string& cause) {
+// The cause of a failed request may quote a key or a value.
+void StoreHealth::note_failure(Side side, Of what, const std::string& cause) {
   MutexLock lock(mutex_);
   last_error_ = cause;
+  const bool counts = what != Of::kSameKey || !is_failing(side);
+  if (counts && side == kWrites) counted_ms_ = monotonic_clock_ms();
+  const bool is_logged = logged_[side].has_value();
+  if (!is_logged || what != Of::kSession) logged_[side] = what;
   lock.unlock();
   failures_.fetch_add(1);
-  if (failures_in_a_row_[side].fetch_add(1) > 0) return;
+  if (counts) failures_in_a_row_[side].fetch_add(1);
+  if (is_logged) return;
   log::warning("store", "the store of map '%s' %s: %s", shown_name_.c_str(),
-               side == kLoads ? "does not answer" : "takes no writes", cause.c_str());
+               side == kLoads ? "does not answer" : "takes no writes",
+               (what == Of::kSession ? cause : log::user_data(cause, cause.size())).c_str());
+}
+
+void StoreHealth::note_session(bool is_outbox_empty) {
+  constexpr int64_t kOutageLeastMs = 2000;
+  if (is_outbox_empty) return note_success(kWrites, Of::kSession);
+  const MutexLock lock(mutex_);
+  std::atomic<uint32_t>& failures = failures_in_a_row_[kWrites];
+  if (failures.load() >= kOutageFailures && monotonic_clock_ms() - counted_ms_ > kOutageLeastMs)
+    failures.store(kOutageFailures - 1);
+}
+
+void StoreHealth::note_duration(Side side, int64_t us) {
+  requests_[side].fetch_add(1);
+  requests_us_[side].fetch_add(static_cast<uint64_t>(us));
+}
+
+void StoreHealth::note_error(const std::string& cause) {
+  const MutexLock lock(mutex_);
+  last_error_ = cause;
 }
 
 // The log gets one line a second at most. MAP.STORE lists all keys that are set aside.
@@ -35,14 +65,14 @@ void StoreHealth::note_refusal(const std::string& key, const std::string& cause)
   refusal_logged_ms_ = now_ms;
   lock.unlock();
   log::warning("store", "the store of map '%s' has refused the key '%s': %s", shown_name_.c_str(),
-               printable(key, kKeyShown).c_str(), cause.c_str());
+               log::user_data(key, kKeyShown).c_str(), log::user_data(cause, cause.size()).c_str());
 }
 
 void StoreHealth::set_fenced(bool fenced) {
   if (is_fenced_.exchange(fenced) || !fenced) return;
   log::warning("store",
                "another server writes to the store of map '%s' under the same name, so this one "
-               "has stopped sending. Give them different store-writer names, or send MAP.STORE "
+               "sends nothing. Give them different store-writer names, or send MAP.STORE "
                "RETRY to the one that should write",
                shown_name_.c_str());
 }
@@ -65,7 +95,11 @@ StoreFacts StoreHealth::facts() const {
           .loads = loads.load(),
           .rows_written = rows_written.load(),
           .rows_refused = rows_refused_.load(),
-          .failures = failures_.load()};
+          .failures = failures_.load(),
+          .questions = requests_[kLoads].load(),
+          .questions_us = requests_us_[kLoads].load(),
+          .batches = requests_[kWrites].load(),
+          .batches_us = requests_us_[kWrites].load()};
 }
 
 }  // namespace cobnut::store

@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/mutex.h"
@@ -18,8 +19,19 @@ class StoreHealth {
 
   // A store may answer questions and yet take no writes.
   enum Side : uint8_t { kLoads, kWrites };
-  void note_success(Side side);
-  void note_failure(Side side, const std::string& cause);
+  // What has worked or failed.
+  enum class Of : uint8_t {
+    kSession,  // a ping or a fence
+    kRequest,  // a question or a batch
+    kSameKey,  // a request whose keys may be the cause, or have failed before
+  };
+  // Only a request shows that requests work again, so only that is logged after they have failed.
+  void note_success(Side side, Of what);
+  void note_failure(Side side, Of what, const std::string& cause);
+  // The writer's session works. So a few bad keys keep no write-through out for long.
+  void note_session(bool is_outbox_empty);
+  void note_duration(Side side, int64_t us);  // of a request
+  void note_error(const std::string& cause);  // that says nothing against the store
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
 
@@ -36,11 +48,14 @@ class StoreHealth {
 
   const std::string shown_name_;
   std::array<std::atomic<uint32_t>, 2> failures_in_a_row_{};
+  std::array<std::atomic<uint64_t>, 2> requests_{}, requests_us_{};
   std::atomic<uint64_t> failures_{0}, rows_refused_{0};
   std::atomic<bool> is_fenced_{false};
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
+  int64_t counted_ms_ GUARDED_BY(mutex_) = 0;  // the last failure of writes that has counted
+  std::array<std::optional<Of>, 2> logged_ GUARDED_BY(mutex_);  // the failure that the log tells of
 };
 
 }  // namespace cobnut::store

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <set>
 #include <utility>
 
 #include "base/clock.h"
@@ -24,6 +25,9 @@ using Failure = StoreFailure::Kind;
 constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one question
 constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next question
 constexpr size_t kCauseShown = 300;                  // bytes
+constexpr int64_t kSlowDownMostMs = 600'000;
+constexpr int64_t kDriverLeastMs = 10'000;  // its timeout, however short that of the clients is
+constexpr int64_t kSilenceLeastMs = 15'000;
 constexpr char kUnexpected[] = "the store has sent an unexpected reply";
 
 // A Redis server may be the store. Its errors about its own state say nothing against a value.
@@ -32,13 +36,21 @@ StoreFailure failure_in(Bytes error) {
                                   "NOAUTH",   "NOPERM",  "WRONGPASS",  "MISCONF",     "MASTERDOWN",
                                   "MOVED",    "ASK",     "NOREPLICAS", "CLUSTERDOWN", "EXECABORT"};
   const Bytes code = error.substr(0, error.find(' '));
-  const bool is_away = std::ranges::count(kAwayCodes, code) > 0;
-  if (code == "ERR" || code == "TRYAGAIN")
-    error.remove_prefix(std::min(code.size() + 1, error.size()));
-  return {code == "FENCED" ? Failure::kFenced
-          : is_away        ? Failure::kAway
-                           : Failure::kRefused,
-          error.empty() ? "the store has named no cause" : printable(error, kCauseShown)};
+  StoreFailure failure{code == "FENCED"                            ? Failure::kFenced
+                       : code == "FAILED"                          ? Failure::kFailed
+                       : code == "LATER"                           ? Failure::kLater
+                       : code == "SLOWDOWN"                        ? Failure::kSlowDown
+                       : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kAway
+                                                                   : Failure::kRefused};
+  const auto skip = [&](Bytes word) { error.remove_prefix(std::min(word.size() + 1, error.size())); };
+  if (code == "ERR" || code == "TRYAGAIN" || failure.kind > Failure::kRefused) skip(code);
+  if (failure.kind == Failure::kSlowDown) {
+    const Bytes ms = error.substr(0, error.find(' '));
+    failure.wait_ms = std::clamp<int64_t>(parse_int(ms).value_or(0), 0, kSlowDownMostMs);
+    if (parse_int(ms)) skip(ms);
+  }
+  failure.cause = error.empty() ? "the store has named no cause" : printable(error, kCauseShown);
+  return failure;
 }
 
 Failed first_error(std::span<const StoreReply> replies) {
@@ -70,72 +82,117 @@ bool is_unknown_command(const Failed& failed) {
 
 }  // namespace
 
-StoreLink::StoreLink(StoreProgram& program, const StoreSource& source, Bytes map_name,
-                     std::function<bool(int64_t)> gives_up)
+StoreLink::StoreLink(StoreProgram& program, const Store& store, const std::atomic<bool>& stops)
     : program_(program),
-      source_(source),
-      stripped_(source.strips_prefix ? prefix_of_map(map_name) : Bytes()),
-      gives_up_(std::move(gives_up)) {}
+      store_(store),
+      source_(store.source),
+      stripped_(source_.strips_prefix ? prefix_of_map(store.name) : Bytes()),
+      stops_(stops) {}
 
 // ---- questions
 
 Failed StoreLink::ping() {
   add({"PING"});
   Failed failed = exchange();
-  if (failed && failed->kind == Failure::kRefused) failed->kind = Failure::kAway;
+  if (failed && !failed->ends_session()) failed->kind = Failure::kAway;
   return failed;
 }
 
-Failed StoreLink::load(std::span<const Bytes> keys, std::vector<Row>* rows) {
+Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
   const bool has_hashes = source_.has_hashes();
   std::vector<Bytes> mget = {"MGET"};
   for (const Bytes key : keys)
     has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
   if (!has_hashes) add(mget);
   for (const Bytes key : keys) add({"PEXPIRETIME", row_key(key)});
-  if (Failed failed = exchange()) return failed;
+  if (Failed failed = source_.kind == "http" ? talk() : exchange()) return failed;
+  if (replies_[0].is(Reply::kError)) return failure_in(replies_[0].text);
   const std::span<const StoreReply> values = has_hashes ? replies_ : replies_[0].elements;
   if (!has_hashes && values.size() != keys.size()) return broken(kUnexpected);
-  rows->assign(keys.size(), {});
+  results->assign(keys.size(), {});
   for (size_t i = 0; i < keys.size(); i++) {
     const StoreReply &value = values[i], &expiry = replies_[replies_.size() - keys.size() + i];
+    if (value.is(Reply::kError) || expiry.is(Reply::kError)) {
+      (*results)[i].failed = failure_in(value.is(Reply::kError) ? value.text : expiry.text);
+      continue;
+    }
     const bool fits = has_hashes ? has_only_texts(value) && value.elements.size() % 2 == 0
                                  : value.is(Reply::kText) || value.is(Reply::kNull);
     if (!fits || !expiry.is(Reply::kInteger) || expiry.integer < -2) return broken(kUnexpected);
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
-    (*rows)[i] = has_hashes ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
+    (*results)[i].row = has_hashes ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
                             : Row{Row::Kind::kString, {std::string(value.text)}, expiry.integer};
   }
   return std::nullopt;
 }
 
-// A write names the expiry of its row, so one that keeps it has to ask first. A row that has
-// expired meanwhile is absent. Its key has then expired too, and that time keeps the row from
-// coming back.
-Failed StoreLink::kept_expiries(std::span<const RowWrite> writes,
-                                std::vector<int64_t>* expiries_ms) {
+// The expiry that each write names; nothing: it leaves that of the row alone. Only PUT can do so. For
+// other stores, a write that keeps the expiry has to ask first.
+//
+// A row that has expired meanwhile is absent. Its key has then expired too, and that time keeps the
+// row from coming back.
+Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
+                              std::vector<std::optional<int64_t>>* expiries_ms) {
+  const int64_t now_ms = wall_clock_ms();
+  const auto asks = [&](const RowChange& change) {
+    const bool has_expired = change.row.expiry_ms != kNoExpiry && change.row.expiry_ms <= now_ms;
+    return change.keeps_expiry && (has_expired || !sends_parts(change));
+  };
   for (const RowWrite& write : writes) {
-    if (write.change->keeps_expiry) add({"PEXPIRETIME", row_key(write.key)});
+    if (asks(*write.change)) add({"PEXPIRETIME", row_key(write.key)});
   }
   if (added_ > 0) {
     if (Failed failed = exchange()) return failed;
   }
   size_t next = 0;
   for (const RowWrite& write : writes) {
-    int64_t& expiry_ms = expiries_ms->emplace_back(write.change->row.expiry_ms);
-    if (!write.change->keeps_expiry) continue;
+    const RowChange& change = *write.change;
+    std::optional<int64_t>& expiry_ms = expiries_ms->emplace_back(change.row.expiry_ms);
+    if (sends_parts(change) && !(source_.has_expiry() && change.changes_expiry())) expiry_ms.reset();
+    if (!asks(change)) continue;
     const StoreReply& reply = replies_[next++];
     if (!reply.is(Reply::kInteger) || reply.integer < -2) return broken(kUnexpected);
-    if (reply.integer != -2) {
+    if (reply.integer == -2) {
+      expiry_ms = change.row.expiry_ms <= wall_clock_ms() ? change.row.expiry_ms : kNoExpiry;
+    } else if (!sends_parts(change)) {
       expiry_ms = reply.integer;
-    } else if (expiry_ms > wall_clock_ms()) {
-      expiry_ms = kNoExpiry;
     }
   }
   return std::nullopt;
 }
 
-void StoreLink::add_write(const RowWrite& write, int64_t expiry_ms) {
+// O8. Own SQL, own programs and the hashes of version 0.1.0 get the whole row.
+bool StoreLink::sends_parts(const RowChange& change) const {
+  return is_sql() && source_.save_sql.empty() && change.kind == RowChange::Kind::kPut &&
+         (change.scope != RowChange::Scope::kWhole || change.row.kind == Row::Kind::kString);
+}
+
+void StoreLink::add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms) {
+  const RowChange& change = *write.change;
+  const std::vector<std::string>& texts = change.row.texts;
+  const bool is_hash = change.row.kind == Row::Kind::kHash;
+  const Bytes scope = is_hash && change.scope == RowChange::Scope::kCreate    ? "CREATE"
+                      : is_hash && change.scope == RowChange::Scope::kReplace ? "REPLACE"
+                                                                              : "PATCH";
+  const std::string expiry = !expiry_ms ? "KEEP" : expiry_ms == kNoExpiry ? "NONE" : to_text(*expiry_ms);
+  std::vector<Bytes> words = {"PUT", row_key(write.key), scope, expiry, {}};
+  const size_t head = words.size();
+  std::set<Bytes> removed;
+  if (is_hash) {
+    for (const auto& field : change.fields) removed.emplace(field.first);
+    for (size_t i = 0; i < texts.size(); i += 2) {
+      if (removed.erase(texts[i]) > 0) words.insert(words.end(), {texts[i], texts[i + 1]});
+    }
+  } else if (change.scope == RowChange::Scope::kWhole || !change.fields.empty()) {
+    words.insert(words.end(), {Bytes(), texts[0]});
+  }
+  const std::string pairs = std::to_string((words.size() - head) / 2);
+  words[head - 1] = pairs;
+  words.insert(words.end(), removed.begin(), removed.end());
+  add(words);
+}
+
+void StoreLink::add_whole(const RowWrite& write, int64_t expiry_ms) {
   const Bytes key = row_key(write.key);
   const Row& row = write.change->row;
   const std::string expiry = to_text(expiry_ms);
@@ -154,27 +211,48 @@ void StoreLink::add_write(const RowWrite& write, int64_t expiry_ms) {
     add({"PEXPIREAT", key, expiry});
 }
 
-Failed StoreLink::write(std::span<const RowWrite> writes) {
-  std::vector<int64_t> expiries_ms;
-  if (Failed failed = kept_expiries(writes, &expiries_ms)) return failed;
+Failed StoreLink::write(std::span<const RowWrite> writes, std::vector<WriteResult>* results) {
+  std::vector<std::optional<int64_t>> expiries_ms;
+  if (Failed failed = expiries_of(writes, &expiries_ms)) return failed;
   add({"MULTI"});
-  for (size_t i = 0; i < writes.size(); i++) add_write(writes[i], expiries_ms[i]);
-  const size_t commands = added_ - 1;
+  std::vector<size_t> ends;  // of the commands of each write
+  for (size_t i = 0; i < writes.size(); i++) {
+    sends_parts(*writes[i].change) ? add_parts(writes[i], expiries_ms[i])
+                                   : add_whole(writes[i], expiries_ms[i].value_or(kNoExpiry));
+    ends.push_back(added_ - 1);
+  }
   add({"EXEC"});
-  if (Failed failed = exchange()) return failed;
+  if (Failed failed = source_.kind == "http" ? talk() : exchange()) return failed;
   const StoreReply& done = replies_.back();
-  return done.is(Reply::kArray) && done.elements.size() == commands ? Failed()
-                                                                    : broken(kUnexpected);
+  if (done.is(Reply::kError)) return failure_in(done.text);
+  if (!done.is(Reply::kArray) || done.elements.size() != ends.back()) return broken(kUnexpected);
+  for (size_t i = 0, begin = 0; i < writes.size(); begin = ends[i++]) {
+    const auto own = std::span(done.elements).subspan(begin, ends[i] - begin);
+    results->push_back({first_error(own), sends_parts(*writes[i].change) && own[0].integer == 2});
+  }
+  return std::nullopt;
 }
 
-Failed StoreLink::fence(Bytes name) {
+Failed StoreLink::fence(Bytes name, Bytes owner) {
   has_fenced_ = false;
-  add({"FENCE", name});
+  knows_claims() ? add({"FENCE", name, owner}) : add({"FENCE", name});
   Failed failed = exchange();
   if (is_unknown_command(failed)) return ping();
   if (failed) failed->kind = Failure::kAway;
   has_fenced_ = !failed;
   return failed;
+}
+
+Failed StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
+  has_fenced_ = false;
+  add({"CLAIM", name, owner});
+  Failed failed = exchange();
+  if (failed && !failed->ends_session()) failed->kind = Failure::kAway;
+  if (failed) return failed;
+  has_fenced_ = true;
+  const Bytes answer = replies_[0].text;
+  *claim = answer == "KEPT" ? Claim::kKept : answer == "USED" ? Claim::kUsed : Claim::kFree;
+  return std::nullopt;
 }
 
 Failed StoreLink::columns(std::optional<std::vector<std::string>>* names) {
@@ -211,6 +289,7 @@ Failed StoreLink::broken(std::string cause) {
 
 void StoreLink::close() {
   has_fenced_ = false;
+  timeout_ms_ = 0;
   if (socket_ >= 0) ::close(std::exchange(socket_, -1));
 }
 
@@ -230,6 +309,11 @@ Failed StoreLink::open() {
 }
 
 Failed StoreLink::exchange() {
+  const Failed failed = talk();
+  return failed ? failed : first_error(replies_);
+}
+
+Failed StoreLink::talk() {
   const std::string requests = std::exchange(out_, {});
   const size_t replies = std::exchange(added_, 0);
   // A store may have closed an idle connection, or have been restarted.
@@ -241,9 +325,15 @@ Failed StoreLink::exchange() {
   if (socket_ < 0) {
     if (Failed failed = open()) return failed;
   }
+  const int64_t timeout_ms = std::max(kDriverLeastMs, store_.timeout_ms.load());
+  if (source_.socket_path().empty() && std::exchange(timeout_ms_, timeout_ms) != timeout_ms) {
+    const std::string ms = to_text(timeout_ms);
+    const Bytes words[] = {"TIMEOUT", ms};
+    if (Failed failed = transfer(encode_request(words), 1)) return failed;
+  }
   if (Failed failed = transfer(requests, replies)) return failed;
   program_.note_answer();
-  return first_error(replies_);
+  return std::nullopt;
 }
 
 // It reads while it sends, since a store may answer before it has read all.
@@ -265,7 +355,8 @@ Failed StoreLink::transfer(Bytes requests, size_t replies) {
     if (got == 0 || (got < 0 && errno != EAGAIN))
       return broken("the store has closed the connection");
     if (got > 0 || sent > 0) heard_ms = monotonic_clock_ms();
-    if (gives_up_(monotonic_clock_ms() - heard_ms)) return broken("the store does not answer");
+    const int64_t silence_ms = std::max({kSilenceLeastMs, 2 * store_.timeout_ms.load(), timeout_ms_ * 3 / 2});
+    if (stops_.load() || monotonic_clock_ms() - heard_ms > silence_ms) return broken("the store does not answer");
     if (got < 0) continue;
     in_.append(piece, static_cast<size_t>(got));
     Bytes rest = Bytes(in_).substr(parsed);

@@ -2,70 +2,79 @@
 // answer. Owner: one thread.
 #pragma once
 
-#include <functional>
+#include <atomic>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "config/map_definition.h"
-#include "shard/outbox.h"
+#include "process/stores.h"
+#include "store/store_failure.h"
 #include "store/store_program.h"
 #include "store/store_reply.h"
 
 namespace cobnut::store {
-
-struct StoreFailure {
-  enum class Kind : uint8_t {
-    kAway,     // a later try may work. A write may have happened
-    kRefused,  // the store does not take a key or a value
-    kFenced,   // another server has taken this one's name
-  };
-  Kind kind;
-  std::string cause;
-};
-using Failed = std::optional<StoreFailure>;  // nothing: it has worked
 
 struct RowWrite {
   Bytes key;
   const RowChange* change;
 };
 
+struct WriteResult {
+  Failed failed;
+  bool has_defaults = false;  // the row has got cells that the write did not name
+};
+struct LoadResult {
+  Row row;
+  Failed failed;
+};
+
 class StoreLink {
  public:
-  // `gives_up(silent_ms)` is asked during each wait, and ends it.
-  StoreLink(StoreProgram& program, const StoreSource& source, Bytes map_name,
-            std::function<bool(int64_t silent_ms)> gives_up);
+  // `stops` ends each wait. So does a long silence, but much later than clients give up, since the
+  // answer still fills the cache.
+  StoreLink(StoreProgram& program, const Store& store, const std::atomic<bool>& stops);
   ~StoreLink() { close(); }
   StoreLink(const StoreLink&) = delete;
   StoreLink& operator=(const StoreLink&) = delete;
 
   // Keys have the prefix of their map, whether or not the store sees it.
   Failed ping();
-  Failed load(std::span<const Bytes> keys, std::vector<Row>* rows);
-  Failed write(std::span<const RowWrite> writes);  // all or none, where the store can
-  Failed fence(Bytes name);                        // a store without FENCE passes
+  // Without a failure of the whole, these two have a result for each key. Only HTTP lets some fail.
+  Failed load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
+  Failed write(std::span<const RowWrite> writes, std::vector<WriteResult>* results);
+  Failed fence(Bytes name, Bytes owner);  // a store without FENCE passes
+  // Who has had the name since this owner.
+  enum class Claim : uint8_t { kKept, kFree, kUsed };
+  bool knows_claims() const { return is_sql(); }
+  Failed claim(Bytes name, Bytes owner, Claim* claim);  // REQUIRES: knows_claims()
   Failed columns(std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
   // Begins and ends with the cursor "0".
   Failed scan(std::string* cursor, std::vector<std::string>* keys);
+  void close();
 
  private:
+  bool is_sql() const { return source_.kind == "postgres" || source_.kind == "sqlite"; }
+  bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
   void add(std::span<const Bytes> words);
   void add(std::initializer_list<Bytes> words) { add(std::span(words.begin(), words.size())); }
-  void add_write(const RowWrite& write, int64_t expiry_ms);
-  Failed kept_expiries(std::span<const RowWrite> writes, std::vector<int64_t>* expiries_ms);
+  void add_whole(const RowWrite& write, int64_t expiry_ms);
+  void add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms);
+  Failed expiries_of(std::span<const RowWrite> writes, std::vector<std::optional<int64_t>>* expiries_ms);
   // Sends what was added, and reads its replies. The first error among them is the failure.
   Failed exchange();
+  Failed talk();  // the same, but it leaves the errors in the replies
   Failed open();
   Failed transfer(Bytes requests, size_t replies);
   Failed broken(std::string cause);
-  void close();
 
   StoreProgram& program_;
+  const Store& store_;
   const StoreSource& source_;
   const std::string stripped_;  // the prefix that the store does not see
-  const std::function<bool(int64_t)> gives_up_;
+  const std::atomic<bool>& stops_;
+  int64_t timeout_ms_ = 0;  // that cobnut-store knows for this connection
   int socket_ = -1;
   bool has_fenced_ = false;  // on this connection, which then is never replaced without a word
   std::string out_, in_;

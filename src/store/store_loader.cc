@@ -18,7 +18,7 @@ constexpr int64_t kLoaderSleepMs = 100;
 
 }  // namespace
 
-bool StoreLoader::submit(LoadPointer load) {
+bool StoreLoader::submit(FetchPointer load) {
   const MutexLock lock(mutex_);
   if (queued_.size() == kQueuedMax) return false;
   queued_.push_back(std::move(load));
@@ -41,7 +41,7 @@ bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 // O7. A server that another one has fenced only reads.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
-         context_.fenced_role.load() == context_.server.replication.epoch.load();
+         context_.store.fenced_role.load() == context_.server.replication.epoch.load();
 }
 
 bool StoreLoader::is_failing() const {
@@ -51,26 +51,25 @@ bool StoreLoader::is_failing() const {
 
 void StoreLoader::run(size_t index) {
   StoreLink link = context_.make_link();
-  std::string cursor = "0";
+  Fill fill;
   int64_t probed_ms = 0;
   bool has_probed = false;
   while (!context_.stops.load()) {
-    const std::vector<LoadPointer> question = next_question();
+    const std::vector<FetchPointer> question = next_question();
     const bool is_due =
         !has_probed || (is_failing() && monotonic_clock_ms() - probed_ms >= kProbeEveryMs);
     if (!question.empty()) {
       wake();  // another thread takes the rest
       ask(link, question);
-      context_.server.stores.resume_waiting();
     } else if (index == 0 && is_due) {
       const Failed failed = link.ping();
-      failed ? context_.health.note_failure(StoreHealth::kLoads, failed->cause)
-             : context_.health.note_success(StoreHealth::kLoads);
+      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Of::kSession, failed->cause)
+             : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
       probed_ms = monotonic_clock_ms();
       has_probed = true;
     } else if (index + 1 == kThreads && is_filling_.load() && may_ask()) {
-      if (fill_page(link, cursor)) continue;
-      cursor = "0";
+      if (fill_page(link, fill)) continue;
+      fill = {};
       is_filling_.store(false);
     } else {
       bell_.sleep(kLoaderSleepMs);
@@ -79,89 +78,127 @@ void StoreLoader::run(size_t index) {
   bell_.ring();
 }
 
-// Nobody waits for a load that has been queued for longer than the timeout.
-std::vector<LoadPointer> StoreLoader::next_question() {
-  const int64_t late_ms = monotonic_clock_ms() - context_.store.timeout_ms.load();
+// A load for which nobody waits any more is not asked.
+std::vector<FetchPointer> StoreLoader::next_question() {
+  const int64_t now_ms = monotonic_clock_ms();
   const bool may = may_ask();
   const StoreHealth& health = context_.health;
   const bool cannot_fence = !may && health.is_failing(StoreHealth::kWrites);
   const std::string outage =
       cannot_fence ? health.last_error() : health.outage(StoreHealth::kLoads);
-  std::vector<LoadPointer> question;
-  bool has_answered = false;
-  MutexLock lock(mutex_);
+  std::vector<FetchPointer> question;
+  const MutexLock lock(mutex_);
   for (; !queued_.empty() && question.size() < kQuestionKeys; queued_.pop_front()) {
-    const LoadPointer& load = queued_.front();
-    if (!outage.empty() || (load->began_ms < late_ms && load.use_count() <= 2)) {
+    const FetchPointer& load = queued_.front();
+    if (!outage.empty() || load->wanted_until_ms.load() < now_ms) {
       answer(*load, {}, outage.empty() ? "timeout" : outage);
-      has_answered = true;
     } else if (may) {
       question.push_back(load);
     } else {
       break;
     }
   }
-  lock.unlock();
-  if (has_answered) context_.server.stores.resume_waiting();
   return question;
 }
 
-// If the store refuses one key, the others are asked without it.
-void StoreLoader::ask(StoreLink& link, std::span<const LoadPointer> loads) {
+// If one key fails a question, the others are asked without it.
+void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   std::vector<Bytes> keys;
   keys.reserve(loads.size());
-  for (const LoadPointer& load : loads) keys.emplace_back(load->key);
-  std::vector<Row> rows;
-  const Failed failed = link.load(keys, &rows);
-  const bool is_refused = failed && failed->kind == StoreFailure::Kind::kRefused;
-  if (is_refused && loads.size() > 1) {
+  for (const FetchPointer& load : loads) keys.emplace_back(load->key);
+  std::vector<LoadResult> results;
+  const int64_t began_us = monotonic_clock_us();
+  const Failed failed = link.load(keys, &results);
+  StoreHealth& health = context_.health;
+  health.note_duration(StoreHealth::kLoads, monotonic_clock_us() - began_us);
+  if (failed && loads.size() > 1 && may_be_of_key(link, loads, *failed)) {
     ask(link, loads.first(loads.size() / 2));
     return ask(link, loads.subspan(loads.size() / 2));
   }
-  failed && !is_refused ? context_.health.note_failure(StoreHealth::kLoads, failed->cause)
-                        : context_.health.note_success(StoreHealth::kLoads);
-  if (!failed) context_.health.loads.fetch_add(loads.size());
-  for (size_t i = 0; i < loads.size(); i++)
-    failed ? answer(*loads[i], {}, failed->cause) : answer(*loads[i], std::move(rows[i]), {});
+  if (failed) results.assign(loads.size(), {{}, failed});
+  const auto passed = std::ranges::count_if(results, [](const auto& each) { return !each.failed; });
+  health.loads.fetch_add(static_cast<uint64_t>(passed));
+  passed > 0 ? health.note_success(StoreHealth::kLoads, StoreHealth::Of::kRequest)
+             : note_failure(*loads[0], *results[0].failed);
+  for (size_t i = 0; i < loads.size(); i++) {
+    answer(*loads[i], std::move(results[i].row), results[i].failed ? results[i].failed->cause : "");
+  }
+}
+
+// A store that is said to be away, and yet answers a ping, may fail for one key alone.
+bool StoreLoader::may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads,
+                                const StoreFailure& failure) const {
+  if (!failure.ends_session()) return failure.kind != StoreFailure::Kind::kSlowDown;
+  const int64_t now_ms = monotonic_clock_ms();
+  const auto is_wanted = [&](const FetchPointer& load) {
+    return load->wanted_until_ms.load() > now_ms;
+  };
+  return std::ranges::any_of(loads, is_wanted) &&
+         context_.health.outage(StoreHealth::kLoads).empty() && !link.ping();
+}
+
+// One key that fails again and again makes no outage, and neither does a store that answers.
+void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
+  using Kind = StoreFailure::Kind;
+  StoreHealth& health = context_.health;
+  if (failure.kind == Kind::kRefused)
+    return health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
+  MutexLock lock(mutex_);
+  const bool is_other_key = std::exchange(failed_key_, load.key) != load.key;
+  lock.unlock();
+  const bool counts = is_other_key && (failure.ends_session() || failure.kind == Kind::kSlowDown);
+  health.note_failure(StoreHealth::kLoads,
+                      counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey, failure.cause);
 }
 
 // A row waits for the request that stands later in a pipeline.
-void StoreLoader::answer(Load& load, Row row, std::string error) const {
+void StoreLoader::answer(Fetch& load, Row row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
   const int64_t fresh_ms = row.texts.empty() ? store.absent_ttl_ms.load() : store.timeout_ms.load();
   load.fresh_until_ms = error.empty() ? load.answered_ms + fresh_ms : 0;
   load.row = std::move(row);
   load.error = std::move(error);
-  load.has_answer.store(true);
+  load.fire();
 }
 
 // ---- MAP.LOAD
 
 // False: the fill has ended.
-bool StoreLoader::fill_page(StoreLink& link, std::string& cursor) {
+bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   std::vector<std::string> keys;
   std::string cause;
-  if (const Failed failed = link.scan(&cursor, &keys)) cause = failed->cause;
-  const std::vector<LoadPointer> loads = begin_loads(keys);
+  if (const Failed failed = link.scan(&fill.cursor, &keys)) cause = failed->cause;
+  const std::vector<FetchPointer> loads = begin_loads(keys);
   for (size_t at = 0; at < loads.size(); at += kQuestionKeys)
     ask(link, std::span(loads).subspan(at, std::min(kQuestionKeys, loads.size() - at)));
-  context_.server.stores.resume_waiting();  // clients may have joined these loads
+  for (const FetchPointer& load : loads) {
+    if (load->error.empty()) continue;
+    fill.failed_rows++;
+    fill.last_cause = load->error;
+  }
   if (cause.empty()) cause = context_.health.outage(StoreHealth::kLoads);
+  if (!cause.empty()) cause = log::user_data(cause, cause.size());
   if (cause.empty() && !keep_rows(loads))
     cause = "the map or the server is full, or takes no writes";
-  if (cause.empty() && cursor != "0") return true;
+  if (cause.empty() && fill.cursor != "0") return true;
   const std::string name = printable(context_.store.name);
-  cause.empty()
-      ? log::info("store", "MAP.LOAD has filled map '%s'", name.c_str())
-      : log::warning("store", "MAP.LOAD of map '%s' has stopped: %s", name.c_str(), cause.c_str());
+  if (!cause.empty()) {
+    log::warning("store", "MAP.LOAD of map '%s' has stopped: %s", name.c_str(), cause.c_str());
+  } else if (fill.failed_rows > 0) {
+    log::warning("store", "MAP.LOAD of map '%s' has ended without %llu rows that failed: %s",
+                 name.c_str(), static_cast<unsigned long long>(fill.failed_rows),
+                 log::user_data(fill.last_cause, fill.last_cause.size()).c_str());
+  } else {
+    log::info("store", "MAP.LOAD has filled map '%s'", name.c_str());
+  }
   return false;
 }
 
 // They stand in the shards' tables as all loads do, so that a change cancels them (O3).
-std::vector<LoadPointer> StoreLoader::begin_loads(std::span<const std::string> keys) {
+std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> keys) {
   Server& server = context_.server;
-  std::vector<LoadPointer> loads;
+  std::vector<FetchPointer> loads;
   for (const std::string& name : keys) {
     const Key key(name);
     const bool is_served = !server.cluster.enabled() ||
@@ -170,18 +207,19 @@ std::vector<LoadPointer> StoreLoader::begin_loads(std::span<const std::string> k
     context_.with_own_shard(
         server.shards.index_of(key.position), [&](Shard& shard, MapNumber map, Effects*) {
           if (server.maps.in_force().match(0, name) != map || shard.keyspace.peek(0, key) ||
-              shard.outbox.find(name) != nullptr || shard.loads.find(name) != nullptr)
+              shard.outbox.unsent(name) != nullptr || shard.fetches.find(name) != nullptr)
             return;
-          loads.push_back(std::make_shared<Load>(name, shard.keyspace.clock_ms(),
+          loads.push_back(std::make_shared<Fetch>(name, shard.keyspace.clock_ms(),
                                                  server.replication.epoch.load()));
-          shard.loads.add(loads.back());
+          loads.back()->wanted_until_ms.store(INT64_MAX);
+          shard.fetches.add(loads.back());
         });
   }
   return loads;
 }
 
 // On a loop, since admission reads the options. It evicts nothing: a full map ends the fill.
-bool StoreLoader::keep_rows(std::span<const LoadPointer> loads) {
+bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
   Server& server = context_.server;
   bool has_room_left = !context_.stops.load();
   const auto keep = [&] {
@@ -191,10 +229,10 @@ bool StoreLoader::keep_rows(std::span<const LoadPointer> loads) {
     Effects effects;
     effects.begin(server.change_listeners, server.shards.all());
     Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects.if_begun());
-    for (const LoadPointer& load : loads) {
+    for (const FetchPointer& load : loads) {
       const Key key(load->key);
       Shard& shard = server.shards.of(key.position);
-      const bool is_wanted = shard.loads.find(key.bytes) == load &&
+      const bool is_wanted = shard.fetches.find(key.bytes) == load &&
                              load->role == server.replication.epoch.load() &&
                              load->row.makes_key(keys.now_ms()) && !keys.peek(key);
       if (!has_room_left || !is_wanted) continue;
@@ -204,7 +242,7 @@ bool StoreLoader::keep_rows(std::span<const LoadPointer> loads) {
                       !server.holds_writes(shard.keyspace.clock_ms()) &&
                       admit_rows(server, nullptr, keys, {&key, 1}).empty() &&
                       keep_row(server, keys, key, load->row, load->row.expiry_ms);
-      shard.loads.note_use(load);
+      shard.fetches.note_use(load);
       shard.publish_memory();
     }
     effects.finish();

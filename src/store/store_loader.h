@@ -21,7 +21,7 @@ class StoreLoader {
   void run(size_t index);
 
   // -- any thread
-  bool submit(LoadPointer load);
+  bool submit(FetchPointer load);
   void wake();
   void wake_all();
   bool begin_fill();
@@ -33,18 +33,26 @@ class StoreLoader {
 
   bool may_ask() const;
   bool is_failing() const;
-  std::vector<LoadPointer> next_question();
-  void ask(StoreLink& link, std::span<const LoadPointer> loads);
-  void answer(Load& load, Row row, std::string error) const;
-  bool fill_page(StoreLink& link, std::string& cursor);
-  std::vector<LoadPointer> begin_loads(std::span<const std::string> keys);
-  bool keep_rows(std::span<const LoadPointer> loads);
+  std::vector<FetchPointer> next_question();
+  void ask(StoreLink& link, std::span<const FetchPointer> loads);
+  bool may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads, const StoreFailure& failure) const;
+  void note_failure(const Fetch& load, const StoreFailure& failure);
+  void answer(Fetch& load, Row row, std::string error) const;
+  struct Fill {
+    std::string cursor = "0";
+    uint64_t failed_rows = 0;
+    std::string last_cause;
+  };
+  bool fill_page(StoreLink& link, Fill& fill);
+  std::vector<FetchPointer> begin_loads(std::span<const std::string> keys);
+  bool keep_rows(std::span<const FetchPointer> loads);
 
   StoreContext& context_;
   Bell bell_;
   std::atomic<bool> is_filling_{false};
   Mutex mutex_;
-  std::deque<LoadPointer> queued_ GUARDED_BY(mutex_);
+  std::deque<FetchPointer> queued_ GUARDED_BY(mutex_);
+  std::string failed_key_ GUARDED_BY(mutex_);  // the last one that has failed by itself
 };
 
 }  // namespace cobnut::store

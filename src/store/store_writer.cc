@@ -6,16 +6,21 @@
 #include "base/clock.h"
 #include "executor/remove_key.h"
 #include "executor/stores/outbox_records.h"
-#include "process/cluster.h"
-#include "store/takeover.h"
 
 namespace cobnut::store {
 namespace {
 
 constexpr int64_t kWriterSleepMs = 100;
-constexpr int64_t kWriterSoonMs = 5;  // while it waits for the server itself
+constexpr int64_t kWriterSoonMs = 5;      // while it waits for the server itself
+constexpr int64_t kSweepEveryMs = 1000;   // at least, while there are entries
+constexpr int64_t kRetriesTurnMs = 200;   // then new entries come first again
+constexpr int64_t kRefusalWaitMs = 60'000;  // of a write-behind, for the writes that it may need
+// When so many keys have failed in a row, the store is more likely to blame than they are.
+constexpr uint32_t kFailedKeysMax = 8;
+constexpr uint32_t kFailedBatchesMax = 16;  // from then on it pauses after each
 
 using Answer = OutboxEntry::Answer;
+using Failure = StoreFailure::Kind;
 
 }  // namespace
 
@@ -24,264 +29,347 @@ void StoreWriter::retry() {
   wake();
 }
 
-bool StoreWriter::lacks_column(Bytes field) const {
-  const MutexLock lock(mutex_);
-  return columns_ && !std::ranges::binary_search(*columns_, field, std::less());
+int64_t StoreWriter::oldest_wait_ms() const {
+  return std::max<int64_t>(monotonic_clock_ms() - oldest_ms_.load(), 0);
 }
 
 void StoreWriter::run() {
-  StoreLink link = context_.make_link();
   while (!context_.stops.load()) {
-    if (const int64_t sleep_ms = round(link); sleep_ms > 0) bell_.sleep(sleep_ms);
+    if (const int64_t sleep_ms = round(); sleep_ms > 0) bell_.sleep(sleep_ms);
   }
 }
 
-bool StoreWriter::leads(uint64_t role) const {
-  return !context_.stops.load() && server_.replication.epoch.load() == role &&
-         server_.leads(monotonic_clock_ms());
+const OutboxLoad& StoreWriter::outbox_load() const {
+  return server_.stores.outbox_of(server_.maps.table()->find(context_.store.name));
 }
 
-int64_t StoreWriter::round(StoreLink& link) {
-  Store& store = context_.store;
+int64_t StoreWriter::round() {
   const uint64_t role = server_.replication.epoch.load();
-  if (server_.replication.is_replica.load()) return kWriterSleepMs;
-  if (!leads(role)) return kWriterSoonMs;
-  const bool is_new_role = store.taken_over.load() != role;
-  if (is_new_role) {
-    if (!take_over(context_, role)) return kWriterSoonMs;
-    store.taken_over.store(role);
-    server_.stores.resume_waiting();
-  }
-  if (retries_.exchange(false) || is_new_role) {
-    context_.health.set_fenced(false);
-    has_session_ = false;
-    failures_ = 0;
-    swept_ms_ = 0;
-  }
-  if (context_.health.is_fenced()) return kWriterSleepMs;
-  // It lasts at most a second if clients wait, or if the store answers the loader again.
   const int64_t now_ms = monotonic_clock_ms();
-  const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
-                          context_.health.is_failing(StoreHealth::kLoads);
-  const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
-  if (now_ms < failed_ms_ + pause_ms)
-    return std::min(failed_ms_ + pause_ms - now_ms, kWriterSleepMs);
-  if (!has_session_) {
-    if (const Failed failed = fence(link, role)) return fail(*failed);
-    return 0;  // the lease may have ended meanwhile
+  const OutboxLoad& load = outbox_load();
+  const bool is_idle = load.keys.load() == load.set_aside.load();
+  oldest_ms_.store(is_idle ? INT64_MAX : std::min(oldest_ms_.load(), now_ms));
+  if (retries_.exchange(false)) {
+    session_.take_by_force();
+    swept_session_ = 0;
+    paused_until_ms_ = 0;
   }
-  return send_next_batch(link, role, now_ms);
-}
-
-int64_t StoreWriter::send_next_batch(StoreLink& link, uint64_t role, int64_t now_ms) {
-  const Store& store = context_.store;
-  const OutboxLoad& load = server_.stores.outbox_of(server_.maps.table()->find(store.name));
-  if (load.keys.load() == load.set_aside.load()) {
-    note_success();
+  if (const std::optional<int64_t> sleep_ms = session_.advance(role)) return *sleep_ms;
+  if (now_ms < paused_until_ms_) return std::min(paused_until_ms_ - now_ms, kWriterSleepMs);
+  if (std::exchange(swept_session_, session_.number()) != session_.number()) {
+    sweep_.abandon();
+    swept_ms_ = planned_ms_ = 0;
+  } else if (is_idle) {
     swept_ms_ = now_ms;
   }
-  if (!is_due(load, now_ms))
-    return std::clamp<int64_t>(store.write_delay_ms.load() / 4, 1, kWriterSleepMs);
+  if (sweep_.is_over() && !begin_sweep(role, now_ms)) {
+    const int64_t delay_ms = context_.store.write_delay_ms.load();
+    return std::clamp<int64_t>(std::min(delay_ms / 4, sweep_.next_retry_ms() - now_ms), 1,
+                               kWriterSleepMs);
+  }
   Batch batch = collect(role);
-  if (batch.unsent.empty()) return shard_ == 0 && from_.empty() ? kWriterSoonMs : 0;
-  if (!await_needs(batch.needs, role)) return kWriterSoonMs;
-  const Failed failed = send(link, batch.unsent);
+  if (batch.unsent.empty()) return 0;
+  if (!await_needs(batch.needs, role)) return swept_session_ = 0, kWriterSoonMs;
+  const Failed failed = send(batch);
   settle(batch, role);
-  if (failed) return fail(*failed);
-  note_success();
+  plan_next(batch, failed);
   return 0;
 }
 
-void StoreWriter::note_success() {
-  failures_ = 0;
-  context_.health.note_success(StoreHealth::kWrites);
-}
+// ---- sweeps
 
-int64_t StoreWriter::fail(const StoreFailure& failure) {
-  has_session_ = false;
-  failures_++;
-  failed_ms_ = monotonic_clock_ms();
-  shard_ = 0;
-  from_.clear();
-  swept_ms_ = 0;
-  // In a cluster the lease tells who may write, so that node fences again.
-  if (failure.kind == StoreFailure::Kind::kFenced && !server_.cluster.enabled()) {
-    context_.health.set_fenced(true);
-  } else if (!context_.stops.load()) {
-    context_.health.note_failure(StoreHealth::kWrites, failure.cause);
-  }
-  wake_loader_();
-  return 0;
-}
-
-// ---- O7
-
-std::string StoreWriter::fence_name() const {
-  const Store& store = context_.store;
-  return store.name + " " +
-         (server_.cluster.enabled() ? server_.cluster.cluster->view()->myself().group_id
-                                    : store.source.writer);
-}
-
-// A session that has ended may have been ended by another server, which PING tells.
-Failed StoreWriter::fence(StoreLink& link, uint64_t role) {
-  if (failures_ > 0 && !server_.cluster.enabled()) {
-    Failed failed = link.ping();
-    if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;
-  }
-  if (Failed failed = link.fence(fence_name())) return failed;
-  if (context_.store.source.has_hashes()) {
-    std::optional<std::vector<std::string>> columns;
-    if (Failed failed = link.columns(&columns)) return failed;
-    if (columns) std::ranges::sort(*columns);
-    const MutexLock lock(mutex_);
-    columns_ = std::move(columns);
-  }
-  has_session_ = true;
-  context_.fenced_role.store(role);
-  wake_loader_();
-  return std::nullopt;
-}
-
-// ---- batches
-
-// A sweep over the shards begins after write-delay, so that many changes of a key make one write.
-bool StoreWriter::is_due(const OutboxLoad& load, int64_t now_ms) const {
-  const Store& store = context_.store;
-  if (shard_ != 0 || !from_.empty()) return true;
-  if (load.keys.load() == load.set_aside.load()) return false;
+// New entries wait for write-delay, so that many changes of a key make one write. False: there is
+// nothing to send now.
+bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
+  Store& store = context_.store;
+  store.tried_number.store(swept_number_);
+  const OutboxLoad& load = outbox_load();
   const bool is_pressed = server_.stores.drains() ||
                           2 * load.keys.load() >= store.queue_keys.load() ||
                           2 * load.bytes.load() >= store.queue_bytes.load();
-  return store.source.write == StoreWrite::kThrough || is_pressed ||
-         now_ms - swept_ms_ >= store.write_delay_ms.load();
+  const uint64_t last_number = server_.stores.last_number();
+  const bool takes_new =
+      load.keys.load() > load.set_aside.load() &&
+      (last_number != swept_number_ || now_ms - planned_ms_ >= kSweepEveryMs) &&
+      (store.source.write == StoreWrite::kThrough || is_pressed || swept_ms_ == 0 ||
+       now_ms - swept_ms_ >= store.write_delay_ms.load());
+  if (!takes_new && now_ms < sweep_.next_retry_ms()) return false;
+  sweep_.begin(takes_new, now_ms);
+  planned_ms_ = now_ms;
+  retries_since_ms_ = 0;
+  if (takes_new) {
+    swept_ms_ = now_ms;
+    swept_number_ = last_number;
+  }
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    for (std::string from(prefix_of_map(store.name)); plan_slice(i, role, from);) continue;
+  }
+  sweep_.sort(failed_batches_ >= kFailedBatchesMax);
+  oldest_ms_.store(sweep_.oldest_ms());
+  return !sweep_.is_over();
+}
+
+bool StoreWriter::is_sent_here(const OutboxEntry& entry, MapNumber map) const {
+  return entry.map == map &&
+         (!server_.cluster.enabled() ||
+          server_.cluster.slots.state(slot_of(entry.position)) != SlotState::kElsewhere);
+}
+
+// It also settles the entries that had to wait for that. True: the shard has more.
+bool StoreWriter::plan_slice(size_t index, uint64_t role, std::string& from) {
+  constexpr size_t kLooksMax = 1000;
+  bool has_more = false;
+  context_.with_own_shard(index, [&](Shard& shard, MapNumber map, Effects* effects) {
+    if (server_.replication.epoch.load() != role) return;
+    const Bytes prefix = prefix_of_map(context_.store.name);
+    const Outbox::Entries& entries = shard.outbox.entries();
+    auto at = entries.lower_bound(from);
+    const auto is_own = [&] { return at != entries.end() && at->first.starts_with(prefix); };
+    std::vector<std::string> answered;
+    for (size_t looks = 0; is_own() && looks < kLooksMax; ++at, looks++) {
+      const auto& [key, entry] = *at;
+      if (entry.map == map && (entry.answer != Answer::kNone || entry.change == nullptr)) {
+        answered.push_back(key);
+      } else if (is_sent_here(entry, map)) {
+        sweep_.look_at(key, entry, index);
+      }
+    }
+    has_more = is_own();
+    if (has_more) from = at->first;
+    for (const std::string& key : answered) settle_entry(shard, Key(key), effects);
+    if (!answered.empty()) context_.store.note_change();
+  });
+  return has_more;
+}
+
+// ---- one batch
+
+// Calls f(Unsent&, Shard&, MapNumber, Effects*) for each key, and enters each shard once.
+template <typename F>
+void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
+  std::vector<Unsent*> by_shard;
+  by_shard.reserve(batch.unsent.size());
+  for (Unsent& each : batch.unsent) by_shard.push_back(&each);
+  const auto shard_of = [](const Unsent* each) { return each->step.shard; };
+  std::ranges::sort(by_shard, {}, shard_of);
+  for (auto begin = by_shard.begin(); begin != by_shard.end();) {
+    const auto end = std::ranges::upper_bound(begin, by_shard.end(), shard_of(*begin), {}, shard_of);
+    context_.with_own_shard(shard_of(*begin), [&](Shard& shard, MapNumber map, Effects* effects) {
+      if (server_.replication.epoch.load() != role) return;
+      for (Unsent* each : std::span(begin, end)) f(*each, shard, map, effects);
+    });
+    begin = end;
+  }
 }
 
 StoreWriter::Batch StoreWriter::collect(uint64_t role) {
+  const Store& store = context_.store;
+  const Stores& stores = server_.stores;
   Batch batch;
-  while (!batch.is_full()) {
-    bool is_done = true;
-    context_.with_own_shard(shard_, [&](Shard& shard, MapNumber map, Effects* effects) {
-      if (server_.replication.epoch.load() == role)
-        is_done = collect_from(shard, map, effects, batch);
-    });
-    batch.shards.emplace_back(shard_, batch.unsent.size());
-    if (!is_done) continue;
-    from_.clear();
-    if (++shard_ < server_.shards.size()) continue;
-    shard_ = 0;
-    swept_ms_ = monotonic_clock_ms();
-    break;
+  for (Sweep::Step& step : sweep_.take(size_.keys())) batch.unsent.push_back({std::move(step)});
+  const bool is_through = store.source.write == StoreWrite::kThrough;
+  batch.attempt = {.is_through = is_through,
+                   .patience_ms = is_through ? store.timeout_ms.load() / 2 : kRefusalWaitMs,
+                   .sweep = sweep_.number(),
+                   .mended = stores.mended.load(),
+                   .was_last_word = outbox_load().keys.load() == 1};
+  batch.others_have_tried = UINT64_MAX;
+  for (const StorePointer& other : stores.all()) {
+    const OutboxLoad& load = stores.outbox_of(server_.maps.table()->find(other->name));
+    if (other.get() != &store && load.keys.load() > load.set_aside.load())
+      batch.others_have_tried = std::min(batch.others_have_tried, other->tried_number.load());
   }
+  for_each_entry(batch, role, [&](Unsent& unsent, Shard& shard, MapNumber map, Effects*) {
+    const OutboxEntry* const entry = shard.outbox.find(unsent.step.key);
+    if (entry == nullptr || !is_sent_here(*entry, map) || entry->answer != Answer::kNone ||
+        (!entry->set_aside.empty() && entry->trouble.retry_ms == 0))
+      return;
+    unsent.number = entry->number;
+    unsent.change = entry->change;
+    batch.needs.raise(shard.log_needs, shard.keyspace.map_table()[map].awaits);
+  });
+  std::erase_if(batch.unsent, [](const Unsent& each) { return each.change == nullptr; });
+  size_t bytes = 0;
+  std::vector<Sweep::Step> rest;
+  for (Unsent& each : batch.unsent) {
+    if (bytes >= kBatchBytes) rest.push_back(std::move(each.step));
+    bytes += each.step.key.size() + each.change->row.bytes();
+  }
+  batch.unsent.resize(batch.unsent.size() - rest.size());
+  sweep_.put_back(std::move(rest));
   return batch;
-}
-
-// True: the shard has no more.
-bool StoreWriter::collect_from(Shard& shard, MapNumber map, Effects* effects, Batch& batch) {
-  const Bytes prefix = prefix_of_map(context_.store.name);
-  const Outbox::Entries& entries = shard.outbox.entries();
-  auto at = entries.lower_bound(from_.empty() ? prefix : Bytes(from_));
-  const auto is_own = [&] { return at != entries.end() && at->first.starts_with(prefix); };
-  std::vector<std::string> answered;
-  for (size_t looks = 0; is_own() && !batch.is_full() && looks < kBatchKeys; ++at, looks++) {
-    const auto& [key, entry] = *at;
-    const bool is_served =
-        !server_.cluster.enabled() ||
-        server_.cluster.slots.state(slot_of(entry.position)) != SlotState::kElsewhere;
-    if (entry.map != map || !is_served) continue;
-    if (entry.answer != Answer::kNone || entry.change == nullptr) {
-      answered.push_back(key);
-    } else if (entry.set_aside.empty()) {
-      batch.unsent.push_back({key, entry.number, entry.change});
-      batch.bytes += key.size() + entry.change->row.bytes();
-      batch.needs.raise(shard.log_needs, shard.keyspace.map_table()[map].awaits);
-    }
-  }
-  const bool is_done = !is_own();
-  if (!is_done) from_ = at->first;
-  for (const std::string& key : answered) settle_entry(shard, Key(key), effects);
-  return is_done;
 }
 
 // O5: the store gets no change that a failover or a restart could take back. False: the role or the
 // lease has ended.
 bool StoreWriter::await_needs(const AwaitedPositions& needs, uint64_t role) {
   const BackupState& backups = server_.backups;
-  for (; leads(role); std::this_thread::sleep_for(std::chrono::microseconds(100))) {
+  for (; session_.leads(role); std::this_thread::sleep_for(std::chrono::microseconds(100))) {
     const bool awaits_backups = backups.holds.load();
     const bool is_backed = !awaits_backups || needs.backups <= backups.answered.load() ||
                            backups.unanswered.load() == BackupState::Fate::kUnbacked;
     if (is_backed &&
         !server_.data_log.must_wait(std::max(needs.disk, awaits_backups ? needs.backups : 0)))
-      return leads(role);
+      return session_.leads(role);
   }
   return false;
 }
 
-// A batch that the store refuses is halved until the key is found.
-Failed StoreWriter::send(StoreLink& link, std::span<Unsent> unsent) {
+// Returns the failure that says most about the store. A batch that fails as a whole judges no key,
+// unless it has only one.
+Failed StoreWriter::send(Batch& batch) {
   std::vector<RowWrite> writes;
-  writes.reserve(unsent.size());
-  for (const Unsent& each : unsent) writes.push_back({each.key, each.change.get()});
-  Failed failed = link.write(writes);
-  if (!failed) {
-    for (Unsent& each : unsent) each.answer = Answer::kStored;
-    context_.health.rows_written.fetch_add(unsent.size());
+  std::vector<bool> has_dropped_fields;
+  for (Unsent& each : batch.unsent) {
+    std::shared_ptr<const RowChange> rest = context_.columns.without_dropped(*each.change);
+    has_dropped_fields.push_back(rest != nullptr);
+    if (rest != nullptr) each.change = std::move(rest);
+    writes.push_back({each.step.key, each.change.get()});
   }
-  if (!failed || failed->kind != StoreFailure::Kind::kRefused) return failed;
-  if (unsent.size() > 1) {
-    const Failed first = send(link, unsent.first(unsent.size() / 2));
-    return first ? first : send(link, unsent.subspan(unsent.size() / 2));
+  std::vector<WriteResult> results;
+  const int64_t began_us = monotonic_clock_us();
+  Failed failed = session_.link().write(writes, &results);
+  const int64_t took_us = monotonic_clock_us() - began_us;
+  context_.health.note_duration(StoreHealth::kWrites, took_us);
+  const bool has_results = !failed;
+  if (failed) results.assign(writes.size(), {failed});
+  size_t passed = 0;
+  for (size_t i = 0; i < writes.size(); i++) {
+    Unsent& sent = batch.unsent[i];
+    sent.result = std::move(results[i]);
+    sent.result.has_defaults |= has_dropped_fields[i];
+    const Failed& own = sent.result.failed;
+    passed += !own;
+    sent.is_judged = !own || (own->kind != Failure::kFenced &&
+                              (has_results ? own->kind != Failure::kLater : writes.size() == 1));
+    if (own && (!failed || own->kind == Failure::kSlowDown || own->ends_session())) failed = own;
   }
-  unsent[0].answer = Answer::kRefused;
-  unsent[0].cause = failed->cause;
-  context_.health.note_refusal(unsent[0].key, failed->cause);
-  return std::nullopt;
+  passed > 0 ? size_.note_passed(writes.size(), took_us / 1000) : size_.note_failed(writes.size());
+  if (passed > 0) {
+    context_.health.rows_written.fetch_add(passed);
+    context_.health.note_success(StoreHealth::kWrites, StoreHealth::Of::kRequest);
+    session_.note_success();
+    passed_sweep_ = sweep_.number();
+    failed_keys_ = failed_batches_ = 0;
+  }
+  if (failed && failed->kind == Failure::kRefused && writes.size() == 1)
+    batch.attempt.has_new_columns = session_.look_at_columns();
+  return failed;
+}
+
+void StoreWriter::settle(Batch& batch, uint64_t role) {
+  batch.attempt.now_ms = monotonic_clock_ms();
+  for_each_entry(batch, role, [&](Unsent& sent, Shard& shard, MapNumber, Effects* effects) {
+    const Key key(sent.step.key);
+    if (!sent.is_judged) return;
+    if (shard.outbox.find(key.bytes) == nullptr) {
+      // MAP.STORE DROP has taken it meanwhile, and a load may have read the older row.
+      shard.fetches.cancel(key.bytes);
+      if (!server_.holds_writes(shard.keyspace.clock_ms()))
+        remove_key(server_, 0, key, effects, Notifies::kNo);
+      return;
+    }
+    shard.outbox.edit(key, [&](OutboxEntry& entry) {
+      sent.result.failed ? note_failure(entry, sent, batch) : note_stored(entry, sent);
+    });
+    settle_entry(shard, key, effects);
+  });
+  context_.store.note_change();
 }
 
 // An entry leaves only if its number is still the one that was sent (O4).
-void StoreWriter::settle(const Batch& batch, uint64_t role) {
-  const auto note_answer = [](OutboxEntry& entry, const Unsent& sent) {
-    std::erase_if(entry.tickets, [&](const TicketPointer& ticket) {
-      if (ticket->number > sent.number) return false;
-      ticket->error = sent.cause;
-      ticket->is_settled.store(true);
-      return true;
-    });
-    if (entry.number != sent.number) return;
-    entry.answer = sent.answer;
-    entry.refusal = sent.cause;
-  };
-  size_t begin = 0;
-  for (const auto& [index, end] : batch.shards) {
-    const auto part = std::span(batch.unsent).subspan(begin, end - begin);
-    begin = end;
-    if (part.empty()) continue;
-    context_.with_own_shard(index, [&](Shard& shard, MapNumber, Effects* effects) {
-      for (const Unsent& sent : part) {
-        if (sent.answer == Answer::kNone || shard.outbox.find(sent.key) == nullptr ||
-            server_.replication.epoch.load() != role)
-          continue;
-        const Key key(sent.key);
-        shard.outbox.edit(key, [&](OutboxEntry& entry) { note_answer(entry, sent); });
-        settle_entry(shard, key, effects);
-      }
-    });
+void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
+  if (entry.trouble.failures > 0) server_.stores.mended.fetch_add(1);
+  entry.trouble = {};
+  entry.lacks_defaults |= sent.result.has_defaults;
+  entry.settle_tickets(sent.number, {});
+  if (entry.number == sent.number) {
+    entry.answer = Answer::kStored;
+    entry.refusal.clear();
+    return;
   }
-  server_.stores.resume_waiting();
+  entry.since_ms = planned_ms_;
+  entry.order = entry.number;
+  if (entry.change == nullptr || !entry.change->has_parts_up_to(sent.number)) return;
+  RowChange rest = *entry.change;
+  rest.forget_parts_up_to(sent.number);
+  entry.change = std::make_shared<const RowChange>(std::move(rest));
 }
 
-// This is a write, so it waits for the end of a pause. The next sweep finds the entry again.
+void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch) {
+  const StoreFailure& failure = *sent.result.failed;
+  const bool is_first = entry.trouble.failures == 0;
+  failed_keys_ += is_first && failure.kind != Failure::kRefused;
+  batch.attempt.kind = failure.kind;
+  batch.attempt.passed_sweep = failed_keys_ <= kFailedKeysMax ? passed_sweep_ : 0;
+  batch.attempt.others_have_tried = batch.others_have_tried >= sent.number;
+  const Judgement judgement = judge(entry.trouble, batch.attempt);
+  entry.trouble = judgement.trouble;
+  sweep_.note_retry(entry.trouble.retry_ms);
+  batch.is_of_keys &= judgement.is_of_key;
+  if (!judgement.is_of_key && !context_.stops.load()) {
+    context_.health.note_failure(StoreHealth::kWrites,
+                                 is_first ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
+                                 failure.cause);
+  }
+  if (!judgement.gives_up) return context_.health.note_error(failure.cause);
+  if (!entry.set_aside.empty()) return;
+  context_.health.note_refusal(sent.step.key, failure.cause);
+  entry.settle_tickets(sent.number, failure.cause);
+  if (entry.number != sent.number) {
+    entry.trouble = {.failures = 1,
+                     .first_ms = batch.attempt.now_ms,
+                     .first_sweep = sweep_.number(),
+                     .mended = UINT64_MAX};
+    return;
+  }
+  entry.answer = Answer::kRefused;
+  entry.refusal = failure.cause;
+}
+
+// This is a write, so it waits for the end of a pause. A later sweep finds the entry again. A
+// predecessor's write-through goes only here, after the fence: until then its batch may still land.
 void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
-  const bool has_no_value = entry.change == nullptr;  // after DEBUG RELOAD, as in O6b
+  const bool has_no_value = entry.change == nullptr;
   if (entry.answer == Answer::kNone && !has_no_value) return;
-  if (server_.holds_writes(shard.keyspace.clock_ms())) return;
-  if (entry.answer == Answer::kRefused || has_no_value) {
-    if (!entry.is_through) return set_outbox_entry_aside(server_, key, entry.refusal, effects);
-    remove_key(server_, 0, key, effects, Notifies::kNo);
+  if (server_.holds_writes(shard.keyspace.clock_ms()))
+    return sweep_.note_retry(monotonic_clock_ms() + kWriterSleepMs);
+  if (entry.answer == Answer::kRefused && !entry.is_through) {
+    // A store's own words must not pass for one of the reasons of O9.
+    const bool is_reason = std::ranges::count(outdated::kAll, entry.refusal) > 0;
+    return set_outbox_entry_aside(server_, key, entry.refusal + (is_reason ? "." : ""), effects);
   }
+  if (entry.answer != Answer::kStored || entry.lacks_defaults)
+    remove_key(server_, 0, key, effects, Notifies::kNo);
   remove_outbox_entry(server_, key, effects);
+}
+
+// The keys that were not judged are sent again, in smaller batches.
+void StoreWriter::plan_next(Batch& batch, const Failed& failed) {
+  const int64_t now_ms = monotonic_clock_ms();
+  std::vector<Sweep::Step> again;
+  for (Unsent& each : batch.unsent) {
+    if (!each.is_judged) again.push_back(std::move(each.step));
+  }
+  const bool has_failed_whole = again.size() == batch.unsent.size();
+  sweep_.put_back(std::move(again));
+  if (sweep_.has_only_retries() && retries_since_ms_ == 0) retries_since_ms_ = now_ms;
+  if (retries_since_ms_ != 0 && now_ms - retries_since_ms_ > kRetriesTurnMs) sweep_.abandon();
+  if (!failed) return;
+  const bool is_of_store = failed->ends_session() || failed->kind == Failure::kSlowDown;
+  if (has_failed_whole && is_of_store && failed->kind != Failure::kFenced && !context_.stops.load())
+    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Of::kSameKey, failed->cause);
+  if (failed->ends_session()) return session_.end(*failed, batch.is_of_keys && !has_failed_whole);
+  if (failed->kind == Failure::kSlowDown) {
+    const int64_t own_ms = std::min<int64_t>(back_off_ms(++failed_batches_), 1000);
+    paused_until_ms_ = now_ms + (failed->wait_ms > 0 ? failed->wait_ms : own_ms);
+  } else if (!batch.is_of_keys && ++failed_batches_ >= kFailedBatchesMax) {
+    paused_until_ms_ = now_ms + kWriterSleepMs;
+    if (failed_batches_ % kFailedBatchesMax != 0) return;
+    sweep_.abandon();
+    swept_ms_ = planned_ms_ = 0;
+  }
 }
 
 }  // namespace cobnut::store

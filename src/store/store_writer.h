@@ -1,16 +1,19 @@
 // Sends the outbox of one map to its store, on a thread of its own. Write-through is write-behind
 // without a delay, whose replies wait: there is one queue, one order and one retry.
 //
-// Each round takes over (O6), fences (O7), collects a batch, waits until its changes may be shown
-// (O5), sends it, and settles its entries. Only one batch is under way at a time (O4).
+// Each round sees to the session (writer_session.h), takes the next keys of a sweep (sweep.h), waits
+// until their changes may be shown (O5), sends them, and settles their entries (retry_rules.h). Only
+// one batch is under way at a time (O4).
 #pragma once
 
 #include <atomic>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "store/retry_rules.h"
 #include "store/store_context.h"
+#include "store/sweep.h"
+#include "store/writer_session.h"
 
 namespace cobnut::store {
 
@@ -18,64 +21,68 @@ class StoreWriter {
  public:
   // `wake_loader`: called on the writer's thread when it has fenced, or has failed.
   StoreWriter(StoreContext& context, std::function<void()> wake_loader)
-      : context_(context), server_(context.server), wake_loader_(std::move(wake_loader)) {}
+      : context_(context), server_(context.server), session_(context, std::move(wake_loader)) {}
 
   void run();
 
   // -- any thread
   void wake() { bell_.ring(); }
   void retry();
-  bool lacks_column(Bytes field) const;
+  int64_t oldest_wait_ms() const;  // of a change that is not set aside
 
  private:
-  static constexpr size_t kBatchKeys = 1000;
   static constexpr size_t kBatchBytes = 1 << 20;
 
   struct Unsent {
-    std::string key;
-    uint64_t number;
-    std::shared_ptr<const RowChange> change;
-    OutboxEntry::Answer answer = OutboxEntry::Answer::kNone;
-    std::string cause;  // of a refusal
+    Sweep::Step step;
+    uint64_t number = 0;
+    std::shared_ptr<const RowChange> change;  // nullptr: there is nothing to send any more
+    WriteResult result;
+    bool is_judged = false;  // it has passed, or has failed by itself
   };
   struct Batch {
-    std::vector<std::pair<size_t, size_t>> shards;  // each with the end of its part of `unsent`
-    std::vector<Unsent> unsent;
-    size_t bytes = 0;
+    std::vector<Unsent> unsent;  // in the order of sending
     AwaitedPositions needs;
-    bool is_full() const { return unsent.size() >= kBatchKeys || bytes >= kBatchBytes; }
+    uint64_t others_have_tried = 0;  // all changes of other maps up to this number
+    Try attempt{};
+    bool is_of_keys = true;  // none of its failures speaks against the store
   };
 
-  int64_t round(StoreLink& link);  // returns how long to sleep
-  int64_t send_next_batch(StoreLink& link, uint64_t role, int64_t now_ms);
-  void note_success();
-  bool leads(uint64_t role) const;
-  bool is_due(const OutboxLoad& load, int64_t now_ms) const;
-  Failed fence(StoreLink& link, uint64_t role);
-  std::string fence_name() const;
+  int64_t round();  // returns how long to sleep
+  const OutboxLoad& outbox_load() const;
+  bool begin_sweep(uint64_t role, int64_t now_ms);
+  bool plan_slice(size_t index, uint64_t role, std::string& from);
+  template <typename F>
+  void for_each_entry(Batch& batch, uint64_t role, F f);
+  bool is_sent_here(const OutboxEntry& entry, MapNumber map) const;
   Batch collect(uint64_t role);
-  bool collect_from(Shard& shard, MapNumber map, Effects* effects, Batch& batch);
   bool await_needs(const AwaitedPositions& needs, uint64_t role);
-  Failed send(StoreLink& link, std::span<Unsent> unsent);
-  void settle(const Batch& batch, uint64_t role);
+  Failed send(Batch& batch);
+  void settle(Batch& batch, uint64_t role);
+  void note_stored(OutboxEntry& entry, const Unsent& sent);
+  void note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch);
   void settle_entry(Shard& shard, const Key& key, Effects* effects);
-  int64_t fail(const StoreFailure& failure);
+  void plan_next(Batch& batch, const Failed& failed);
 
   StoreContext& context_;
   Server& server_;
-  const std::function<void()> wake_loader_;
   Bell bell_;
   std::atomic<bool> retries_{false};
-  mutable Mutex mutex_;
-  std::optional<std::vector<std::string>> columns_ GUARDED_BY(mutex_);  // sorted
+  std::atomic<int64_t> oldest_ms_{INT64_MAX};
 
   // the writer's thread; times are monotonic
-  bool has_session_ = false;  // it has fenced on this connection, and has not failed since
-  uint32_t failures_ = 0;     // in a row
-  int64_t failed_ms_ = 0;
-  int64_t swept_ms_ = 0;  // when the last sweep over all shards ended
-  size_t shard_ = 0;      // where the sweep stands
-  std::string from_;      // the next key there
+  WriterSession session_;
+  Sweep sweep_;
+  BatchSize size_;
+  uint64_t swept_session_ = 0;
+  int64_t planned_ms_ = 0;       // when the last sweep began
+  int64_t swept_ms_ = 0;         // when the last one that took new entries began
+  uint64_t swept_number_ = 0;    // Stores::last_number() of that time
+  int64_t retries_since_ms_ = 0;  // since when this sweep has had only retries; 0: it has others
+  uint64_t passed_sweep_ = 0;    // the last one in which the store has taken a write
+  uint32_t failed_keys_ = 0;     // that have failed for the first time since then
+  uint32_t failed_batches_ = 0;  // in a row, for which the store may be to blame
+  int64_t paused_until_ms_ = 0;
 };
 
 }  // namespace cobnut::store

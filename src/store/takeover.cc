@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "base/log.h"
+#include "base/text.h"
 #include "executor/remove_key.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/nothing_due.h"
@@ -11,15 +13,30 @@
 namespace cobnut::store {
 namespace {
 
-void drop_through_entries(Server& server, Shard& shard, MapNumber map, Effects* effects) {
+// A write-through of a predecessor has no value. Its entry stays until the writer has fenced.
+// Returns how many entries it has set aside.
+size_t judge_entries(Server& server, Shard& shard, MapNumber map, Bytes doubt, Effects* effects) {
   std::vector<std::string> names;
   for (const auto& [name, entry] : shard.outbox.entries()) {
-    if (entry.map == map && entry.change == nullptr) names.push_back(name);
+    if (entry.map == map && (!doubt.empty() || shard.outbox.unsent(name) == nullptr))
+      names.push_back(name);
   }
+  size_t set_aside = 0;
   for (const std::string& name : names) {
-    remove_key(server, 0, Key(name), effects, Notifies::kNo);
-    remove_outbox_entry(server, Key(name), effects);
+    const Key key(name);
+    const OutboxEntry& entry = *shard.outbox.find(name);
+    if (entry.is_through) {
+      shard.outbox.edit(key, [](OutboxEntry& own) {
+        own.change = nullptr;
+        own.settle_tickets(UINT64_MAX, "another server may have taken over: the write is given up");
+      });
+    } else if (!entry.is_outdated()) {
+      set_outbox_entry_aside(server, key, doubt, effects);
+      set_aside++;
+    }
+    remove_key(server, 0, key, effects, Notifies::kNo);
   }
+  return set_aside;
 }
 
 // Returns where the walk goes on; 0: it has ended.
@@ -38,9 +55,9 @@ Position drop_segment(Server& server, Shard& shard, MapNumber map, Position from
 
 }  // namespace
 
-bool take_over(StoreContext& context, uint64_t role) {
+bool take_over(StoreContext& context, uint64_t role, const Takeover& how) {
   Server& server = context.server;
-  const bool has_all = role == server.stores.first_role && server.stores.has_all_changes;
+  size_t set_aside = 0;
   bool may = true;
   const auto slice = [&](size_t index, const auto& work) {
     const bool has_run =
@@ -53,14 +70,19 @@ bool take_over(StoreContext& context, uint64_t role) {
   };
   for (size_t i = 0; i < server.shards.size() && may; i++) {
     slice(i, [&](Shard& shard, MapNumber map, Effects* effects) {
-      drop_through_entries(server, shard, map, effects);
+      shard.fetches.cancel_all();
+      set_aside += judge_entries(server, shard, map, how.doubt, effects);
     });
     Position from = Position{server.shards[i]->keyspace.first_slot()} << kHashBits;
-    for (bool more = !has_all; more && may; more = from != 0) {
+    for (bool more = !how.keeps_keys; more && may; more = from != 0) {
       slice(i, [&](Shard& shard, MapNumber map, Effects* effects) {
         from = drop_segment(server, shard, map, from, effects);
       });
     }
+  }
+  if (set_aside > 0) {
+    log::warning("store", "%zu writes of map '%s' are set aside, each since %s. See MAP.STORE",
+                 set_aside, printable(context.store.name).c_str(), std::string(how.doubt).c_str());
   }
   return may;
 }

@@ -1,16 +1,22 @@
-// Rule O6: what a node does with the keys of a store that writes when it begins to be their master,
-// after a start or a failover. Requests for the map wait meanwhile.
-//
-//   - It drops the keys of write-through entries. The store may or may not have their value.
-//   - It drops all keys without an entry, since the store may be newer. Only the first start after
-//     a graceful stop is sure to have all changes, and keeps them.
+// What a node does with a map that writes when it begins to be its master, after a start or a
+// failover, or finds that another server may have written (rules O6 and O9). Requests for the map
+// wait meanwhile.
 #pragma once
 
 #include "store/store_context.h"
 
 namespace cobnut::store {
 
+struct Takeover {
+  // Only the first start after a graceful stop is sure to have all changes. Otherwise the keys
+  // without an entry go, since the store may be newer.
+  bool keeps_keys = false;
+  // Why the entries may be older than their rows too; empty: they cannot be. Write-behind is then
+  // set aside, and write-through is given up.
+  Bytes doubt;
+};
+
 // False: it could not finish, since the role has changed or writes are paused. Call it again.
-bool take_over(StoreContext& context, uint64_t role);
+bool take_over(StoreContext& context, uint64_t role, const Takeover& how);
 
 }  // namespace cobnut::store

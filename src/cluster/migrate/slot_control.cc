@@ -43,9 +43,9 @@ void settle_keys(Server& server, const SlotChange& change, SlotState before, Eff
 void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects) {
   if (server.replication.is_replica.load()) return;
   for (const auto& [key, entry] : shard.outbox.entries()) {
-    if (entry.set_aside.empty() && !entry.is_through &&
+    if (!entry.is_outdated() && !entry.is_through &&
         server.cluster.slots.state(slot_of(entry.position)) == SlotState::kElsewhere)
-      set_outbox_entry_aside(server, Key(key), "its slot has left, and its row may be newer",
+      set_outbox_entry_aside(server, Key(key), outdated::kSlotLeft,
                              effects);
   }
 }
@@ -110,7 +110,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   for (size_t i = 0; i < server.shards.size(); i++) {
     if (!changed.has(i)) continue;
     redirect_waiting(server, *server.shards[i]);
-    server.shards[i]->loads.cancel_all();
+    server.shards[i]->fetches.cancel_all();
     if (drops) set_lost_entries_aside(server, *server.shards[i], effects);
     drop_lost_keys(server, i, effects, until_us - monotonic_clock_us());
   }

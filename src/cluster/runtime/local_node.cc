@@ -75,7 +75,12 @@ void LocalNode::note_keys(ClusterOrder& order) const {
 
 void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
   const std::optional<action::SetRole>& role = change.role;
-  if (role && role->is_master) server_.replication.replication->lead();
+  if (role && role->is_master) {
+    server_.stores.note_promotion(role->was_handed_over ? Succession::kAll
+                                  : role->has_backups   ? Succession::kBacked
+                                                        : Succession::kSome);
+    server_.replication.replication->lead();
+  }
   if (role && role->drops_keys) drop_all_keys(effects);
 }
 

@@ -50,6 +50,9 @@ struct BusContext {
   int64_t replaced_ms = kNever;
   int64_t moved_ms = kNever;   // when a slot migration of this group may last have run
   bool wants_to_lead = false;  // a manual failover of this replica runs
+  // Of this replica, until its next role: it has all that its paused master has written; it has won
+  // an election by the rule of backups.
+  bool has_caught_up = false, has_won_with_backups = false;
   bool is_down = true;
   bool can_save = true;
   bool has_learned_ip = false;  // since the start

@@ -17,6 +17,8 @@ bool Duties::update_role(BusContext& bus) {
     const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
     role = {master == nullptr, address.ip, address.port, drops_keys};
     role->master_id = id;
+    role->has_backups = std::exchange(bus.has_won_with_backups, false);
+    role->was_handed_over = std::exchange(bus.has_caught_up, false);
   }
   has_new_role_ |= is_new;
   return is_new;

@@ -18,6 +18,7 @@ void tell_replicas(BusContext& bus) {
 void ManualFailover::begin(BusContext& bus, bool asks_master) {
   bus.note(asks_master ? "Manual failover begins" : "Manual failover begins, without the master");
   is_agreed_ = asks_master;
+  bus.has_caught_up = false;
   bus.wants_to_lead = true;
   stage_ = asks_master ? Stage::kAsked : Stage::kElects;
   deadline_ms_ = bus.now_ms + bus.settings.manual_failover_timeout_ms;
@@ -57,6 +58,7 @@ void ManualFailover::tick(BusContext& bus) {
   if (stage_ != Stage::kCatchesUp) return;
   if (bus.replication.link_down_ms == 0 && bus.replication.offset >= final_offset_) {
     stage_ = Stage::kElects;
+    bus.has_caught_up = true;
   } else {
     bus.tick_at(bus.now_ms + kCatchUpTickMs);
   }
@@ -66,6 +68,7 @@ void ManualFailover::end(BusContext& bus) {
   if (stage_ == Stage::kPauses) bus.actions->pause_writes_until_ms = 0;
   bus.paused_offset.reset();
   bus.wants_to_lead = false;
+  if (!bus.myself().is_master()) bus.has_caught_up = false;
   stage_ = Stage::kNone;
 }
 

@@ -97,7 +97,7 @@ void drop_keys_of_other_stores(Context& cx, const MapTable& before,
   }
   if (!has_changed) return;
   for (Shard* shard : cx.keys.shards()) {
-    shard->loads.cancel_all();
+    shard->fetches.cancel_all();
     std::vector<std::string> names;
     shard->keyspace.for_each(0, [&](Bytes key, const Entry&) {
       if (had[before.match(0, key)] != server.stores.of_key(0, key)) names.emplace_back(key);

@@ -38,7 +38,7 @@ class MapClearing final : public SlicedCommand {
   }
 
  private:
-  void begin_shard(Shard& shard) override { shard.loads.cancel_all(); }
+  void begin_shard(Shard& shard) override { shard.fetches.cancel_all(); }
   bool chooses(int db, Bytes key, const Entry&) const override {
     return maps_->match(db, key) == map_;
   }

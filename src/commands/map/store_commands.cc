@@ -8,6 +8,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "process/server.h"
 
@@ -70,31 +71,32 @@ void reply_store(Context& cx, MapNumber map) {
   }
 }
 
+void drop_key(Context& cx, const Key& key) {
+  if (cx.server.write_guards.has(WriteGuard::kSaver)) cx.server.saving.saver->before_change(key);
+  Keyspace& keyspace = cx.server.shards.of(key.position).keyspace;
+  const Found found = keyspace.peek(0, key);
+  found ? keyspace.remove(0, key, found, Event::kEvicted) : keyspace.tell_outdated(0, key);
+}
+
+// Memory may have the row of an outdated entry, which now stands for that row again.
 void retry_store(Context& cx, MapNumber map) {
-  std::vector<std::string> keys;
+  std::vector<std::pair<std::string, bool>> keys;
   for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
-    if (!entry.set_aside.empty()) keys.push_back(key);
+    if (!entry.set_aside.empty()) keys.emplace_back(key, entry.is_outdated());
   });
-  for (const std::string& key : keys)
+  for (const auto& [key, is_outdated] : keys) {
+    if (is_outdated) drop_key(cx, Key(key));
     set_outbox_entry_aside(cx.server, Key(key), {}, cx.keys.effects());
+  }
   cx.server.stores.of(map)->retry();
   cx.reply.integer(static_cast<int64_t>(keys.size()));
 }
 
-// Only an entry that is set aside can go: any other may be on its way to the store. So can one that
-// has no store, or whose slot has left.
+// The entry may be on its way to the store. Then the writer drops the key again when it arrives.
 void drop_entry(Context& cx, const Key& key) {
-  Shard& shard = cx.server.shards.of(key.position);
-  const OutboxEntry* const entry = shard.outbox.find(key.bytes);
-  if (entry == nullptr) return cx.reply.integer(0);
-  const bool has_left =
-      cx.server.cluster.enabled() &&
-      cx.server.cluster.slots.state(slot_of(key.position)) == SlotState::kElsewhere;
-  if (entry->set_aside.empty() && entry->map != kNoMap && !has_left)
-    return cx.reply.error(err::kEntryNotSetAside);
-  if (cx.server.write_guards.has(WriteGuard::kSaver)) cx.server.saving.saver->before_change(key);
-  if (const Found found = shard.keyspace.peek(0, key))
-    shard.keyspace.remove(0, key, found, Event::kEvicted);
+  if (cx.server.shards.of(key.position).outbox.find(key.bytes) == nullptr)
+    return cx.reply.integer(0);
+  drop_key(cx, key);
   remove_outbox_entry(cx.server, key, cx.keys.effects());
   cx.server.stores.resume_waiting();
   cx.reply.integer(1);
@@ -122,13 +124,7 @@ void cmd_map_load(Context& cx, Args args) {
 
 void cmd_map_evict(Context& cx, Args args) {
   int64_t evicted = 0;
-  for (size_t i = 0; i < args.key_count(); i++) {
-    const Key key = args.key(i);
-    if (cx.keys.db() == 0) cx.server.shards.of(key.position).loads.cancel(key.bytes);
-    const Found found = cx.keys.peek(key);
-    if (found) cx.keys.remove(key, found, Event::kEvicted);
-    evicted += static_cast<bool>(found);
-  }
+  for (size_t i = 0; i < args.key_count(); i++) evicted += evict_row(cx, args.key(i));
   cx.reply.integer(evicted);
 }
 

@@ -191,6 +191,8 @@ void cmd_psync(Context& cx, Args args) {
   if (takes_over(args)) {
     if (!is_replica) return cx.reply.error(err::kPsyncToMaster);
     if (args[1] != facts.id) return cx.reply.error(err::kPsyncOtherId);
+    // With FORCE the old master has not waited for this server.
+    if (parse_int(args[2]) == facts.offset + 1) cx.server.stores.note_promotion(Succession::kAll);
     replication->lead();
   } else if (is_replica && facts.link != LinkState::kConnected) {
     return cx.reply.error(err::kNoMasterLink);

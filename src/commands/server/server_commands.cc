@@ -140,6 +140,7 @@ void cmd_config_set(Context& cx, Args args) {
   if (!set.ok()) return cx.reply.error(set.error());
   if (limit < limit_before) cx.server.budget.mark(limit_before);
   log::set_level(static_cast<log::Level>(cx.server.options.current().loglevel));
+  log::hide_user_data(cx.server.options.current().hide_user_data_from_log);
   if (concerns_shards(args)) {
     cx.server.maps.follow(cx.server.options.current());
     cx.server.notifications.follow_options();

@@ -39,6 +39,21 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
   return true;
 }
 
+// Calls change(Context&), and records what it does to the key.
+template <typename F>
+void change_as_command(Server& server, Keys& keys, const Key& key, F change) {
+  if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
+  Effects* const effects = keys.effects();
+  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
+  Output nothing;
+  Reply reply(nothing, 2);
+  const Client client;
+  Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
+  if (effects != nullptr) effects->begin_command(0);
+  change(cx);
+  if (effects != nullptr) effects->end_command(cx, {});
+}
+
 }  // namespace
 
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
@@ -55,18 +70,27 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
-  if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
-  Effects* const effects = keys.effects();
-  if (effects != nullptr) effects->begin_command(0);
-  const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
-  if (effects == nullptr) return is_kept;
-  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
-  Output nothing;
-  Reply reply(nothing, 2);
-  const Client client;
-  Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
-  effects->end_command(cx, {});
+  bool is_kept = false;
+  change_as_command(server, keys, key, [&](Context&) {
+    is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
+  });
   return is_kept;
+}
+
+void drop_outdated_row(Server& server, Keys& keys, const Key& key) {
+  Keyspace& keyspace = keys.at(key);
+  if (server.holds_writes(keyspace.clock_ms()) && !keyspace.peek(0, key)) return;
+  change_as_command(server, keys, key, [&](Context& cx) { evict_row(cx, key); });
+}
+
+bool evict_row(Context& cx, const Key& key) {
+  const Found found = cx.keys.peek(key);
+  if (found) cx.keys.remove(key, found, Event::kEvicted);
+  if (cx.server.stores.of_key(cx.keys.db(), key.bytes) == nullptr) return static_cast<bool>(found);
+  // The eviction has told the clients already.
+  found ? cx.server.shards.of(key.position).fetches.outdate(key.bytes)
+        : cx.keys.at(key).tell_outdated(0, key);
+  return static_cast<bool>(found);
 }
 
 bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {

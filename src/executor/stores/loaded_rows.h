@@ -22,4 +22,10 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_
 bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
+// MAP.EVICT has outdated the answer that a request has just used. So the key leaves memory as if
+// that command came now, and the clients that track or watch it hear of that.
+void drop_outdated_row(Server& server, Keys& keys, const Key& key);
+// What MAP.EVICT does to one key, inside a command. False: it was not in memory.
+bool evict_row(Context& cx, const Key& key);
+
 }  // namespace cobnut

@@ -23,6 +23,9 @@ constexpr ChangeName kChangeNames[] = {{"string", RowChange::Kind::kPut, Row::Ki
                                        {"expire", RowChange::Kind::kExpire, Row::Kind::kAbsent}};
 constexpr Bytes kThrough = "through";
 constexpr size_t kNumberAt = 3, kKindAt = 4, kTextsAt = 7;
+constexpr Bytes kPartsMark = "9223372036854775807";
+constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
+constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
 
 // Calls write(std::span<const Bytes>). Nobody was promised the value of a write-through entry.
 template <typename F>
@@ -37,6 +40,28 @@ void with_put_words(Bytes key, const OutboxEntry& entry, F write) {
   const std::string expiry = to_text(change.row.expiry_ms);
   words.insert(words.end(), {expiry, change.keeps_expiry ? "1" : "0"});
   words.insert(words.end(), change.row.texts.begin(), change.row.texts.end());
+  write(words);
+}
+
+// The same for the parts. A new string with its expiry is the whole row, and needs no such record.
+template <typename F>
+void with_parts_words(Bytes key, const OutboxEntry& entry, F write) {
+  if (entry.is_through) return;
+  const RowChange& change = *entry.change;
+  const bool is_whole_string = change.row.kind == Row::Kind::kString && !change.fields.empty() &&
+                               (change.expiry_number != 0 || change.keeps_expiry);
+  if (change.kind != RowChange::Kind::kPut || change.scope == RowChange::Scope::kWhole ||
+      is_whole_string)
+    return;
+  const std::string number = std::to_string(entry.number);
+  std::vector<Bytes> words = {kOutboxCommand,
+                              key,
+                              "DONE",
+                              kPartsMark,
+                              number,
+                              kScopeNames[static_cast<size_t>(change.scope)],
+                              change.expiry_number != 0 ? "1" : "0"};
+  for (const auto& field : change.fields) words.emplace_back(field.first);
   write(words);
 }
 
@@ -55,14 +80,43 @@ std::shared_ptr<const RowChange> change_in(std::span<const Bytes> words) {
                 words[kKindAt + 2] == "1"});
 }
 
-void set_entry(Server& server, const Key& key, uint64_t number,
-               std::shared_ptr<const RowChange> change, bool is_through, Effects* effects) {
+// False: the words are malformed.
+bool apply_parts(Server& server, std::span<const Bytes> words, Effects* effects) {
+  if (words.size() < kFieldsAt) return false;
+  const auto* const scope = std::ranges::find(kScopeNames, words[kScopeAt]);
+  const std::optional<uint64_t> number = parse_uint(words[kPartsNumberAt]);
+  if (scope == std::end(kScopeNames) || !number) return false;
+  const Key key(words[1]);
+  Outbox& outbox = server.shards.of(key.position).outbox;
+  const OutboxEntry* const entry = outbox.find(key.bytes);
+  if (entry == nullptr || entry->number != *number || entry->change == nullptr) return true;
+  RowChange change = *entry->change;
+  change.scope = static_cast<RowChange::Scope>(scope - kScopeNames);
+  change.scope_number = *number;
+  change.expiry_number = words[kScopeAt + 1] == "1" ? *number : 0;
+  for (const Bytes field : words.subspan(kFieldsAt)) change.fields.emplace(field, *number);
+  outbox.edit(key, [&](OutboxEntry& own) {
+    own.change = std::make_shared<const RowChange>(std::move(change));
+  });
+  if (effects != nullptr) effects->write_outbox(words);
+  return true;
+}
+
+}  // namespace
+
+void put_outbox_entry(Server& server, const Key& key, uint64_t number,
+                      std::shared_ptr<const RowChange> change, bool is_through, Effects* effects) {
   Shard& shard = server.shards.of(key.position);
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
   const Store* const store = server.stores.of(map);
-  shard.loads.cancel(key.bytes);  // O3, also for a key that is not in memory
+  shard.fetches.cancel(key.bytes);  // O3, also for a key that is not in memory
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
-    if (entry.number == 0) entry.since_ms = shard.keyspace.clock_ms();
+    const bool is_first = entry.number == 0 || !entry.set_aside.empty();
+    if (is_first) entry.since_ms = shard.keyspace.clock_ms();
+    if (is_first) entry.trouble = {};
+    if (is_first || (change != nullptr && change->kind == RowChange::Kind::kDelete))
+      entry.order = number;
+    entry.trouble.retry_ms = 0;
     entry.number = number;
     entry.change = std::move(change);
     entry.is_through = is_through;
@@ -72,26 +126,22 @@ void set_entry(Server& server, const Key& key, uint64_t number,
     if (effects == nullptr) return;
     with_put_words(key.bytes, entry,
                    [&](std::span<const Bytes> words) { effects->write_outbox(words, &key); });
+    with_parts_words(key.bytes, entry,
+                     [&](std::span<const Bytes> words) { effects->write_outbox(words); });
   });
   shard.publish_all_memory();
 }
 
-}  // namespace
-
-uint64_t put_outbox_entry(Server& server, const Key& key, std::shared_ptr<const RowChange> change,
-                          bool is_through, Effects* effects) {
-  const uint64_t number = server.shards.of(key.position).outbox.next_number();
-  set_entry(server, key, number, std::move(change), is_through, effects);
-  return number;
-}
-
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects) {
-  server.shards.of(key.position).outbox.edit(key, [&](OutboxEntry& entry) {
+  Shard& shard = server.shards.of(key.position);
+  shard.fetches.cancel(key.bytes);  // the entry may begin or end to stand for the row
+  shard.outbox.edit(key, [&](OutboxEntry& entry) {
     const std::string number = std::to_string(entry.number), text(reason);
     const Bytes words[] = {kOutboxCommand, key.bytes, "ASIDE", number, text};
     if (effects != nullptr) effects->write_outbox(words);
     entry.set_aside = text;
     entry.answer = OutboxEntry::Answer::kNone;
+    if (text.empty() || entry.is_outdated()) entry.trouble = {};
   });
 }
 
@@ -100,7 +150,7 @@ void remove_outbox_entry(Server& server, const Key& key, Effects* effects) {
   const std::string number = std::to_string(shard.outbox.find(key.bytes)->number);
   const Bytes words[] = {kOutboxCommand, key.bytes, "DONE", number};
   if (effects != nullptr) effects->write_outbox(words);
-  shard.loads.cancel(key.bytes);  // one that began beside the entry may have read the older row
+  shard.fetches.cancel(key.bytes);  // one that began beside the entry may have read the older row
   shard.outbox.erase(key.bytes);
   shard.publish_all_memory();
 }
@@ -109,13 +159,10 @@ std::string set_aside_at_start(Server& server, bool is_old_file) {
   std::string records;
   for (const Shard* shard : server.shards) {
     for (const auto& [key, entry] : shard->outbox.entries()) {
-      if (entry.change == nullptr || !entry.set_aside.empty()) continue;
+      if (entry.change == nullptr || entry.is_outdated()) continue;
       if (!is_old_file && entry.map != kNoMap) continue;
-      set_outbox_entry_aside(
-          server, Key(key),
-          is_old_file ? "it comes from a dump.rdb or a log snapshot, and its row may be newer"
-                      : "a start has found no store for it, and its row may be newer",
-          nullptr);
+      set_outbox_entry_aside(server, Key(key), is_old_file ? outdated::kOldFile : outdated::kNoStore,
+                             nullptr);
       append_outbox_records(records, key, entry);
     }
   }
@@ -126,12 +173,14 @@ std::string set_aside_at_start(Server& server, bool is_old_file) {
 bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects) {
   const uint64_t number = words.size() > kNumberAt ? parse_uint(words[kNumberAt]).value_or(0) : 0;
   if (number == 0 || number > INT64_MAX) return false;
+  if (words[2] == "DONE" && words[kNumberAt] == kPartsMark) return apply_parts(server, words, effects);
   const Key key(words[1]);
   if (words[2] == "PUT" && words.size() > kKindAt) {
     const bool is_through = words[kKindAt] == kThrough;
     std::shared_ptr<const RowChange> change = is_through ? nullptr : change_in(words);
     if (!is_through && change == nullptr) return false;
-    set_entry(server, key, number, std::move(change), is_through, effects);
+    server.stores.note_number(number);
+    put_outbox_entry(server, key, number, std::move(change), is_through, effects);
     return true;
   }
   const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
@@ -148,6 +197,9 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* 
 void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry) {
   with_put_words(key, entry,
                  [&](std::span<const Bytes> words) { append_record(to, {.words = words}); });
+  with_parts_words(key, entry, [&](std::span<const Bytes> words) {
+    append_record(to, {.flags = Record::kJoined, .words = words});
+  });
   if (entry.set_aside.empty()) return;
   const std::string number = std::to_string(entry.number);
   const Bytes words[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};

@@ -4,6 +4,11 @@
 //   OUTBOX key PUT number kind expiry keeps text...   kind: string, hash, delete, expire or through
 //   OUTBOX key ASIDE number reason                    an empty reason: the entry is sent again
 //   OUTBOX key DONE number
+//   OUTBOX key DONE 9223372036854775807 number scope expiry field...
+//
+// The last one follows a PUT, and names the parts of it that clients have changed (O8): the scope is
+// patch, create or replace, and expiry is 0 or 1. No entry has that first number, so version 0.1.0
+// passes the record over, and writes the whole row. So does this version after a PUT without it.
 //
 // All functions REQUIRE that the shard of the key is held. `effects`: nullptr if nobody listens.
 #pragma once
@@ -20,13 +25,13 @@ namespace cobnut {
 constexpr Bytes kOutboxCommand = "OUTBOX";
 inline bool is_outbox_record(std::span<const Bytes> words) { return words[0] == kOutboxCommand; }
 
-// Replaces the entry of the key. Returns the number of the change.
-uint64_t put_outbox_entry(Server& server, const Key& key, std::shared_ptr<const RowChange> change,
-                          bool is_through, Effects* effects);
+// Replaces the entry of the key.
+void put_outbox_entry(Server& server, const Key& key, uint64_t number,
+                      std::shared_ptr<const RowChange> change, bool is_through, Effects* effects);
 // These two REQUIRE that the key has an entry, and that `key` is no view into it.
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
 void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
-// Rule O6d, for a start: sets aside the entries that have no store, or all if they come from a
+// Rule O9, for a start: sets aside the entries that have no store, or all if they come from a
 // dump.rdb or a log snapshot. Returns the records for the log. REQUIRES: all shards are held.
 std::string set_aside_at_start(Server& server, bool is_old_file);
 

@@ -18,6 +18,7 @@ namespace {
 struct ChangedKey {
   Position position;
   bool value_changed = false;
+  bool is_new = false;  // there was no such key before
   enum class Expiry : uint8_t { kKept, kGiven, kOfMap } expiry = Expiry::kKept;
 };
 
@@ -30,6 +31,7 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
     ChangedKey& key =
         keys.try_emplace(change.key.bytes, ChangedKey{change.key.position}).first->second;
     key.value_changed |= change.kind != Mutation::Kind::kExpiry;
+    key.is_new |= change.made;
     if (change.sets_expiry) {
       const bool is_of_map = change.map_ttl == Mutation::MapTtl::kApplied;
       key.expiry = is_of_map ? ChangedKey::Expiry::kOfMap : ChangedKey::Expiry::kGiven;
@@ -76,9 +78,7 @@ std::optional<RowChange> removal_of(const Context& cx, const Store& store,
 }
 
 std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& key,
-                                   const ChangedKey& changed) {
-  const OutboxEntry* const entry = cx.server.shards.of(key.position).outbox.find(key.bytes);
-  const RowChange* const unsent = entry == nullptr ? nullptr : entry->change.get();
+                                   const ChangedKey& changed, const RowChange* unsent) {
   const Found found = cx.keys.at(key).peek(0, key);
   if (!found) return removal_of(cx, store, unsent);
   // A key of another type was there before the store, and no write to it is admitted.
@@ -92,6 +92,21 @@ std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& k
   return change;
 }
 
+// O8: notes which parts of the row this command has changed, as change `number`.
+void name_parts(RowChange& change, Context& cx, Args args, const ChangedKey& changed,
+                uint64_t number) {
+  change.scope = changed.is_new ? RowChange::Scope::kCreate : RowChange::Scope::kPatch;
+  change.scope_number = changed.is_new ? number : 0;
+  change.fields.clear();
+  if (change.kind != RowChange::Kind::kPut) return;
+  const bool has_expired = change.row.expiry_ms != kNoExpiry && !change.keeps_expiry &&
+                           change.row.expiry_ms < cx.keys.now_ms();
+  change.expiry_number = changed.expiry != ChangedKey::Expiry::kKept || has_expired ? number : 0;
+  if (change.row.kind == Row::Kind::kString && changed.value_changed && !has_expired)
+    change.fields.emplace("", number);
+  for (const Bytes field : fields_written_by(cx.spec, args)) change.fields.emplace(field, number);
+}
+
 }  // namespace
 
 void note_store_changes(Context& cx, Args args) {
@@ -101,20 +116,17 @@ void note_store_changes(Context& cx, Args args) {
     const Store* const store = cx.server.stores.of_key(0, name);
     if (store == nullptr || !store->writes()) continue;
     const Key key(name, changed.position);
-    std::optional<RowChange> change = change_of(cx, *store, key, changed);
+    Outbox& outbox = cx.server.shards.of(key.position).outbox;
+    const RowChange* const unsent = outbox.unsent(name);
+    std::optional<RowChange> change = change_of(cx, *store, key, changed, unsent);
     if (!change) continue;
+    const uint64_t number = cx.server.stores.next_number();
+    name_parts(*change, cx, args, changed, number);
+    if (unsent != nullptr) change->follow(*unsent);
     const bool is_through = store->source.write == StoreWrite::kThrough;
-    const uint64_t number =
-        put_outbox_entry(cx.server, key, std::make_shared<const RowChange>(std::move(*change)),
-                         is_through, &effects);
-    if (!is_through) continue;
-    const auto ticket = std::make_shared<WriteTicket>();
-    ticket->number = number;
-    cx.server.shards.of(key.position).outbox.edit(key, [&](OutboxEntry& entry) {
-      std::erase_if(entry.tickets, [](const TicketPointer& each) { return each.use_count() == 1; });
-      entry.tickets.push_back(ticket);
-    });
-    effects.add_ticket(ticket, store->timeout_ms.load());
+    put_outbox_entry(cx.server, key, number, std::make_shared<const RowChange>(std::move(*change)),
+                     is_through, &effects);
+    if (is_through) effects.add_ticket(outbox.ticket(key), store->timeout_ms.load());
   }
 }
 

@@ -41,16 +41,6 @@ int database_after(const Args& args, size_t word, int otherwise) {
       std::clamp<int64_t>(parse_int(args[word]).value_or(otherwise), -1, INT32_MAX));
 }
 
-std::string unknown_field(const Store& store, const CommandSpec& spec, const Args& args) {
-  const bool has_pairs = is_one_of(spec.name, {"hset", "hmset"});
-  if (!has_pairs && !is_one_of(spec.name, {"hsetnx", "hincrby", "hincrbyfloat"})) return {};
-  for (size_t i = 2; i < (has_pairs ? args.size() : 3); i += 2) {
-    if (store.lacks_column(args[i]))
-      return "ERR the table of this map has no column '" + printable(args[i], 64) + "'";
-  }
-  return {};
-}
-
 // COPY and RESTORE count as SET.
 bool brings_string(const Stores& stores, const CommandSpec& spec, const Args& args, Keys& keys) {
   if (spec.name == "restore")
@@ -74,6 +64,22 @@ bool deletes_rows(const CommandSpec& spec) {
 
 bool replaces_rows(const CommandSpec& spec, const Args& args) {
   return is_one_of(spec.name, {"del", "unlink", "set", "msetex"}) && !needs_row(spec, args, {});
+}
+
+std::vector<Bytes> fields_written_by(const CommandSpec& spec, const Args& args) {
+  size_t first = 2, step = 1, end = args.size();
+  if (is_one_of(spec.name, {"hset", "hmset"})) {
+    step = 2;
+  } else if (is_one_of(spec.name, {"hsetnx", "hincrby", "hincrbyfloat"})) {
+    end = 3;
+  } else if (spec.name == "hgetdel") {
+    first = 4;
+  } else if (spec.name != "hdel") {
+    return {};
+  }
+  std::vector<Bytes> fields;
+  for (size_t i = first; i < end; i += step) fields.push_back(args[i]);
+  return fields;
 }
 
 void for_each_access(const CommandSpec& spec, const Args& args, int db,
@@ -117,7 +123,7 @@ std::string refusal_by_store(const Stores& stores, const Store& store, const Com
   if (spec.name.starts_with("hexpire") || spec.name.starts_with("hpexpire") ||
       is_one_of(spec.name, {"hsetex", "hgetex"}))
     return "ERR a field of a map that writes to a store cannot have a TTL";
-  return unknown_field(store, spec, args);
+  return {};
 }
 
 }  // namespace cobnut

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "command/introspection.h"
 #include "command/request.h"
@@ -23,6 +24,8 @@ bool deletes_rows(const CommandSpec& spec);
 // Whether it changes the rows of its keys also if it changes nothing in memory: DEL, and a SET
 // whose time has passed.
 bool replaces_rows(const CommandSpec& spec, const Args& args);
+// The fields of a hash that it sets or deletes.
+std::vector<Bytes> fields_written_by(const CommandSpec& spec, const Args& args);
 
 // Calls f(const KeyAccess&) for each key that the command names, in database `db`.
 void for_each_access(const CommandSpec& spec, const Args& args, int db,

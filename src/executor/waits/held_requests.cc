@@ -20,14 +20,7 @@ void HeldRequests::hold(std::function<void()> goes_on, Hold reason) {
   reasons_.add(reason);
 }
 
-void HeldRequests::hold_until(std::function<void()> goes_on, int64_t until_ms) {
-  if (empty()) reasons_ = {};
-  others_.push_back(std::move(goes_on));
-  until_ms_ = std::min(until_ms_, until_ms);
-}
-
 void HeldRequests::resume() {
-  until_ms_ = INT64_MAX;
   const std::vector<std::function<void()>> others = std::exchange(others_, {});
   for (Session* session : std::exchange(held_, {})) {
     session->let_go();
@@ -48,8 +41,7 @@ int64_t HeldRequests::first_end_ms() const {
   HoldSet holds = server_.holds.now();
   if (server_.channels.is_full()) holds.add(Hold::kSubscribersBehind);
   if (!holds.has_all_of(reasons_)) return 0;
-  return std::min(until_ms_,
-                  reasons_.has(Hold::kClientPause) ? server_.pause.until_ms() : INT64_MAX);
+  return reasons_.has(Hold::kClientPause) ? server_.pause.until_ms() : INT64_MAX;
 }
 
 }  // namespace cobnut

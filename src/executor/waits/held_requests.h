@@ -19,8 +19,6 @@ class HeldRequests {
   void hold(Session& session, Hold reason);
   // The same for a command that runs in slices, between two of them.
   void hold(std::function<void()> goes_on, Hold reason);
-  // The same for a request that waits for a store, at most until this monotonic time.
-  void hold_until(std::function<void()> goes_on, int64_t until_ms);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
 
@@ -36,7 +34,6 @@ class HeldRequests {
   std::vector<Session*> held_;
   std::vector<std::function<void()>> others_;  // requests that have left the input
   HoldSet reasons_;                            // for which they wait
-  int64_t until_ms_ = INT64_MAX;
 };
 
 }  // namespace cobnut

@@ -47,7 +47,7 @@ struct Empties {
     constexpr uint64_t kNamed = 10;
     if (++count <= kNamed) {
       log::warning("save", "a key whose value has no elements is left out: %s",
-                   printable(key, 128).c_str());
+                   log::user_data(key, 128).c_str());
     } else if (count == kNamed + 1) {
       log::warning("save", "there are more such keys");
     }

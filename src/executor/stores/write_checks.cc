@@ -1,0 +1,97 @@
+#include "executor/stores/write_checks.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "base/text.h"
+#include "command/effects.h"
+
+namespace cobnut {
+
+// The request waits while the condition holds. True: it has waited too long. The signal is taken
+// before the second look, so no change in between is missed.
+template <typename Condition>
+bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition condition) {
+  if (!condition()) return false;
+  SignalPointer change = store.next_change();
+  return condition() && !gate_.wait_for(std::move(change), store.timeout_ms.load(), now_ms);
+}
+
+std::string WriteChecks::check(Store& store, const CommandSpec& spec, const Args& args,
+                               const KeyAccess& access, int64_t now_ms) {
+  // EXEC gets these errors from the command itself, as it does WRONGTYPE.
+  const bool is_own = &spec == q_.request.spec;
+  std::string error =
+      is_own ? refusal_by_store(q_.server.stores, store, spec, args, access, *q_.keys) : "";
+  if (!error.empty()) return error;
+  error = check_fields(store, spec, args, now_ms);
+  if (is_own && !error.empty()) return error;
+  if (q_.client.never_waits) return {};
+  if (store.source.write == StoreWrite::kThrough) {
+    if (const std::string outage = store.write_outage(); !outage.empty()) return "STORE " + outage;
+  }
+  return check_room(store, access.key, now_ms);
+}
+
+// The table may have got the column since the store was last asked.
+std::string WriteChecks::check_fields(Store& store, const CommandSpec& spec, const Args& args,
+                                      int64_t now_ms) {
+  if (!store.source.has_hashes() || spec.name == "hdel" || spec.name == "hgetdel") return {};
+  const std::vector<Bytes> fields = fields_written_by(spec, args);
+  const auto unknown =
+      std::ranges::find_if(fields, [&](Bytes field) { return store.lacks_column(field); });
+  if (unknown == fields.end()) return {};
+  uint64_t question = wait_ == nullptr ? 0 : wait_->columns_question;
+  if (question == 0) question = store.ask_columns();
+  if (wait_ != nullptr) wait_->columns_question = question;
+  bool is_open = false;
+  const auto awaits_answer = [&] { return is_open = !store.has_answered_columns(question); };
+  if (!q_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open) return {};
+  if (!store.lacks_column(*unknown)) return check_fields(store, spec, args, now_ms);
+  return "ERR the table of this map has no column '" + printable(*unknown, 64) + "'";
+}
+
+std::string WriteChecks::check_room(Store& store, const Key& key, int64_t now_ms) {
+  const Server& server = q_.server;
+  if (is_late_while(store, now_ms, [&] { return server.stores.drains(slot_of(key.position)); }))
+    return std::string(err::kStoreDrains);
+  const OutboxLoad& load = server.stores.outbox_of(server.maps.in_force().match(0, key.bytes));
+  const auto lacks_room = [&] {
+    return store.is_full(load) && server.shards.of(key.position).outbox.find(key.bytes) == nullptr;
+  };
+  return is_late_while(store, now_ms, lacks_room) ? std::string(err::kStoreQueueFull) : "";
+}
+
+std::string WriteChecks::check_script(const CommandSpec& spec, const Args& args) {
+  const Effects* const effects = q_.keys->effects();
+  if (!(spec.flags & kRests) || args.size() < 2 || q_.client.never_waits || effects == nullptr)
+    return {};
+  scripts_.push_back(std::hash<Bytes>()(args[1]));
+  puts_before_ = effects->outbox_puts().size();
+  const Server& server = q_.server;
+  for (const StorePointer& store : server.stores.filled_by(scripts_.back())) {
+    const OutboxLoad& load = server.stores.outbox_of(server.maps.table()->find(store->name));
+    if (is_late_while(*store, monotonic_clock_ms(), [&] { return store->is_full(load); }))
+      return std::string(err::kStoreQueueFull);
+  }
+  return {};
+}
+
+void WriteChecks::note_run() {
+  if (scripts_.empty()) return;
+  Server& server = q_.server;
+  const auto is_declared = [&](const Key& key) {
+    return std::ranges::count(q_.request.args.words(), key.bytes) > 0;
+  };
+  for (const Key& key : q_.keys->effects()->outbox_puts().subspan(puts_before_)) {
+    const MapNumber map = server.maps.in_force().match(0, key.bytes);
+    const Store* const store = server.stores.of(map);
+    if (store == nullptr || !store->is_full(server.stores.outbox_of(map)) || is_declared(key))
+      continue;
+    for (const uint64_t script : scripts_) server.stores.note_filled_by(script, *store);
+  }
+}
+
+}  // namespace cobnut

@@ -1,0 +1,43 @@
+// Decides whether a write to a map with a store may run now. It refuses what the store could not
+// follow, and makes the request wait while the outbox is full or is being drained.
+//
+// For one try of one request. Owner: the thread that holds its shards.
+#pragma once
+
+#include <string>
+
+#include "executor/admission/admission_request.h"
+#include "executor/stores/store_keys.h"
+#include "executor/stores/store_wait.h"
+
+namespace cobnut {
+
+class WriteChecks {
+ public:
+  // The request waits through `gate`. `wait` is as for StoreGate.
+  WriteChecks(const AdmissionRequest& question, StoreWait* wait, FetchGate& gate)
+      : q_(question), wait_(wait), gate_(gate) {}
+
+  // Both return the error that refuses the request; empty: it runs, or `gate` makes it wait.
+  // REQUIRES: the store writes, and the command writes to this key of it.
+  std::string check(Store& store, const CommandSpec& spec, const Args& args,
+                    const KeyAccess& access, int64_t now_ms);
+  // A script cannot wait for keys that it has not declared. If it has filled an outbox with them,
+  // its next run waits for room.
+  std::string check_script(const CommandSpec& spec, const Args& args);
+  void note_run();  // of the request
+
+ private:
+  std::string check_fields(Store& store, const CommandSpec& spec, const Args& args, int64_t now_ms);
+  std::string check_room(Store& store, const Key& key, int64_t now_ms);
+  template <typename Condition>
+  bool is_late_while(Store& store, int64_t now_ms, Condition condition);
+
+  const AdmissionRequest& q_;
+  StoreWait* const wait_;
+  FetchGate& gate_;
+  std::vector<uint64_t> scripts_;  // hashes of those that the request runs
+  size_t puts_before_ = 0;         // Effects::outbox_puts() before it
+};
+
+}  // namespace cobnut

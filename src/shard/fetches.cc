@@ -1,0 +1,93 @@
+#include "shard/fetches.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cobnut {
+
+FetchPointer Fetches::find(Bytes key) const {
+  const auto found = current_.find(key);
+  return found == current_.end() ? nullptr : found->second;
+}
+
+bool Fetches::is_taken_for_absent(Bytes key) const {
+  const FetchPointer current = find(key);
+  const auto [begin, end] = outdated_.equal_range(key);
+  return (current != nullptr && current->absent_for > 0) ||
+         std::any_of(begin, end, [](const auto& named) { return named.second->absent_for > 0; });
+}
+
+void Fetches::add(FetchPointer fetch) {
+  take_out(fetch->key);
+  if (!std::exchange(listens_, true)) keyspace_.add_listener(this);
+  bytes_ += bytes_of(*fetch);
+  const Bytes key = fetch->key;
+  current_.emplace(key, std::move(fetch));
+}
+
+// From now on the keyspace has the row. Requests that have waited for it may still need it.
+void Fetches::note_use(const FetchPointer& fetch) {
+  if (fetch->row.texts.empty() && bytes_ <= kBytesMax) return;
+  fetch->fresh_until_ms = 0;
+}
+
+FetchPointer Fetches::take_out(Bytes key) {
+  const auto found = current_.find(key);
+  if (found == current_.end()) return nullptr;
+  FetchPointer fetch = std::move(found->second);
+  current_.erase(found);
+  bytes_ -= bytes_of(*fetch);
+  return fetch;
+}
+
+void Fetches::outdate(Bytes key) {
+  const FetchPointer fetch = take_out(key);
+  if (fetch == nullptr) return;
+  fetch->is_outdated = true;
+  outdated_.emplace(fetch->key, fetch);
+}
+
+void Fetches::cancel(Bytes key) {
+  const FetchPointer current = take_out(key);
+  if (outdated_.empty()) return;
+  const auto [begin, end] = outdated_.equal_range(key);
+  for (auto at = begin; at != end; ++at) at->second->is_outdated = false;
+  outdated_.erase(begin, end);
+}
+
+void Fetches::cancel_all() {
+  for (const auto& named : outdated_) named.second->is_outdated = false;
+  outdated_.clear();
+  current_.clear();
+  bytes_ = 0;
+}
+
+void Fetches::sweep(int64_t now_ms) {
+  if (!listens_) return;
+  std::erase_if(outdated_, [](const auto& named) { return named.second.use_count() == 1; });
+  std::erase_if(current_, [&](const auto& named) {
+    const Fetch& fetch = *named.second;
+    const bool is_stale = named.second.use_count() == 1 && fetch.has_fired() &&
+                          (now_ms >= fetch.fresh_until_ms || bytes_ > kBytesMax);
+    if (is_stale) bytes_ -= bytes_of(fetch);
+    return is_stale;
+  });
+  if (!current_.empty() || !outdated_.empty()) return;
+  listens_ = false;
+  keyspace_.remove_listener(this);
+}
+
+// Loading, expiry and eviction leave the row as it is.
+void Fetches::on_mutation(const Mutation& mutation) {
+  const Event event = mutation.event;
+  if (mutation.db != 0 || mutation.kind == Mutation::Kind::kNotice || event == Event::kLoaded ||
+      event == Event::kExpired || event == Event::kEvicted)
+    return;
+  event == Event::kOutdated ? outdate(mutation.key.bytes) : cancel(mutation.key.bytes);
+}
+
+void Fetches::on_flush(int db) {
+  if (db == 0) cancel_all();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,85 @@
+// The keys of one shard whose values are being fetched, and the recent answers. The first miss of a
+// key begins a fetch, and later ones join it. An answer stays until its requests have run: if it
+// went into the keyspace at once, a small map could evict it first, again and again.
+//
+// A change of a key cancels its fetch, also one that has its answer (rule O3 of
+// src/store/README.md). Its requests then ask again. MAP.EVICT only outdates it: no later request
+// joins it, but its answer is still new enough for those that came before.
+//
+// Owner: the thread that holds the shard. The thread of the source writes the answer.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "keyspace/keyspace.h"
+#include "shard/row.h"
+#include "shard/signal.h"
+
+namespace cobnut {
+
+// It fires when it has its answer. Times are monotonic.
+struct Fetch : Signal {
+  Fetch(Bytes its_key, int64_t now_ms, uint64_t its_role)
+      : key(its_key), began_ms(now_ms), role(its_role) {}
+
+  const std::string key;
+  const int64_t began_ms;
+  const uint64_t role;                      // ReplicationState::epoch
+  std::atomic<int64_t> wanted_until_ms{0};  // when its last request gives up
+
+  // The source writes these before it fires.
+  Row row;
+  std::string error;  // empty: `row` is the answer
+  int64_t answered_ms = 0;
+  int64_t fresh_until_ms = 0;  // a request that began after the answer may use it until then
+
+  bool is_outdated = false;  // and no change has cancelled it since
+  // How many running requests have taken the answer for "no such row". The commands inside their
+  // EXEC or script may do so too.
+  int absent_for = 0;
+
+  // Whether a request that began then may use the fetch.
+  bool serves(int64_t request_began_ms, int64_t now_ms) const {
+    return !has_fired() || answered_ms >= request_began_ms || now_ms < fresh_until_ms;
+  }
+};
+using FetchPointer = std::shared_ptr<Fetch>;
+
+class Fetches final : private MutationListener {
+ public:
+  explicit Fetches(Keyspace& keyspace) : keyspace_(keyspace) {}
+  Fetches(const Fetches&) = delete;
+  Fetches& operator=(const Fetches&) = delete;
+
+  FetchPointer find(Bytes key) const;  // never one that is outdated
+  bool is_taken_for_absent(Bytes key) const;
+  void add(FetchPointer fetch);  // in place of the one that find() returns
+  void note_use(const FetchPointer& fetch);
+  void outdate(Bytes key);
+  void cancel(Bytes key);
+  void cancel_all();
+  // Forgets the answers that no request waits for and none may use. Call it now and then.
+  void sweep(int64_t now_ms);
+
+ private:
+  static constexpr size_t kBytesMax = 1 << 20;  // above it, "no such row" is not remembered
+
+  static size_t bytes_of(const Fetch& fetch) { return sizeof(Fetch) + fetch.key.size(); }
+  FetchPointer take_out(Bytes key);
+  void on_mutation(const Mutation& mutation) override;
+  void on_flush(int db) override;
+
+  Keyspace& keyspace_;
+  // Both by views of Fetch::key.
+  std::unordered_map<Bytes, FetchPointer> current_;
+  std::unordered_multimap<Bytes, FetchPointer> outdated_;
+  size_t bytes_ = 0;  // of current_
+  bool listens_ = false;
+};
+
+}  // namespace cobnut

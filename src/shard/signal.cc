@@ -1,0 +1,40 @@
+#include "shard/signal.h"
+
+#include <utility>
+
+namespace cobnut {
+namespace {
+
+void wake_waiter(const std::shared_ptr<Waiter>& waiter) {
+  waiter->loop.post_call([waiter] {
+    if (const std::function<void()> goes_on = std::exchange(waiter->goes_on, {})) goes_on();
+  });
+}
+
+}  // namespace
+
+void Signal::fire() {
+  MutexLock lock(mutex_);
+  has_fired_.store(true);
+  const std::vector<std::weak_ptr<Waiter>> waiters = std::exchange(waiters_, {});
+  lock.unlock();
+  for (const std::weak_ptr<Waiter>& each : waiters) {
+    if (const std::shared_ptr<Waiter> waiter = each.lock()) wake_waiter(waiter);
+  }
+}
+
+void Signal::add(const std::shared_ptr<Waiter>& waiter) {
+  MutexLock lock(mutex_);
+  if (has_fired_.load()) {
+    lock.unlock();
+    return wake_waiter(waiter);
+  }
+  // Those that have timed out go before the list grows, so a signal that never fires stays small.
+  if (waiters_.size() == waiters_.capacity()) {
+    std::erase_if(waiters_, [](const std::weak_ptr<Waiter>& each) { return each.expired(); });
+    waiters_.reserve(2 * waiters_.size());
+  }
+  waiters_.push_back(waiter);
+}
+
+}  // namespace cobnut

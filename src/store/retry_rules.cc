@@ -1,0 +1,54 @@
+#include "store/retry_rules.h"
+
+#include <algorithm>
+
+#include "store/store_program.h"
+
+namespace cobnut::store {
+namespace {
+
+constexpr uint32_t kFailuresOfKey = 3;  // a single failure may be chance
+constexpr int64_t kPassingMostMs = 5000;  // between two tries, while the cause may pass by itself
+constexpr int64_t kOthersPollMs = 20;     // grows with each try that waits for another map
+
+}  // namespace
+
+Judgement judge(WriteTrouble trouble, const Try& attempt) {
+  using Kind = StoreFailure::Kind;
+  const bool is_first = trouble.failures++ == 0;
+  if (is_first) {
+    trouble.first_ms = attempt.now_ms;
+    trouble.first_sweep = attempt.sweep;
+  }
+  const bool may_be_mended = attempt.has_new_columns || (is_first ? !attempt.was_last_word : trouble.mended != attempt.mended);
+  trouble.mended = attempt.mended;
+  const bool is_of_key = attempt.passed_sweep >= trouble.first_sweep;
+  const int64_t back_off = back_off_ms(trouble.failures);
+  if (attempt.kind == Kind::kRefused) {
+    // A constraint may hold once the other writes are there.
+    const bool gives_up = (!may_be_mended && attempt.others_have_tried) ||
+                          attempt.now_ms - trouble.first_ms >= attempt.patience_ms;
+    const int64_t pause_ms = may_be_mended ? 0 : kOthersPollMs * trouble.failures;
+    trouble.retry_ms = gives_up ? 0 : attempt.now_ms + pause_ms;
+    return {true, gives_up, trouble};
+  }
+  const bool gives_up = attempt.kind == Kind::kFailed && trouble.failures >= kFailuresOfKey &&
+                        (is_of_key || attempt.is_through);
+  trouble.retry_ms = attempt.now_ms + (gives_up ? back_off : std::min(back_off, kPassingMostMs));
+  return {is_of_key || attempt.kind == Kind::kLater, gives_up, trouble};
+}
+
+// The half after a failed batch probably has the bad key, so the first success doubles nothing.
+void BatchSize::note_passed(size_t keys, int64_t took_ms) {
+  constexpr int64_t kQuickMs = 1000, kSlowMs = 3000;
+  if (took_ms > kSlowMs) return note_failed(keys);
+  if (!has_failed_ && took_ms < kQuickMs) keys_ = std::min(2 * keys_, kKeysMax);
+  has_failed_ = false;
+}
+
+void BatchSize::note_failed(size_t keys) {
+  if (keys > 1) keys_ = (keys + 1) / 2;
+  has_failed_ = true;
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,43 @@
+#include "store/table_columns.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace cobnut::store {
+
+bool TableColumns::lacks(Bytes field) const {
+  const MutexLock lock(mutex_);
+  return names_ && !names_->contains(field);
+}
+
+// A column that goes while another one comes may have been renamed. Its writes must not vanish, so
+// they are left for the store to refuse.
+bool TableColumns::set(const std::vector<std::string>& names) {
+  constexpr size_t kDroppedMax = 1600;  // as many columns as a table of PostgreSQL can have
+  Names now(names.begin(), names.end());
+  const MutexLock lock(mutex_);
+  if (names_ == now) return false;
+  if (dropped_.size() > kDroppedMax) dropped_.clear();
+  if (names_ && std::ranges::includes(*names_, now))
+    std::ranges::set_difference(*names_, now, std::inserter(dropped_, dropped_.end()));
+  std::erase_if(dropped_, [&](const std::string& name) { return now.contains(name); });
+  names_ = std::move(now);
+  return true;
+}
+
+std::shared_ptr<const RowChange> TableColumns::without_dropped(const RowChange& change) const {
+  const MutexLock lock(mutex_);
+  if (dropped_.empty() || change.row.kind != Row::Kind::kHash) return nullptr;
+  RowChange rest = change;
+  rest.row.texts.clear();
+  for (size_t i = 0; i < change.row.texts.size(); i += 2) {
+    const auto field = change.row.texts.begin() + static_cast<ptrdiff_t>(i);
+    if (!dropped_.contains(*field)) rest.row.texts.insert(rest.row.texts.end(), field, field + 2);
+  }
+  if (rest.row.texts.size() == change.row.texts.size()) return nullptr;
+  for (const std::string& name : dropped_) rest.fields.erase(name);
+  return std::make_shared<const RowChange>(std::move(rest));
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,142 @@
+#include "store/tenure.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <sstream>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/numbers.h"
+#include "base/sha1.h"
+#include "config/config_file.h"
+#include "persist/log/log_files.h"
+
+namespace cobnut::store {
+namespace {
+
+constexpr char kFileName[] = "/stores.conf";
+constexpr int64_t kExpectedMs = 60'000;
+constexpr int64_t kSaveAgainMs = 1000;
+
+std::string own_folder() {
+  std::error_code ignored;
+  return std::filesystem::current_path(ignored);
+}
+
+// The same after a restart, and another one for a copy of the directory.
+std::string owner_of(const Options& options, const std::string& folder) {
+  char host[256] = {};
+  gethostname(host, sizeof host - 1);
+  const Sha1 sum = sha1(std::string(host) + " " + to_text(options.port) + " " +
+                        to_text(options.tls_port) + " " + folder);
+  uint64_t number = 0;
+  memcpy(&number, sum.data(), sizeof number);
+  return std::to_string(number);
+}
+
+}  // namespace
+
+Tenure::Tenure(Server& server, const Options& options)
+    : server_(server),
+      folder_(own_folder()),
+      owner_(owner_of(options, folder_)),
+      had_replicas_ms_(monotonic_clock_ms()) {
+  const std::string path = folder_ + kFileName;
+  if (access(path.c_str(), F_OK) != 0) return;
+  const Result<std::string> text = read_small_file(path);
+  saved_ = text.ok() ? *text : "";
+  std::map<std::string, std::string> fields;
+  std::istringstream lines(saved_);
+  for (std::string name, value; lines >> name >> value;) fields[name] = value;
+  const std::optional<uint64_t> replicas = parse_uint(fields["replicas"]);
+  const bool is_readable = fields["format"] == "1" && replicas;
+  if (!is_readable)
+    log::warning("store", "%s cannot be read, so the outbox of the log is set aside", path.c_str());
+  has_moved_ = fields["owner"] != owner_;
+  was_current_ = is_readable && fields["current"] == "yes";
+  replicas_ = replicas.value_or(0);
+}
+
+size_t Tenure::expected_replicas() const {
+  const MutexLock lock(mutex_);
+  return replicas_;
+}
+
+// A replica that connects again may be listed twice for a while.
+size_t Tenure::replicas_heard_since(int64_t since_ms) const {
+  const Replication* const replication = server_.replication.replication;
+  if (replication == nullptr || server_.cluster.enabled()) return 0;
+  const int64_t now_ms = monotonic_clock_ms();
+  std::set<std::pair<std::string, int>> heard;
+  for (const ReplicaStats& replica : replication->facts().replicas) {
+    if (replica.port != 0 && (!replica.has_keys() || now_ms - replica.silent_ms >= since_ms))
+      heard.emplace(replica.address, replica.port);
+  }
+  return heard.size();
+}
+
+// In a cluster a replica starts as a replica, so only its promotion is judged.
+bool Tenure::is_current() const {
+  const Stores& stores = server_.stores;
+  const uint64_t role = server_.replication.epoch.load();
+  if (!server_.data_log.on.load()) return false;
+  if (server_.replication.is_replica.load()) return server_.cluster.enabled();
+  const bool is_trusted =
+      role == stores.first_role ? was_current_ : stores.succession_in(role) != Succession::kSome;
+  return std::ranges::all_of(stores.all(), [&](const StorePointer& store) {
+    const bool has_led = store->taken_over.load() == role || store->fenced_role.load() == role;
+    return !store->writes() || (!store->facts().is_fenced && (is_trusted || has_led));
+  });
+}
+
+void Tenure::follow() {
+  const std::vector<StorePointer> stores = server_.stores.all();
+  if (std::ranges::none_of(stores, &Store::writes)) return;
+  const bool is_replica = server_.replication.is_replica.load();
+  const bool works = std::ranges::all_of(
+      stores, [](const StorePointer& store) { return !store->writes() || store->facts().is_up; });
+  const size_t linked = replicas_heard_since(INT64_MIN);
+  const int64_t now_ms = monotonic_clock_ms();
+  const bool current = is_current();
+  const MutexLock lock(mutex_);
+  if (linked >= replicas_ || is_replica || now_ms - had_replicas_ms_ > kExpectedMs)
+    replicas_ = linked;
+  if (linked == replicas_ || !works) had_replicas_ms_ = now_ms;
+  save(current);
+}
+
+void Tenure::expect_replica() {
+  if (server_.cluster.enabled() || std::ranges::none_of(server_.stores.all(), &Store::writes))
+    return;
+  const bool current = is_current();
+  const MutexLock lock(mutex_);
+  replicas_ = std::max<size_t>(replicas_, 1);
+  had_replicas_ms_ = monotonic_clock_ms();
+  save(current);
+}
+
+void Tenure::save(bool is_current) {
+  const std::string text = "format 1\nowner " + owner_ + "\ncurrent " + (is_current ? "yes" : "no") +
+                           "\nreplicas " + std::to_string(replicas_) + "\n";
+  const int64_t now_ms = monotonic_clock_ms();
+  if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
+  if (saved_.empty() && access((folder_ + "/log").c_str(), F_OK) != 0) return;
+  const std::string path = folder_ + kFileName;
+  int error = data_log::replace_file(AT_FDCWD, path, text);
+  if (error == 0) error = data_log::sync_parent(path);
+  if (error == 0) saved_ = text;
+  if (error != 0 && failed_ms_ == 0) {
+    log::warning("store", "cannot write %s: %s. Until that works, a restart may send old writes",
+                 path.c_str(), strerror(error));
+  }
+  failed_ms_ = error == 0 ? 0 : now_ms;
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,233 @@
+#include "store/writer_session.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "process/cluster.h"
+
+namespace cobnut::store {
+namespace {
+
+constexpr int64_t kIdleMs = 100;
+constexpr int64_t kSoonMs = 5;  // while it waits for the server itself
+constexpr int64_t kCheckEveryMs = 1000;
+// A replica connects and acknowledges once a second.
+constexpr int64_t kReplicaSilenceMs = 2000, kReplicaReturnMs = 5000;
+constexpr int64_t kClaimsMostMs = 60'000;  // for a cluster whose lease never ends
+
+}  // namespace
+
+bool WriterSession::leads(uint64_t role) const {
+  return !context_.stops.load() && server_.replication.epoch.load() == role &&
+         server_.leads(monotonic_clock_ms());
+}
+
+std::optional<int64_t> WriterSession::advance(uint64_t role) {
+  if (!leads(role)) {
+    link_.close();  // so that a successor finds the name free
+    is_open_ = false;
+    return server_.replication.is_replica.load() ? kIdleMs : kSoonMs;
+  }
+  const int64_t now_ms = monotonic_clock_ms();
+  if (std::exchange(role_, role) != role) {
+    role_began_ms_ = now_ms;
+    is_role_judged_ = is_open_ = false;
+    forces_ = role != server_.stores.first_role || server_.cluster.enabled();
+    failures_ = 0;
+    written_off_ = 0;
+    context_.health.set_fenced(false);
+  }
+  if (!finish_takeover(role, now_ms)) return kSoonMs;
+  if (!is_open_) return open(role, now_ms);
+  if (!check_gap(now_ms)) return kSoonMs;
+  keep_alive(now_ms);
+  return is_open_ ? std::nullopt : std::optional<int64_t>(0);
+}
+
+// ---- O6 and O9
+
+bool WriterSession::has_entries() const {
+  const MapNumber map = server_.maps.table()->find(context_.store.name);
+  return server_.stores.outbox_of(map).keys.load() > 0;
+}
+
+// Nothing: that is not known yet.
+std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int64_t until_ms,
+                                                     int64_t now_ms) {
+  const size_t expected = server_.cluster.enabled() ? 0 : context_.tenure.expected_replicas();
+  const size_t missing =
+      expected - std::min(expected, context_.tenure.replicas_heard_since(heard_since_ms));
+  if (missing > written_off_ && now_ms < until_ms) return std::nullopt;
+  return missing <= std::exchange(written_off_, missing);
+}
+
+// Nothing: it waits for replicas, which show by their return that they were not promoted.
+std::optional<Takeover> WriterSession::judge_role(uint64_t role, int64_t now_ms) {
+  const Stores& stores = server_.stores;
+  if (role != stores.first_role) {
+    const Succession succession = stores.succession_in(role);
+    const MapTablePointer maps = server_.maps.table();
+    const bool is_backed = ((*maps)[maps->find(context_.store.name)].awaits & kAwaitsBackups) != 0;
+    const bool has_all =
+        succession == Succession::kAll || (succession == Succession::kBacked && is_backed);
+    return Takeover{.doubt = has_all ? Bytes() : outdated::kPromoted};
+  }
+  if (!context_.tenure.was_current()) return Takeover{.doubt = outdated::kOldLog};
+  if (!stores.has_all_changes && !has_entries()) return Takeover{};
+  const std::optional<bool> are_back =
+      are_replicas_back(INT64_MIN, role_began_ms_ + kReplicaReturnMs, now_ms);
+  if (!are_back) return std::nullopt;
+  return *are_back ? Takeover{.keeps_keys = stores.has_all_changes}
+                   : Takeover{.doubt = outdated::kReplaced};
+}
+
+bool WriterSession::finish_takeover(uint64_t role, int64_t now_ms) {
+  if (!is_role_judged_) takeover_ = judge_role(role, now_ms);
+  is_role_judged_ |= takeover_.has_value();
+  if (!takeover_) return is_role_judged_;
+  context_.store.taken_over.store(UINT64_MAX);
+  if (!take_over(context_, role, *takeover_)) return false;
+  takeover_.reset();
+  context_.store.taken_over.store(role);
+  context_.store.note_change();
+  return true;
+}
+
+void WriterSession::doubt() { takeover_ = Takeover{.doubt = outdated::kReplaced}; }
+
+// While this node had no session, a promoted replica may have come, written and gone. False: no
+// batch may go yet. Write-through cannot wait for the next word of the replicas.
+bool WriterSession::check_gap(int64_t now_ms) {
+  if (gap_ended_ms_ == 0) return true;
+  const bool waits = context_.store.source.write == StoreWrite::kBehind && has_entries();
+  const std::optional<bool> are_back =
+      waits ? are_replicas_back(gap_ended_ms_, gap_ended_ms_ + kReplicaReturnMs, now_ms)
+            : are_replicas_back(now_ms - kReplicaSilenceMs, now_ms, now_ms);
+  if (!are_back) return false;
+  gap_ended_ms_ = 0;
+  if (!*are_back) doubt();
+  return *are_back;
+}
+
+// ---- O7
+
+void WriterSession::take_by_force() {
+  forces_ |= context_.health.is_fenced();
+  failures_ = 0;
+}
+
+std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
+  Store& store = context_.store;
+  context_.columns.note_answered(context_.columns.asked());
+  store.note_change();
+  // A server that has only just come waits until the name is free. One that was replaced does not.
+  const bool was_fenced = context_.health.is_fenced();
+  const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
+  if (was_fenced && !forces_ && !is_newcomer) return kIdleMs;
+  if (server_.holds.now().has_any_of({Hold::kFailover, Hold::kClusterFailover})) return kSoonMs;
+  // It lasts at most a second if clients wait, or if the store answers the loader again.
+  const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
+                          context_.health.is_failing(StoreHealth::kLoads);
+  const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
+  if (now_ms < failed_ms_ + pause_ms) return std::min(failed_ms_ + pause_ms - now_ms, kIdleMs);
+  StoreLink::Claim claim = StoreLink::Claim::kFree;
+  if (const Failed failed = fence(&claim)) return fail(*failed), 0;
+  is_open_ = true;
+  number_++;
+  refused_until_ms_ = 0;
+  if (was_fenced) takeover_ = Takeover{};
+  if (!server_.cluster.enabled() && !was_fenced) {
+    // A name that another owner has had may have been this server's at its old place.
+    const bool is_used = claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
+    if (is_used) doubt();
+    gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
+  }
+  if (takeover_) store.taken_over.store(UINT64_MAX);
+  context_.health.set_fenced(false);
+  look_at_columns();
+  store.fenced_role.store(role);
+  wake_loader_();
+  return 0;  // the lease may have ended meanwhile
+}
+
+// A store of the user's own knows no CLAIM. Its PING may tell that another server has the name.
+Failed WriterSession::fence(StoreLink::Claim* claim) {
+  const Store& store = context_.store;
+  const bool is_node = server_.cluster.enabled();
+  const std::string name =
+      store.name + " " +
+      (is_node ? server_.cluster.cluster->view()->myself().group_id : store.source.writer);
+  if (!forces_ && link_.knows_claims()) return link_.claim(name, context_.tenure.owner(), claim);
+  if (!forces_ && number_ > 0 && !is_node) {
+    Failed failed = link_.ping();
+    if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;
+  }
+  Failed failed = link_.fence(name, context_.tenure.owner());
+  if (!failed) forces_ = false;
+  return failed;
+}
+
+void WriterSession::keep_alive(int64_t now_ms) {
+  const bool is_asked = !context_.columns.has_answered(context_.columns.asked());
+  if (!is_asked && now_ms - checked_ms_ < kCheckEveryMs) return;
+  if (context_.store.source.has_hashes()) {
+    look_at_columns();
+  } else if (link_.knows_claims()) {
+    const Failed failed = link_.ping();
+    if (failed) fail(*failed);
+  }
+  checked_ms_ = monotonic_clock_ms();
+  if (is_open_) context_.health.note_session(!has_entries());
+}
+
+bool WriterSession::look_at_columns() {
+  if (!context_.store.source.has_hashes() || !is_open_) return false;
+  const uint64_t question = context_.columns.asked();
+  std::optional<std::vector<std::string>> names;
+  const Failed failed = link_.columns(&names);
+  const bool has_changed = names && context_.columns.set(*names);
+  context_.columns.note_answered(question);
+  context_.store.note_change();
+  if (failed && failed->ends_session()) fail(*failed);
+  return has_changed;
+}
+
+// ---- failures
+
+void WriterSession::end(const StoreFailure& failure, bool is_of_key) {
+  is_open_ = false;
+  if (failure.kind == StoreFailure::Kind::kFenced) return fail(failure);
+  failures_ = is_of_key ? 0 : failures_ + 1;
+  failed_ms_ = monotonic_clock_ms();
+}
+
+void WriterSession::fail(const StoreFailure& failure) {
+  is_open_ = false;
+  failures_++;
+  failed_ms_ = monotonic_clock_ms();
+  const bool is_fenced = failure.kind == StoreFailure::Kind::kFenced;
+  if (is_fenced) stand_back();
+  if (!context_.stops.load() && (!is_fenced || server_.cluster.enabled()))
+    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Of::kSession, failure.cause);
+  wake_loader_();
+}
+
+// In a cluster the lease tells who may write. One that was renewed after the refusal shows that the
+// holder of the name is a predecessor.
+void WriterSession::stand_back() {
+  if (server_.cluster.enabled()) {
+    if (refused_until_ms_ == 0) {
+      refused_until_ms_ =
+          std::min(server_.cluster.serves_until_ms.load(), failed_ms_ + kClaimsMostMs);
+    }
+    forces_ |= failed_ms_ > refused_until_ms_;
+  } else if (!context_.health.is_fenced()) {
+    context_.store.taken_over.store(UINT64_MAX);
+    context_.health.set_fenced(true);
+    doubt();
+  }
+}
+
+}  // namespace cobnut::store
