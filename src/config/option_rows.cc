@@ -544,6 +544,7 @@ const Option kTable[] = {
      .name = "hide-user-data-from-log",
      .field = &Options::hide_user_data_from_log,
      .runtime = true,
+     .second_table = "redis",
      .doc = "Leave keys, and errors of stores that may quote values, out of the log."},
     {.table = "log",
      .name = "logfile",

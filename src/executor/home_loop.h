@@ -38,7 +38,9 @@ struct HomeLoop {
   void begin_wait(Session& session);  // the command has begun to wait for keys
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
-  int64_t next_wake_ms() const { return std::min({blocked.next_wake_ms(), held.next_wake_ms(), signals.next_wake_ms()}); }
+  int64_t next_wake_ms() const {
+    return std::min({blocked.next_wake_ms(), held.next_wake_ms(), signals.next_wake_ms()});
+  }
   void wake_due(int64_t now_ms);
 
   // The session is about to be destroyed. REQUIRES: its state is neither kAwaitsLetter nor

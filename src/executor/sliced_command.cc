@@ -65,7 +65,8 @@ void SlicedCommand::finished(LoopPort&) {
 // The next slice begins when the stores have the write-throughs of this one.
 void SlicedCommand::go_on() {
   const int64_t now_ms = monotonic_clock_ms();
-  if (Signal* const ticket = store_wait_.next_ticket(now_ms); ticket != nullptr && !session_.closing)
+  if (Signal* const ticket = store_wait_.next_ticket(now_ms);
+      ticket != nullptr && !session_.closing)
     return home_.signals.hold(*ticket, store_wait_.tickets_until_ms, [this] { go_on(); });
   if (const std::string error = store_wait_.tickets_error(); !error.empty()) fail(error);
   if (is_over_) return end();

@@ -85,7 +85,8 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
     // A successor would load the same row, so nobody waits for that either.
-    if (!change.is_whole() && change.event != Event::kLoaded && change.event != Event::kOutdated && !is_expiry(change, effects.maps()))
+    if (!change.is_whole() && change.event != Event::kLoaded && change.event != Event::kOutdated &&
+        !is_expiry(change, effects.maps()))
       raise(change.db, change.key);
   }
   for (const Key& key : effects.outbox_puts()) raise(0, key);

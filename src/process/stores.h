@@ -65,9 +65,9 @@ class Store {
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
   virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
   virtual bool has_answered_columns(uint64_t question) const = 0;  // or has failed to
-  virtual bool begin_fill() = 0;                     // MAP.LOAD. False: it runs already
-  virtual void retry() = 0;                          // at once, also after it was fenced
-  virtual StoreFacts facts() const = 0;              // except those of the outbox
+  virtual bool begin_fill() = 0;         // MAP.LOAD. False: it runs already
+  virtual void retry() = 0;              // at once, also after it was fenced
+  virtual StoreFacts facts() const = 0;  // except those of the outbox
   virtual void stop() = 0;
   virtual bool has_stopped() const = 0;
   virtual void await_stop() = 0;  // the main thread, after stop()

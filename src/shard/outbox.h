@@ -34,7 +34,8 @@ constexpr Bytes kOldFile = "it comes from a dump.rdb or a log snapshot, and its 
 constexpr Bytes kNoStore = "a start has found no store for it, and its row may be newer";
 constexpr Bytes kSlotLeft = "its slot has left, and its row may be newer";
 constexpr Bytes kOldLog = "the log that has it was not the last master's, and its row may be newer";
-constexpr Bytes kPromoted = "this node may have missed writes as a replica, and its row may be newer";
+constexpr Bytes kPromoted =
+    "this node may have missed writes as a replica, and its row may be newer";
 constexpr Bytes kReplaced = "another server may have written since, and its row may be newer";
 constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
 }  // namespace outdated

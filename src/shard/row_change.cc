@@ -21,9 +21,9 @@ void RowChange::forget_parts_up_to(uint64_t number) {
 
 void RowChange::follow(const RowChange& unsent) {
   if (kind != Kind::kPut) return;
-  const bool has_row_ended = unsent.kind != Kind::kPut ||
-                             (scope == Scope::kCreate && unsent.changes_expiry() &&
-                              unsent.row.expiry_ms != kNoExpiry);
+  const bool has_row_ended =
+      unsent.kind != Kind::kPut ||
+      (scope == Scope::kCreate && unsent.changes_expiry() && unsent.row.expiry_ms != kNoExpiry);
   if (has_row_ended) {
     scope = Scope::kReplace;
     return;

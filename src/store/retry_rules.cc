@@ -7,7 +7,7 @@
 namespace cobnut::store {
 namespace {
 
-constexpr uint32_t kFailuresOfKey = 3;  // a single failure may be chance
+constexpr uint32_t kFailuresOfKey = 3;    // a single failure may be chance
 constexpr int64_t kPassingMostMs = 5000;  // between two tries, while the cause may pass by itself
 constexpr int64_t kOthersPollMs = 20;     // grows with each try that waits for another map
 
@@ -20,7 +20,8 @@ Judgement judge(WriteTrouble trouble, const Try& attempt) {
     trouble.first_ms = attempt.now_ms;
     trouble.first_sweep = attempt.sweep;
   }
-  const bool may_be_mended = attempt.has_new_columns || (is_first ? !attempt.was_last_word : trouble.mended != attempt.mended);
+  const bool may_be_mended = attempt.has_new_columns ||
+                             (is_first ? !attempt.was_last_word : trouble.mended != attempt.mended);
   trouble.mended = attempt.mended;
   const bool is_of_key = attempt.passed_sweep >= trouble.first_sweep;
   const int64_t back_off = back_off_ms(trouble.failures);

@@ -22,8 +22,8 @@ struct Try {
   uint64_t passed_sweep = 0;
   bool has_new_columns = false;  // the table had changed
   // These three were true before the write was sent.
-  uint64_t mended = 0;           // Stores::mended
-  bool was_last_word = false;    // nothing else of its map was to be sent
+  uint64_t mended = 0;            // Stores::mended
+  bool was_last_word = false;     // nothing else of its map was to be sent
   bool others_have_tried = true;  // the other maps have tried all their earlier changes
 };
 

@@ -36,13 +36,15 @@ StoreFailure failure_in(Bytes error) {
                                   "NOAUTH",   "NOPERM",  "WRONGPASS",  "MISCONF",     "MASTERDOWN",
                                   "MOVED",    "ASK",     "NOREPLICAS", "CLUSTERDOWN", "EXECABORT"};
   const Bytes code = error.substr(0, error.find(' '));
-  StoreFailure failure{code == "FENCED"                            ? Failure::kFenced
-                       : code == "FAILED"                          ? Failure::kFailed
-                       : code == "LATER"                           ? Failure::kLater
-                       : code == "SLOWDOWN"                        ? Failure::kSlowDown
+  StoreFailure failure{code == "FENCED"                           ? Failure::kFenced
+                       : code == "FAILED"                         ? Failure::kFailed
+                       : code == "LATER"                          ? Failure::kLater
+                       : code == "SLOWDOWN"                       ? Failure::kSlowDown
                        : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kAway
-                                                                   : Failure::kRefused};
-  const auto skip = [&](Bytes word) { error.remove_prefix(std::min(word.size() + 1, error.size())); };
+                                                                  : Failure::kRefused};
+  const auto skip = [&](Bytes word) {
+    error.remove_prefix(std::min(word.size() + 1, error.size()));
+  };
   if (code == "ERR" || code == "TRYAGAIN" || failure.kind > Failure::kRefused) skip(code);
   if (failure.kind == Failure::kSlowDown) {
     const Bytes ms = error.substr(0, error.find(' '));
@@ -120,7 +122,8 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* res
                                  : value.is(Reply::kText) || value.is(Reply::kNull);
     if (!fits || !expiry.is(Reply::kInteger) || expiry.integer < -2) return broken(kUnexpected);
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
-    (*results)[i].row = has_hashes ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
+    (*results)[i].row = has_hashes
+                            ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
                             : Row{Row::Kind::kString, {std::string(value.text)}, expiry.integer};
   }
   return std::nullopt;
@@ -148,7 +151,8 @@ Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
   for (const RowWrite& write : writes) {
     const RowChange& change = *write.change;
     std::optional<int64_t>& expiry_ms = expiries_ms->emplace_back(change.row.expiry_ms);
-    if (sends_parts(change) && !(source_.has_expiry() && change.changes_expiry())) expiry_ms.reset();
+    if (sends_parts(change) && !(source_.has_expiry() && change.changes_expiry()))
+      expiry_ms.reset();
     if (!asks(change)) continue;
     const StoreReply& reply = replies_[next++];
     if (!reply.is(Reply::kInteger) || reply.integer < -2) return broken(kUnexpected);
@@ -174,7 +178,9 @@ void StoreLink::add_parts(const RowWrite& write, std::optional<int64_t> expiry_m
   const Bytes scope = is_hash && change.scope == RowChange::Scope::kCreate    ? "CREATE"
                       : is_hash && change.scope == RowChange::Scope::kReplace ? "REPLACE"
                                                                               : "PATCH";
-  const std::string expiry = !expiry_ms ? "KEEP" : expiry_ms == kNoExpiry ? "NONE" : to_text(*expiry_ms);
+  const std::string expiry = !expiry_ms               ? "KEEP"
+                             : expiry_ms == kNoExpiry ? "NONE"
+                                                      : to_text(*expiry_ms);
   std::vector<Bytes> words = {"PUT", row_key(write.key), scope, expiry, {}};
   const size_t head = words.size();
   std::set<Bytes> removed;
@@ -355,8 +361,10 @@ Failed StoreLink::transfer(Bytes requests, size_t replies) {
     if (got == 0 || (got < 0 && errno != EAGAIN))
       return broken("the store has closed the connection");
     if (got > 0 || sent > 0) heard_ms = monotonic_clock_ms();
-    const int64_t silence_ms = std::max({kSilenceLeastMs, 2 * store_.timeout_ms.load(), timeout_ms_ * 3 / 2});
-    if (stops_.load() || monotonic_clock_ms() - heard_ms > silence_ms) return broken("the store does not answer");
+    const int64_t silence_ms =
+        std::max({kSilenceLeastMs, 2 * store_.timeout_ms.load(), timeout_ms_ * 3 / 2});
+    if (stops_.load() || monotonic_clock_ms() - heard_ms > silence_ms)
+      return broken("the store does not answer");
     if (got < 0) continue;
     in_.append(piece, static_cast<size_t>(got));
     Bytes rest = Bytes(in_).substr(parsed);

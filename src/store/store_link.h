@@ -47,7 +47,7 @@ class StoreLink {
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };
   bool knows_claims() const { return is_sql(); }
-  Failed claim(Bytes name, Bytes owner, Claim* claim);  // REQUIRES: knows_claims()
+  Failed claim(Bytes name, Bytes owner, Claim* claim);             // REQUIRES: knows_claims()
   Failed columns(std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
   // Begins and ends with the cursor "0".
   Failed scan(std::string* cursor, std::vector<std::string>* keys);
@@ -61,7 +61,8 @@ class StoreLink {
   void add(std::initializer_list<Bytes> words) { add(std::span(words.begin(), words.size())); }
   void add_whole(const RowWrite& write, int64_t expiry_ms);
   void add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms);
-  Failed expiries_of(std::span<const RowWrite> writes, std::vector<std::optional<int64_t>>* expiries_ms);
+  Failed expiries_of(std::span<const RowWrite> writes,
+                     std::vector<std::optional<int64_t>>* expiries_ms);
   // Sends what was added, and reads its replies. The first error among them is the failure.
   Failed exchange();
   Failed talk();  // the same, but it leaves the errors in the replies

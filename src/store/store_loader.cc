@@ -63,7 +63,8 @@ void StoreLoader::run(size_t index) {
       ask(link, question);
     } else if (index == 0 && is_due) {
       const Failed failed = link.ping();
-      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Of::kSession, failed->cause)
+      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Of::kSession,
+                                            failed->cause)
              : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
       probed_ms = monotonic_clock_ms();
       has_probed = true;
@@ -148,7 +149,8 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   lock.unlock();
   const bool counts = is_other_key && (failure.ends_session() || failure.kind == Kind::kSlowDown);
   health.note_failure(StoreHealth::kLoads,
-                      counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey, failure.cause);
+                      counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
+                      failure.cause);
 }
 
 // A row waits for the request that stands later in a pipeline.
@@ -210,7 +212,7 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
               shard.outbox.unsent(name) != nullptr || shard.fetches.find(name) != nullptr)
             return;
           loads.push_back(std::make_shared<Fetch>(name, shard.keyspace.clock_ms(),
-                                                 server.replication.epoch.load()));
+                                                  server.replication.epoch.load()));
           loads.back()->wanted_until_ms.store(INT64_MAX);
           shard.fetches.add(loads.back());
         });

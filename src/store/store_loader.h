@@ -35,7 +35,8 @@ class StoreLoader {
   bool is_failing() const;
   std::vector<FetchPointer> next_question();
   void ask(StoreLink& link, std::span<const FetchPointer> loads);
-  bool may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads, const StoreFailure& failure) const;
+  bool may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads,
+                     const StoreFailure& failure) const;
   void note_failure(const Fetch& load, const StoreFailure& failure);
   void answer(Fetch& load, Row row, std::string error) const;
   struct Fill {

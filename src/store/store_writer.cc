@@ -11,9 +11,9 @@ namespace cobnut::store {
 namespace {
 
 constexpr int64_t kWriterSleepMs = 100;
-constexpr int64_t kWriterSoonMs = 5;      // while it waits for the server itself
-constexpr int64_t kSweepEveryMs = 1000;   // at least, while there are entries
-constexpr int64_t kRetriesTurnMs = 200;   // then new entries come first again
+constexpr int64_t kWriterSoonMs = 5;        // while it waits for the server itself
+constexpr int64_t kSweepEveryMs = 1000;     // at least, while there are entries
+constexpr int64_t kRetriesTurnMs = 200;     // then new entries come first again
 constexpr int64_t kRefusalWaitMs = 60'000;  // of a write-behind, for the writes that it may need
 // When so many keys have failed in a row, the store is more likely to blame than they are.
 constexpr uint32_t kFailedKeysMax = 8;
@@ -88,11 +88,10 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
                           2 * load.keys.load() >= store.queue_keys.load() ||
                           2 * load.bytes.load() >= store.queue_bytes.load();
   const uint64_t last_number = server_.stores.last_number();
-  const bool takes_new =
-      load.keys.load() > load.set_aside.load() &&
-      (last_number != swept_number_ || now_ms - planned_ms_ >= kSweepEveryMs) &&
-      (store.source.write == StoreWrite::kThrough || is_pressed || swept_ms_ == 0 ||
-       now_ms - swept_ms_ >= store.write_delay_ms.load());
+  const bool takes_new = load.keys.load() > load.set_aside.load() &&
+                         (last_number != swept_number_ || now_ms - planned_ms_ >= kSweepEveryMs) &&
+                         (store.source.write == StoreWrite::kThrough || is_pressed ||
+                          swept_ms_ == 0 || now_ms - swept_ms_ >= store.write_delay_ms.load());
   if (!takes_new && now_ms < sweep_.next_retry_ms()) return false;
   sweep_.begin(takes_new, now_ms);
   planned_ms_ = now_ms;
@@ -153,7 +152,8 @@ void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
   const auto shard_of = [](const Unsent* each) { return each->step.shard; };
   std::ranges::sort(by_shard, {}, shard_of);
   for (auto begin = by_shard.begin(); begin != by_shard.end();) {
-    const auto end = std::ranges::upper_bound(begin, by_shard.end(), shard_of(*begin), {}, shard_of);
+    const auto end =
+        std::ranges::upper_bound(begin, by_shard.end(), shard_of(*begin), {}, shard_of);
     context_.with_own_shard(shard_of(*begin), [&](Shard& shard, MapNumber map, Effects* effects) {
       if (server_.replication.epoch.load() != role) return;
       for (Unsent* each : std::span(begin, end)) f(*each, shard, map, effects);

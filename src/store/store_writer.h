@@ -75,13 +75,13 @@ class StoreWriter {
   Sweep sweep_;
   BatchSize size_;
   uint64_t swept_session_ = 0;
-  int64_t planned_ms_ = 0;       // when the last sweep began
-  int64_t swept_ms_ = 0;         // when the last one that took new entries began
-  uint64_t swept_number_ = 0;    // Stores::last_number() of that time
+  int64_t planned_ms_ = 0;        // when the last sweep began
+  int64_t swept_ms_ = 0;          // when the last one that took new entries began
+  uint64_t swept_number_ = 0;     // Stores::last_number() of that time
   int64_t retries_since_ms_ = 0;  // since when this sweep has had only retries; 0: it has others
-  uint64_t passed_sweep_ = 0;    // the last one in which the store has taken a write
-  uint32_t failed_keys_ = 0;     // that have failed for the first time since then
-  uint32_t failed_batches_ = 0;  // in a row, for which the store may be to blame
+  uint64_t passed_sweep_ = 0;     // the last one in which the store has taken a write
+  uint32_t failed_keys_ = 0;      // that have failed for the first time since then
+  uint32_t failed_batches_ = 0;   // in a row, for which the store may be to blame
   int64_t paused_until_ms_ = 0;
 };
 

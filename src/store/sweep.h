@@ -31,7 +31,7 @@ class Sweep {
   // `newest_first`: the oldest ones keep failing, so another one is to show whether the store works.
   void sort(bool newest_first);
 
-  uint64_t number() const { return number_; }  // the first is 1
+  uint64_t number() const { return number_; }               // the first is 1
   int64_t next_retry_ms() const { return next_retry_ms_; }  // INT64_MAX: there is none
   void note_retry(int64_t retry_ms);
   int64_t oldest_ms() const { return oldest_ms_; }  // the least since_ms; INT64_MAX: there is none

@@ -123,8 +123,9 @@ void Tenure::expect_replica() {
 }
 
 void Tenure::save(bool is_current) {
-  const std::string text = "format 1\nowner " + owner_ + "\ncurrent " + (is_current ? "yes" : "no") +
-                           "\nreplicas " + std::to_string(replicas_) + "\n";
+  const std::string text = "format 1\nowner " + owner_ + "\ncurrent " +
+                           (is_current ? "yes" : "no") + "\nreplicas " + std::to_string(replicas_) +
+                           "\n";
   const int64_t now_ms = monotonic_clock_ms();
   if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
   if (saved_.empty() && access((folder_ + "/log").c_str(), F_OK) != 0) return;

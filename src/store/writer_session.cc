@@ -140,7 +140,8 @@ std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
   if (was_fenced) takeover_ = Takeover{};
   if (!server_.cluster.enabled() && !was_fenced) {
     // A name that another owner has had may have been this server's at its old place.
-    const bool is_used = claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
+    const bool is_used =
+        claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
     if (is_used) doubt();
     gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
   }

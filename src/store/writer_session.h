@@ -31,7 +31,7 @@ class WriterSession {
   // After a batch that ends_session(). `is_of_key`: the store works for other keys.
   void end(const StoreFailure& failure, bool is_of_key);
   void note_success() { failures_ = 0; }
-  void take_by_force();  // MAP.STORE RETRY
+  void take_by_force();    // MAP.STORE RETRY
   bool look_at_columns();  // true: they have changed
 
  private:

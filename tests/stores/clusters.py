@@ -97,9 +97,9 @@ def test_slot_taken_by_force(scene: Stage) -> None:
     assert store.rows().keys() == {f"{TAG}{name}" for name in ("gone", "row", "new")}
 
 
-def group_with_backup(scene: Stage, database: Database) -> tuple[StoreNode, StoreNode]:
+def group_with_backup(scene: Stage, database: Database, fields: str = BEHIND) -> tuple[StoreNode, StoreNode]:
     scene.flags += ["--backup-count", "1"]
-    master, _, _, backup = scene.store_cluster(database, BEHIND, 4, [0])
+    master, _, _, backup = scene.store_cluster(database, fields, 4, [0])
     until("the master has its backup", lambda: master.info("cluster")["cluster_backups_missing"] == "0" and
           master.info("cluster")["cluster_roster_settled"] == "1")
     return master, backup

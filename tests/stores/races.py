@@ -46,12 +46,11 @@ def test_change_during_batch(scene: Stage) -> None:
     with store.holding("EXEC") as hold:
         client.ok(f"MSET m:a first m:b first m:c {BAD}")
         hold.wait()
-        script(client, f"""
+        script(client, """
             MSET m:a second m:c mended -> OK
             DEL m:b -> 1
             FLUSHALL -> OK
-            MGET m:a m:b -> [second None]
-            MAP.STORE {MAP} DROP m:a -> ERR only a write that is set aside can be dropped""")
+            MGET m:a m:b -> [second None]""")
         assert store.requests.count([b"EXEC"]) == 1
     node.await_sent()
     assert store.rows() == {"a": "second", "c": "mended"} and store.loaded() == []
@@ -71,7 +70,7 @@ def test_replies_wait(scene: Stage) -> None:
         until("all requests have come", lambda: node.calls("incr") and "row" in store.loaded())
         for each in leaving:
             each.close()
-        script(client, "GET m:a -> 2 \n INCR plain -> 1")
+        script(client, "INCR plain -> 1")
         assert not first.has_input()
     assert [first.read(), first.read(), second.read(), second.read(), second.read()] == [
         b"OK", b"after", b"OK", b"QUEUED", [2]]

@@ -32,8 +32,8 @@ def check_promotion(scene: Stage, database: Database, sync: str) -> None:
         replica.await_synced(master)
         assert syncs_of(master) == (1, sync == "partial")
         replica.await_store(outbox_keys=103)
-        master.kill()
-        replica.order("REPLICAOF", "NO", "ONE")
+        master.order("FAILOVER")
+        until("the replica leads", lambda: replica.info("replication")["role"] == "master")
         check_entries(replica)
         assert "m:kept" not in replica.in_memory()
     check_arrival(replica, database)
@@ -41,7 +41,7 @@ def check_promotion(scene: Stage, database: Database, sync: str) -> None:
 
 @with_each("own", "postgres")
 def test_promotion(scene: Stage, database: Database) -> None:
-    """a promoted replica sends the entries that its master could not, and drops the keys without one"""
+    """after FAILOVER the new master sends the entries that its master could not, and drops the keys without one"""
     check_promotion(scene, database, "stream")
 
 
@@ -94,26 +94,28 @@ def test_equal_replicas(scene: Stage) -> None:
 
 @with_each("sqlite", "postgres")
 def test_fencing(scene: Stage, database: Database) -> None:
-    """of two servers with one name, the earlier stops sending and says so; RETRY turns that around"""
+    """of two servers with one name, the later sends nothing and says so; RETRY turns that around"""
     first, early = scene.serve(database, BEHIND)
     early.ok("SET m:a first")
     first.await_sent()
     second, late = scene.serve(database, THROUGH)
-    late.ok("SET m:a second")
+    second.await_store(state="fenced")
+    second.await_log("another server writes")
+    script(late, "SET m:a refused -> STORE another server writes* \n GET m:a -> first")
+    first.delay_writes()
     early.ok("SET m:a stale")
-    first.await_store(state="fenced", outbox_keys=1)
-    first.await_log("another server writes")
+    late.expect(f"MAP.STORE {MAP} RETRY", "0")
+    second.await_store(state="up")
+    late.ok("SET m:a second")
+    first.await_store(state="fenced", outbox_keys=1, set_aside=1)
     _, third = scene.serve(database, f"{THROUGH} store-writer third")
     for client in (third, late):
         client.ok("SET m:b 1")
-    early.expect("GET m:b", "1")
-    assert database.rows()["a"] == "second"
-    early.expect(f"MAP.STORE {MAP} RETRY", "0")
+    early.expect("MGET m:a m:b", "[second 1]")
+    early.expect(f"MAP.STORE {MAP} RETRY", "1")
     first.await_store(state="up", outbox_keys=0)
-    second.tune("store-timeout 50ms")
-    until("the second is refused", lambda: "another server writes" in str(late.call("SET", "m:a", "lost")))
+    second.await_store(state="fenced")
     assert database.rows()["a"] == "stale"
-    second.kill()
 
 
 def test_fence_comes_first(scene: Stage) -> None:

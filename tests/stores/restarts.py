@@ -20,8 +20,9 @@ def change(client: Client) -> None:
 
 
 def check_entries(node: StoreNode, set_aside: int = 0) -> None:
+    """Entries that may be older than their rows are not served."""
     node.await_store(outbox_keys=103, set_aside=set_aside)
-    assert node.ask("MGET", "m:gone", "m:n", "m:0") == [None, b"2", b"0"]
+    assert node.ask("MGET", "m:gone", "m:n", "m:0") == ([b"1", None, None] if set_aside else [None, b"2", b"0"])
 
 
 def check_arrival(node: StoreNode, database: Database) -> None:
@@ -130,6 +131,7 @@ def check_set_aside(node: StoreNode, store: OwnStore) -> None:
     check_entries(node, set_aside=103)
     assert "may be newer" in str(fields_of(node.store()["set-aside-keys"]).popitem()) and store.batches == []
     assert node.ask("MAP.STORE", MAP, "RETRY") == 103
+    assert node.ask("MGET", "m:gone", "m:n", "m:0") == [None, b"2", b"0"]
     check_arrival(node, store)
 
 

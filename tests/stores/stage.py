@@ -68,9 +68,10 @@ class StoreNode(maps.MapNode):
 class Stage(maps.Stage):
     node_type = StoreNode
 
-    def __init__(self, binary: str, folder: str, libraries: str, old: str) -> None:
+    def __init__(self, binary: str, folder: str, libraries: str, old: str, released: str) -> None:
         super().__init__(binary, folder, libraries)
         self.old = old  # a server that knows only the log formats before 3
+        self.released = released  # version 0.1.0 with stores
 
     def database(self, kind: str) -> Any:
         return KINDS[kind](self.folder, self.endings)

@@ -8,11 +8,12 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import positive, tests_in, with_seeds
 
-from . import children, clusters, failures, races, reading, replicas, restarts, safety, walks, web_servers, writing
+from . import (children, clusters, failures, isolation, parts, races, reading, replicas, restarts, safety, successors,
+               waiting, walks, web_servers, writing)
 from .stage import Stage, by_kind
 
 SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters, children,
-                             web_servers))
+                             web_servers, isolation, parts, successors, waiting))
 SCENARIOS["random_walk"] = walks.random_walk
 
 
@@ -20,9 +21,10 @@ def main() -> int:
     runner = Runner(__doc__, SCENARIOS, jobs=3)
     runner.add_argument("--libraries", metavar="FOLDER", help="has libdisk_faults.so; default: that of the binary")
     runner.add_argument("--old", metavar="PROGRAM", default="", help="a release without stores, for old_release")
+    runner.add_argument("--released", metavar="PROGRAM", default="", help="version 0.1.0, for released_version")
     runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of its first round; default: %(default)s")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
-    plays = runner.plays(functools.partial(Stage, libraries=libraries, old=given.old))
+    plays = runner.plays(functools.partial(Stage, libraries=libraries, old=given.old, released=given.released))
     return runner.run(with_seeds(plays, walks.random_walk, range(given.seed, given.seed + given.rounds)))

@@ -232,6 +232,8 @@ class Walk:
         replica.order("REPLICAOF", "NO", "ONE")
         replica.flags = self.node.flags
         self.node, self.client = replica, self.scene.connect(replica)
+        assert self.call("GET", "m:none") is None  # so the takeover has set the entries aside
+        self.call("MAP.STORE", MAP, "RETRY")  # only the walk knows that they are the newest
         self.read(key)
 
     def drain(self) -> None:

@@ -45,8 +45,7 @@ void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects
   for (const auto& [key, entry] : shard.outbox.entries()) {
     if (!entry.is_outdated() && !entry.is_through &&
         server.cluster.slots.state(slot_of(entry.position)) == SlotState::kElsewhere)
-      set_outbox_entry_aside(server, Key(key), outdated::kSlotLeft,
-                             effects);
+      set_outbox_entry_aside(server, Key(key), outdated::kSlotLeft, effects);
   }
 }
 

@@ -161,8 +161,8 @@ std::string set_aside_at_start(Server& server, bool is_old_file) {
     for (const auto& [key, entry] : shard->outbox.entries()) {
       if (entry.change == nullptr || entry.is_outdated()) continue;
       if (!is_old_file && entry.map != kNoMap) continue;
-      set_outbox_entry_aside(server, Key(key), is_old_file ? outdated::kOldFile : outdated::kNoStore,
-                             nullptr);
+      set_outbox_entry_aside(server, Key(key),
+                             is_old_file ? outdated::kOldFile : outdated::kNoStore, nullptr);
       append_outbox_records(records, key, entry);
     }
   }
@@ -173,7 +173,8 @@ std::string set_aside_at_start(Server& server, bool is_old_file) {
 bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects) {
   const uint64_t number = words.size() > kNumberAt ? parse_uint(words[kNumberAt]).value_or(0) : 0;
   if (number == 0 || number > INT64_MAX) return false;
-  if (words[2] == "DONE" && words[kNumberAt] == kPartsMark) return apply_parts(server, words, effects);
+  if (words[2] == "DONE" && words[kNumberAt] == kPartsMark)
+    return apply_parts(server, words, effects);
   const Key key(words[1]);
   if (words[2] == "PUT" && words.size() > kKindAt) {
     const bool is_through = words[kKindAt] == kThrough;

@@ -1,0 +1,58 @@
+#include "store/retry_rules.h"
+
+#include <doctest/doctest.h>
+
+namespace cobnut::store {
+namespace {
+
+using Kind = StoreFailure::Kind;
+
+// The number of the try that gives up; 0: none of 100 does.
+uint32_t tries_until_given_up(Try attempt) {
+  WriteTrouble trouble;
+  for (attempt.sweep = 5, attempt.now_ms = 1; trouble.failures < 100; attempt.sweep++) {
+    const Judgement judgement = judge(trouble, attempt);
+    trouble = judgement.trouble;
+    if (judgement.gives_up) return trouble.failures;
+    REQUIRE(trouble.retry_ms >= attempt.now_ms);
+    attempt.now_ms = trouble.retry_ms;
+  }
+  return 0;
+}
+
+}  // namespace
+
+TEST_CASE("an unknown error belongs to a write-behind only if others have passed beside it") {
+  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 4}) == 0);
+  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 5}) == 3);
+  CHECK(tries_until_given_up({.kind = Kind::kFailed, .is_through = true}) == 3);
+}
+
+TEST_CASE("a lock, a rate limit and an outage set nothing aside") {
+  for (const Kind kind : {Kind::kLater, Kind::kSlowDown, Kind::kAway})
+    CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_sweep = 9}) == 0);
+}
+
+TEST_CASE("a refused write is tried again while another write may mend it") {
+  Try attempt{.kind = Kind::kRefused, .patience_ms = 1000};
+  CHECK(tries_until_given_up(attempt) == 2);
+  attempt.was_last_word = true;
+  CHECK(tries_until_given_up(attempt) == 1);
+  attempt.others_have_tried = false;
+  CHECK(tries_until_given_up(attempt) > 5);
+  attempt = {.kind = Kind::kRefused, .patience_ms = 1000, .mended = 8};
+  CHECK(!judge({.failures = 40, .mended = 7}, attempt).gives_up);
+}
+
+TEST_CASE("batches shrink after a failure or a slow answer, and grow after quick ones") {
+  BatchSize size;
+  size.note_failed(1000);
+  size.note_passed(500, 1);
+  CHECK(size.keys() == 500);
+  size.note_passed(500, 5000);
+  CHECK(size.keys() == 250);
+  for (int i = 0; i < 5; i++) size.note_passed(size.keys(), 1);
+  CHECK(size.keys() == BatchSize::kKeysMax);
+}
+
+}  // namespace cobnut::store

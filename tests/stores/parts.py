@@ -1,0 +1,133 @@
+"""A write changes only what its client has changed, also after a restart or a failover."""
+from typing import cast
+from unittest import SkipTest
+
+from tests.harness import HOST, Client, until
+from tests.maps.stage import DURABLE
+
+from .databases import AnyTable
+from .replicas import follow
+from .stage import BEHIND, THROUGH, Stage, StoreNode, in_hours, map_of, script, with_each
+
+ROW = "SELECT name, city, expires FROM people WHERE id = 1"
+
+
+def serve_people(scene: Stage, table: AnyTable, fields: str, *flags: object) -> tuple[StoreNode, Client]:
+    table.sql("INSERT INTO people VALUES (1, 'Ada', 'London', NULL), (2, 'Alan', 'Leeds', NULL)")
+    return scene.serve_maps(map_of(table.fields("people", "id,*,expires"), fields), *flags)
+
+
+@with_each("sqlite", "postgres")
+def test_other_cells_stay(scene: Stage, table: AnyTable) -> None:
+    """cells that another writer has changed since the load stay, whether a client sets, deletes or gives a TTL"""
+    _, client = serve_people(scene, table, THROUGH)
+    client.expect("HGET m:1 name", "Ada")
+    early, late = in_hours(8), in_hours(9)
+    table.sql(f"UPDATE people SET city = 'Paris', expires = {early}")
+    client.expect("HSET m:1 name Grace", "0")
+    assert table.sql(ROW) == [f"Grace|Paris|{early}"]
+    table.sql("UPDATE people SET name = 'Edith'")
+    client.expect(f"PEXPIREAT m:1 {late}", "1")
+    assert table.sql(ROW) == [f"Edith|Paris|{late}"]
+    client.expect("HDEL m:1 city", "1")
+    assert table.sql(ROW) == [f"Edith||{late}"]
+    client.expect("PERSIST m:1", "1")
+    assert table.sql(ROW) == ["Edith||"]
+
+
+@with_each("sqlite", "postgres")
+def test_ttl_leaves_value(scene: Stage, table: AnyTable) -> None:
+    """a TTL does not write the value of a string, and APPEND does not write its expiry"""
+    table.put({"a": "old"})
+    _, client = scene.serve(table, THROUGH)
+    client.expect("GET m:a", "old")
+    table.put({"a": "outside"})
+    client.expect(f"PEXPIREAT m:a {in_hours(8)}", "1")
+    assert table.rows() == {"a": "outside"}
+    table.put({"a": "outside"}, late := in_hours(9))
+    client.expect("APPEND m:a er", "5")
+    assert (table.rows(), table.expiry("a")) == ({"a": "older"}, late)
+
+
+@with_each("sqlite")
+def test_parts_are_data(scene: Stage, table: AnyTable) -> None:
+    """the changed fields of an entry outlast kill -9, a compaction, a full sync and a failover"""
+    node, client = serve_people(scene, table, BEHIND, *DURABLE)
+    table.sql("ALTER TABLE people ADD mail text")
+    node.delay_writes("m:0")
+    script(client, "HSET m:1 name Grace -> 0 \n HDEL m:2 city -> 1 \n HSET m:2 mail alan -> 1")
+    table.sql("UPDATE people SET city = 'Paris', name = 'outside'; ALTER TABLE people RENAME TO hidden")
+    node.restart(node.kill).close()
+    node.compact()
+    node.restart(node.kill).close()
+    replica = follow(scene, node)
+    node.order("FAILOVER")
+    until("the replica leads", lambda: replica.info("replication")["role"] == "master")
+    table.sql("ALTER TABLE hidden RENAME TO people")
+    replica.await_sent()
+    assert table.sql("SELECT name, city, mail FROM people ORDER BY id") == ["Grace|Paris|", "outside||alan"]
+
+
+@with_each("sqlite", "postgres")
+def test_new_rows(scene: Stage, table: AnyTable) -> None:
+    """a new row shows its defaults; one that was deleted or has expired brings no old field back"""
+    node, client = serve_people(scene, table, BEHIND)
+    table.sql("ALTER TABLE people ADD rank integer DEFAULT 7; UPDATE people SET rank = 1")
+    table.sql("UPDATE people SET expires = 1000000000000 WHERE id = 2")
+    script(client, """
+        MULTI -> OK
+        DEL m:1 -> QUEUED
+        HSET m:1 name one -> QUEUED
+        EXEC -> [* 1]
+        HSET m:2 name two -> 1
+        HSET m:3 name three -> 1""")
+    node.await_sent()
+    assert table.sql("SELECT * FROM people ORDER BY id") == ["1|one|||7", "2|two|||7", "3|three|||7"]
+    for key in "123":
+        client.expect(f"HMGET m:{key} city rank", "[None 7]")
+
+
+@with_each("sqlite", "postgres")
+def test_columns_change(scene: Stage, table: AnyTable) -> None:
+    """a new column takes writes at once, and a dropped one stops none"""
+    node, client = serve_people(scene, table, BEHIND)
+    script(client, "HSET m:1 mail ada -> ERR the table of this map has no column*")
+    table.sql("ALTER TABLE people ADD mail text")
+    script(client, "HSET m:1 mail ada -> 1")
+    table.sql("ALTER TABLE people ADD phone text")
+    script(client, "MULTI -> OK \n HSET m:1 phone 1 -> QUEUED \n EXEC -> [1]")
+    node.await_sent()
+    node.tune("write-delay 1h")
+    script(client, "HSET m:1 city Paris name Grace -> 0 \n HSET m:2 name Kurt -> 0")
+    table.sql("ALTER TABLE people DROP city")
+    node.tune("write-delay 1ms")
+    node.await_sent()
+    assert table.sql("SELECT name, mail, phone FROM people ORDER BY id") == ["Grace|ada|1", "Kurt||"]
+    client.expect("HSET m:1 city Rome", "ERR the table of this map has no column*")
+
+
+@with_each("sqlite")
+def test_released_version(scene: Stage, table: AnyTable) -> None:
+    """this server sends the entries in the log of --released, which follows it as a replica and reads its log"""
+    if not scene.released:
+        raise SkipTest("--released names no program")
+    table.sql("INSERT INTO people VALUES (1, 'Ada', 'London', NULL)")
+    maps = map_of(table.fields("people", "id,*,expires"), BEHIND)
+    node = cast(StoreNode, scene.server(maps, "--save", "", *DURABLE, program=scene.released))
+    for program, name in ((scene.binary, "Grace"), (scene.released, "Edith"), (scene.binary, "Hedy")):
+        node.delay_writes("m:0")
+        node.ask("HSET", "m:1", "name", name)
+        node.kill()
+        node.program = program
+        node.restart(node.kill).close()
+        node.await_sent()
+        assert table.sql(ROW) == [f"{name}|London|"]
+    replica = cast(StoreNode, scene.server(maps, "--save", "", "--replicaof", HOST, node.port, program=scene.released))
+    replica.await_synced(node)
+    node.delay_writes("m:0")
+    assert node.ask("HDEL", "m:1", "city") == 1
+    replica.await_synced(node)
+    node.kill()
+    replica.order("REPLICAOF", "NO", "ONE")
+    replica.await_store(outbox_keys=0, rows_written=1)
+    assert table.sql(ROW) == ["Hedy||"]

@@ -1,0 +1,257 @@
+"""An entry that may be older than its row is neither sent nor served, and no start ends another server's session."""
+import contextlib
+import pathlib
+from collections.abc import Iterator
+from typing import cast
+
+from tests.harness import HOST, Client, until
+from tests.harness.programs import debians_redis
+from tests.harness.relay import Relay
+from tests.maps.clusters import TAG
+from tests.maps.stage import DURABLE, fields_of
+from tests.replicas import sentinel
+
+from .clusters import group_with_backup
+from .databases import Database, PostgresTable
+from .replicas import follow
+from .stage import BEHIND, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, map_of, script, with_each
+
+
+def leave_pending(node: StoreNode, client: Client, database: Database) -> None:
+    """The store lacks a SET of m:a and a DEL of m:b."""
+    database.put({"a": "first", "b": "first"})
+    node.delay_writes()
+    script(client, "SET m:a old -> OK \n DEL m:b -> 0")
+
+
+def promote_and_write(scene: Stage, replica: StoreNode) -> None:
+    replica.order("REPLICAOF", "NO", "ONE")
+    scene.connect(replica).ok("MSET m:a new m:b new")
+    replica.await_sent()
+
+
+def check_outdated(node: StoreNode, database: Database, rows: dict[str, str]) -> None:
+    node.await_store(outbox_keys=2, set_aside=2)
+    assert all("may be newer" in reason for reason in fields_of(node.store()["set-aside-keys"]).values())
+    until("the rows are served", lambda: node.ask("MGET", "m:a", "m:b") == [
+        rows[key].encode() if key in rows else None for key in "ab"])
+    assert database.rows() == rows
+
+
+@with_each("sqlite", "postgres")
+def test_killed_master_returns(scene: Stage, database: Database) -> None:
+    """it overwrites no row of its successor, and does not fence it, also after another restart"""
+    old, client = scene.serve(database, BEHIND, *DURABLE)
+    replica = follow(scene, old)
+    leave_pending(old, client, database)
+    replica.await_synced(old)
+    old.kill()
+    promote_and_write(scene, replica)
+    for _ in range(2):
+        old.restart(old.kill).close()
+        old.await_store(state="fenced")
+        check_outdated(old, database, {"a": "new", "b": "new"})
+    replica.order("SET", "m:c", 1)
+    replica.await_store(state="up", outbox_keys=0)
+
+
+@with_each("own", "sqlite")
+def test_successor_has_gone(scene: Stage, database: Database) -> None:
+    """the same if the successor has stopped, so that the name is free"""
+    old, client = scene.serve(database, BEHIND, *DURABLE)
+    replica = follow(scene, old)
+    leave_pending(old, client, database)
+    old.kill()
+    promote_and_write(scene, replica)
+    replica.kill()
+    old.restart(old.kill).close()
+    check_outdated(old, database, {"a": "new", "b": "new"})
+
+
+def test_replica_returns(scene: Stage) -> None:
+    """a restarted master whose replica follows it again sends its entries by itself"""
+    store = scene.own_store()
+    master, client = scene.serve(store, BEHIND, *DURABLE)
+    follow(scene, master)
+    leave_pending(master, client, store)
+    master.restart(master.kill).close()
+    master.await_sent()
+    assert store.rows() == {"a": "old"}
+
+
+@contextlib.contextmanager
+def cut_off_master(scene: Stage, table: PostgresTable) -> Iterator[tuple[StoreNode, StoreNode]]:
+    """During the block the master reaches neither its replica nor the database, and has two entries."""
+    relay = Relay()
+    scene.endings.callback(relay.close)
+    fields = table.fields().replace(f"port={table.server.port}", f"port={relay.listen(table.server.port)}")
+    old, client = scene.serve_maps(map_of(fields, BEHIND))
+    replica = cast(StoreNode, scene.server(map_of(table.fields(), BEHIND), "--save", "",
+                                           "--replicaof", HOST, relay.listen(old.port)))
+    leave_pending(old, client, table)
+    replica.await_synced(old)
+    with relay.refusing():
+        old.tune("write-delay 1ms")
+        until("the master has failed to fence", lambda: old.store()["failures"] >= 3)
+        yield old, replica
+
+
+def test_cut_master_returns(scene: Stage) -> None:
+    """a master that was cut off finds its successor, and stands back"""
+    table = scene.database("postgres")
+    with cut_off_master(scene, table) as (old, replica):
+        promote_and_write(scene, replica)
+    old.await_store(state="fenced")
+    check_outdated(old, table, {"a": "new", "b": "new"})
+    replica.order("SET", "m:c", 1)
+    replica.await_store(state="up", outbox_keys=0)
+
+
+def test_cut_master_misses_successor(scene: Stage) -> None:
+    """it sends nothing old either if the successor has come and gone"""
+    table = scene.database("postgres")
+    with cut_off_master(scene, table) as (old, replica):
+        promote_and_write(scene, replica)
+        replica.terminate()
+        replica.kill()
+    check_outdated(old, table, {"a": "new", "b": "new"})
+
+
+def test_cut_without_failover(scene: Stage) -> None:
+    """if its replica is still its replica, it sends its entries"""
+    table = scene.database("postgres")
+    with cut_off_master(scene, table) as (old, _):
+        pass
+    old.await_store(state="up", outbox_keys=0)
+    assert table.rows() == {"a": "old"}
+
+
+@with_each("sqlite", "postgres")
+def test_newcomer_waits(scene: Stage, database: Database) -> None:
+    """a new server that starts beside its predecessor becomes the writer when that one stops"""
+    first, client = scene.serve(database, THROUGH)
+    client.ok("SET m:n 1")
+    second, late = scene.serve(database, THROUGH)
+    script(late, "GET m:n -> 1")
+    client.expect("INCR m:n", "2")
+    first.terminate()
+    first.kill()
+    second.await_store(state="up")
+    late.expect("INCR m:n", "3")
+
+
+def test_under_sentinel(scene: Stage) -> None:
+    """real Sentinels promote a replica; the old master returns, and changes no row before they make it a replica"""
+    table = scene.database("postgres")
+    old, client = scene.serve(table, BEHIND, *DURABLE)
+    heir = follow(scene, old)
+    watchers = sentinel.supervise(scene, debians_redis(), old, {heir: 100})
+    leave_pending(old, client, table)
+    heir.await_synced(old)
+    old.kill()
+    for watcher in watchers:
+        watcher.order("SENTINEL", "SET", sentinel.GROUP, "down-after-milliseconds", sentinel.BRISK_MS)
+    until("all name the heir", lambda: all(sentinel.master_known_to(each) == heir.port for each in watchers))
+    for watcher in watchers:
+        watcher.order("SENTINEL", "SET", sentinel.GROUP, "down-after-milliseconds", sentinel.PATIENT_MS)
+    script(scene.connect(heir), f"SET m:a new -> OK \n MAP.STORE {MAP} RETRY -> 1")
+    heir.await_sent()
+    old.start()
+    until("the old master follows the heir", lambda: sentinel.follows(old, heir))
+    heir.order("SET", "m:c", "new")
+    heir.await_store(state="up", outbox_keys=0)
+    assert table.rows() == {"a": "new", "c": "new"}
+    for watcher in watchers:
+        watcher.stop()
+        watcher.kill()
+
+
+def test_replica_misses_writes(scene: Stage) -> None:
+    """a promoted replica neither deletes a newer row, nor brings back one that was deleted since"""
+    store = scene.own_store()
+    master, client = scene.serve(store, BEHIND)
+    replica = follow(scene, master)
+    leave_pending(master, client, store)
+    replica.await_synced(master)
+    replica.order("REPLICAOF", HOST, 0)
+    script(client, "DEL m:a -> 1 \n SET m:b 10 -> OK")
+    master.tune("write-delay 1ms")
+    master.await_sent()
+    master.kill()
+    replica.order("REPLICAOF", "NO", "ONE")
+    check_outdated(replica, store, {"b": "10"})
+    assert replica.ask("INCR", "m:b") == 11
+    replica.await_store(outbox_keys=1)
+    assert store.rows() == {"b": "11"}
+
+
+def test_replica_starts_as_master(scene: Stage) -> None:
+    """the log of a replica that has stopped gracefully has neither the newest keys nor the newest entries"""
+    store = scene.own_store()
+    store.put({"n": 1})
+    master, client = scene.serve(store, BEHIND)
+    replica = follow(scene, master, *DURABLE)
+    client.expect("GET m:n", "1")
+    leave_pending(master, client, store)
+    replica.await_synced(master)
+    replica.terminate()
+    client.ok("MSET m:a new m:b new m:n 100")
+    master.tune("write-delay 1ms")
+    master.await_sent()
+    master.kill()
+    at = replica.flags.index("--replicaof")
+    replica.flags = replica.flags[:at] + replica.flags[at + 3:]
+    replica.restart(replica.kill).close()
+    check_outdated(replica, store, {"a": "new", "b": "new", "n": "100"})
+    assert replica.ask("INCR", "m:n") == 101
+
+
+def test_log_was_off(scene: Stage) -> None:
+    """neither has the log of a server that has run without it meanwhile"""
+    store = scene.own_store()
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    client.ok("SET m:n 1")
+    node.await_sent()
+    store.put({"a": "first", "b": "first"})
+    with store.away():
+        script(client, "SET m:a old -> OK \n DEL m:b -> 0")
+        node.terminate()
+    flags, node.flags = node.flags, [*node.flags, "--appendonly", "no"]
+    with node.restart(node.kill) as client:
+        client.ok("MSET m:a new m:b new m:n 100")
+    node.terminate()
+    node.flags = flags
+    node.restart(node.kill).close()
+    check_outdated(node, store, {"a": "new", "b": "new", "n": "100"})
+    assert node.ask("INCR", "m:n") == 101
+
+
+def test_file_of_tenure(scene: Stage) -> None:
+    """a log without stores.conf is trusted, as version 0.1.0 has left it; with a damaged one it is not"""
+    store = scene.own_store()
+    node, client = scene.serve(store, BEHIND, *DURABLE)
+    file = pathlib.Path(node.folder, "stores.conf")
+    leave_pending(node, client, store)
+    node.kill()
+    file.unlink()
+    client = node.restart(node.kill)
+    node.await_sent()
+    assert store.rows() == {"a": "old"}
+    leave_pending(node, client, store)
+    node.kill()
+    file.write_bytes(b"\0\0\0")
+    node.restart(node.kill).close()
+    check_outdated(node, store, {"a": "first", "b": "first"})
+
+
+def test_successor_fences_first(scene: Stage) -> None:
+    """a successor keeps the write-through of its predecessor until it has fenced, since that batch may still land"""
+    store = scene.own_store()
+    master, backup = group_with_backup(scene, store, THROUGH)
+    master.tune("store-timeout 50ms")
+    with store.holding("EXEC", "FENCE"):
+        until("a write waits", lambda: master.ask("SET", f"m:{TAG}", "late") == MAY_HAPPEN)
+        scene.fail_over(backup)
+        until("the successor has taken the map over", lambda: backup.ask("MAP.STATS", MAP) and not backup.in_memory())
+        assert backup.store()["outbox-keys"] == 1
+    backup.await_sent()
