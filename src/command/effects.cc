@@ -93,6 +93,7 @@ void Effects::tell() {
 void Effects::clear() {
   nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
   has_outbox_records_ = false;
+  keyless_format_ = 0;
   outbox_puts_.clear();
   moved_in_.clear();
   readers_ = nullptr;
@@ -316,11 +317,13 @@ void Effects::write_function(std::span<const Bytes> words) {
   if (!with_records_) return;
   words_.assign(words.begin(), words.end());
   words_[0] = "FUNCTION";  // the administrator may have renamed it
-  append({.key_word = 0, .words = words_});
+  write_without_key(words_, 1);
 }
 
-void Effects::write_without_key(Words words) {
-  if (with_records_) append({.key_word = 0, .words = std::span(words.begin(), words.size())});
+void Effects::write_without_key(std::span<const Bytes> words, uint16_t log_format) {
+  if (!with_records_) return;
+  keyless_format_ = std::max(keyless_format_, log_format);
+  append({.key_word = 0, .words = words});
 }
 
 void Effects::write_outbox(std::span<const Bytes> words, const Key* put) {

@@ -122,6 +122,8 @@ class Effects final : public MutationListener {
   const MapTable& maps() const;                                 // REQUIRES: there is such a shard
   bool has_unlogged() const { return has_unlogged_; }           // Record::is_unlogged
   bool has_outbox_records() const { return has_outbox_records_; }
+  // The log format that the records of side data without a key need; 0: there are none.
+  uint16_t keyless_format() const { return keyless_format_; }
   std::span<const Key> outbox_puts() const { return outbox_puts_; }  // keys with a new entry
   bool has_weaker_maps() const { return has_weaker_maps_; }          // MapTable::Sets::weaker
 
@@ -181,7 +183,7 @@ class Effects final : public MutationListener {
   // changes.
   void write_function(std::span<const Bytes> words);
   // A record that concerns no key and no database. REQUIRES: the same.
-  void write_without_key(Words words);
+  void write_without_key(std::span<const Bytes> words, uint16_t log_format);
   // A record of the outbox, whose word 1 is its key. The log gets it, whatever the key's map says.
   // `put`: that key, if the record makes an entry. Replies about the key depend on that.
   void write_outbox(std::span<const Bytes> words, const Key* put = nullptr);
@@ -255,6 +257,7 @@ class Effects final : public MutationListener {
   bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
   bool has_unlogged_ = false;
   bool has_outbox_records_ = false;
+  uint16_t keyless_format_ = 0;
   std::vector<Key> outbox_puts_;
   std::vector<Moved> moved_in_;
   Tickets tickets_;

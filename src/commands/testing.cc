@@ -13,6 +13,7 @@
 #include "command/effects.h"
 #include "executor/call.h"
 #include "memory/large.h"
+#include "persist/outbox_data.h"
 
 namespace cobnut::testing {
 
@@ -130,6 +131,7 @@ std::vector<std::string> split_line(std::string_view line) {
 TestServer::TestServer(uint32_t shards)
     : server(Options{}, 1), session(test_client(server)), table_(command_families()) {
   set_command_table(&table_);
+  server.side_data.add(std::make_unique<OutboxData>(server));
   server.options.announce(0);
   server.shards.build(shards, {.databases = 16,
                                .pages = server.pages,

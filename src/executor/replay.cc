@@ -13,7 +13,6 @@
 #include "command/table.h"
 #include "executor/call.h"
 #include "executor/move_value.h"
-#include "executor/stores/outbox_records.h"
 #include "keyspace/without_map_ttl.h"
 #include "rdb/codec.h"
 
@@ -21,8 +20,6 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kArenaKept = 64 * 1024;  // bytes of replies between two resets
-constexpr char kTooManyRecords[] = "there are too many group records";
-constexpr char kBadOutboxRecord[] = "a record of the outbox is malformed";
 
 // They also stand for members that were due (effects.h), so nothing is due for them.
 bool removes_members(const CommandSpec& spec) {
@@ -196,10 +193,9 @@ Status Replay::rename(const Record& record) {
 
 Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keyspace,
                            int64_t now_ms) {
-  if (is_outbox_record(record.words)) {
-    const bool is_applied =
-        record.key_word == 1 && apply_outbox_record(server_, record.words, nullptr);
-    return is_applied ? Status(Ok{}) : Error{kBadOutboxRecord};
+  if (SideData* const kind = server_.side_data.of_command(record.words[0])) {
+    if (kind->traits.has_keys && record.key_word == 1) return kind->apply(record.words, nullptr);
+    return Error{shown(record) + " names another key than its record"};
   }
   if (record.flags & Record::kGone) {
     keyspace.set_time({keyspace.clock_ms(), 0});  // nothing is due
@@ -222,13 +218,11 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
   return run(*spec, args, record, server_.shards.all(), now_ms);
 }
 
-// FLUSHDB and its kin. Also FUNCTION and group records, which belong to no shard.
+// FLUSHDB and its kin. Also side data without keys, which the first shard stands for.
 Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
-  if (GroupRecords::is_record(record.words)) {
-    const bool is_set =
-        first_ > 0 || server_.group_records.set(nullptr, record.words[1], record.words[2]);
-    return is_set ? Status(Ok{}) : Error{kTooManyRecords};
-  }
+  SideData* const kind = server_.side_data.of_command(record.words[0]);
+  if (kind != nullptr && !kind->traits.has_keys)
+    return first_ > 0 ? Ok{} : kind->apply(record.words, nullptr);
   const int databases = shards_[0]->keyspace.databases();
   if (Status known = check_database(record.db, databases); !known.ok()) return known;
   const CommandSpec* const spec = row_of(record.words);
@@ -248,13 +242,10 @@ Status Replay::run(const CommandSpec& spec, Args args, const Record& record,
 
 Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Effects* effects) {
   ASSERT_EQ(shards_.size(), server_.shards.size());
-  if (GroupRecords::is_record(words)) {
-    if (!server_.group_records.set(effects, words[1], words[2])) return Error{kTooManyRecords};
+  if (SideData* const kind = server_.side_data.of_command(words[0])) {
+    if (Status applied = kind->apply(words, effects); !applied.ok()) return Error{applied.error()};
     return std::string();
   }
-  if (is_outbox_record(words))
-    return apply_outbox_record(server_, words, effects) ? Result<std::string>(std::string())
-                                                        : Error{kBadOutboxRecord};
   const CommandSpec* const spec = row_of(words);
   const bool may_run =
       spec != nullptr && (may_be_written(*spec) || (accepts_scripts_ && is_script_command(*spec)));

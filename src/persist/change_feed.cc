@@ -50,10 +50,13 @@ void ChangeFeed::hear(const Effects& effects) {
     stream_.need_format(kSecondFormat);
   if (effects.has_outbox_records()) [[unlikely]]
     stream_.need_format(kOutboxFormat);
+  if (effects.keyless_format() != 0) [[unlikely]]
+    stream_.need_format(effects.keyless_format());
   if (!effects.moved_in().empty()) [[unlikely]]
     stream_.need_format(kRenameFormat);
   const bool changes = records.size() != bookmark.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
+                       effects.keyless_format() == 0 &&
                        std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {
                          return is_expiry(change, effects.maps());
                        });
@@ -81,7 +84,9 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
         effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsBoth;
     server_.shards.of(key.position).log_needs.raise(after, awaits);
   };
-  bool all = effects.changes().empty() && !effects.has_outbox_records();
+  // No map weakens what a record without a key waits for.
+  bool all =
+      effects.keyless_format() != 0 || (effects.changes().empty() && !effects.has_outbox_records());
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
     // A successor would load the same row, so nobody waits for that either.

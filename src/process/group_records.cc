@@ -1,6 +1,9 @@
 #include "process/group_records.h"
 
-#include "command/effects.h"
+#include "base/assert.h"
+#include "rdb/file_reader.h"
+#include "rdb/file_writer.h"
+#include "rdb/format.h"
 
 namespace cobnut {
 
@@ -26,15 +29,56 @@ bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
   if (records_.size() >= kRecordsMax) return value.empty();
   if (!value.empty()) records_.emplace(name, value);
   changes_.fetch_add(1);
-  if (effects != nullptr) effects->write_without_key({kCommand, name, value});
+  const Bytes words[] = {kCommand, name, value};
+  write(effects, words);
   return true;
 }
 
-void GroupRecords::clear() {
+SideData::Next GroupRecords::records(size_t, const std::string&, std::string& to) const {
+  for (const auto& [name, value] : all()) {
+    const Bytes words[] = {kCommand, name, value};
+    append(to, words);
+  }
+  return std::nullopt;
+}
+
+Status GroupRecords::apply(std::span<const Bytes> words, Effects* effects) {
+  if (words.size() != 3) return Error{"a group record is malformed"};
+  if (!set(effects, words[1], words[2])) return Error{"there are too many group records"};
+  return Ok{};
+}
+
+void GroupRecords::clear(Effects* effects) {
   const MutexLock lock(mutex_);
+  for (const auto& [name, value] : records_) {
+    const Bytes words[] = {kCommand, name, {}};
+    write(effects, words);
+  }
   records_.clear();
   clears_.fetch_add(1);
   changes_.fetch_add(1);
+}
+
+bool GroupRecords::empty() const {
+  const MutexLock lock(mutex_);
+  return records_.empty();
+}
+
+void GroupRecords::save(Bytes records, rdb::FileWriter& file) const {
+  const Status saved = for_each_record(records, [&](std::span<const Bytes> words) {
+    file.add_fact(std::string(rdb::kSideFactPrefix).append(traits.name).append(words[1]), words[2]);
+    return Ok{};
+  });
+  ASSERT(saved.ok());
+}
+
+Status GroupRecords::load(const rdb::FileFacts& file, bool) {
+  for (const auto& [fact, value] : file.side_facts) {
+    if (!fact.starts_with(traits.name)) continue;
+    const Bytes words[] = {kCommand, Bytes(fact).substr(traits.name.size()), value};
+    if (Status applied = apply(words, nullptr); !applied.ok()) return applied;
+  }
+  return Ok{};
 }
 
 }  // namespace cobnut

@@ -2,11 +2,10 @@
 // the group's copies, its slots, and those that are moving. Clients see none of them, and FLUSHALL
 // keeps them.
 //
-// They travel as libraries of functions do. A change is the record "GROUPRECORD name value" in the
-// stream, which only Cobnut's replicas unwrap. Each cycle of the data log repeats them all.
-// Snapshots and dump.rdb hold them in auxiliary fields, which other servers pass over.
+// They are side data. A change is the record "GROUPRECORD name value", and dump.rdb has one
+// auxiliary field for each name.
 //
-// Any thread may read them. They change while the first shard is held, as libraries do (I20).
+// Any thread may read them. They change while the first shard is held (I20).
 #pragma once
 
 #include <atomic>
@@ -17,30 +16,35 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "process/side_data.h"
 
 namespace cobnut {
 
-class Effects;
-
-class GroupRecords {
+class GroupRecords final : public SideData {
  public:
   static constexpr Bytes kCommand = "GROUPRECORD";
   static constexpr size_t kRecordsMax = 4096;
   using All = std::map<std::string, std::string, std::less<>>;
 
+  GroupRecords()
+      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_group = true}) {}
+
   std::string get(Bytes name) const;                    // empty: there is none
   All all(Bytes prefix = {}) const;                     // whose names begin with it
   uint64_t changes() const { return changes_.load(); }  // rises with each change
-  uint64_t clears() const { return clears_.load(); }    // rises when all keys are replaced
+  uint64_t clears() const { return clears_.load(); }    // rises with each clear()
 
   // An empty value removes the record. `effects`: nullptr if nobody is to hear of it. False: there
   // are kRecordsMax others, and nothing has changed.
   bool set(Effects* effects, Bytes name, Bytes value);
-  void clear();  // all keys are replaced; nobody hears of it
 
-  static bool is_record(std::span<const Bytes> words) {
-    return words.size() == 3 && words[0] == kCommand;
-  }
+  // -- SideData
+  Next records(size_t shard, const std::string& from, std::string& to) const override;
+  Status apply(std::span<const Bytes> words, Effects* effects) override;
+  void clear(Effects* effects) override;
+  bool empty() const override;
+  void save(Bytes records, rdb::FileWriter& file) const override;
+  Status load(const rdb::FileFacts& file, bool replaces) override;
 
  private:
   mutable Mutex mutex_;

@@ -53,10 +53,9 @@ class Saver {
 struct Saving {
   Saver* saver = nullptr;  // fixed before the loops start; nullptr in tests
 
-  // Libraries of functions, which live above this layer: their codes, and taking them all from a
-  // file. `replaces`: those that are there already. Fixed before the loops start.
+  // For slot migrations: the codes of the libraries of functions, which live above this layer.
+  // Fixed before the loops start.
   std::function<std::vector<std::string>()> libraries;
-  std::function<Status(const std::vector<std::string>& codes, bool replaces)> load_libraries;
 
   std::atomic<uint64_t> loading_bytes{0}, loaded_bytes{0};
   std::atomic<uint64_t> loading_used_memory{0};  // of the server that wrote dump.rdb; 0: unknown

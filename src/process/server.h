@@ -39,6 +39,7 @@
 #include "process/replication.h"
 #include "process/saver.h"
 #include "process/set_dueling.h"
+#include "process/side_data.h"
 #include "process/stores.h"
 #include "process/users.h"
 #include "process/write_guards.h"
@@ -91,7 +92,8 @@ struct Server {
   AppendOnlyLogState data_log;
   ReplicationState replication;
   BackupState backups{data_log};
-  GroupRecords group_records;
+  SideDataList side_data;
+  GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());
   Lifecycle lifecycle;
   TlsInForce tls;
   // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the

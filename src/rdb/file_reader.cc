@@ -239,10 +239,11 @@ class FileParser {
     const Bytes value = in_.text(&value_buffer);
     if (name == "redis-ver" || name == "valkey-ver") facts_.written_by = value;
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
-    if (name == kNoEvictFact) next_.stays = true;
-    if (name.starts_with(kGroupRecordFact))
-      facts_.group_records[std::string(name.substr(kGroupRecordFact.size()))] = value;
-    if (name == kOutboxFact) facts_.outbox += value;
+    if (name == kNoEvictFact) {
+      next_.stays = true;
+    } else if (name.starts_with(kSideFactPrefix) && name != kActiveTimesFact) {
+      facts_.side_facts[std::string(name.substr(kSideFactPrefix.size()))] += value;
+    }
     facts_.origin.read(name, value);
     return Ok{};
   }

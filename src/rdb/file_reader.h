@@ -45,8 +45,7 @@ struct FileFacts {
   std::string written_by;              // the version of the server
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
-  std::map<std::string, std::string> group_records;  // by their names
-  std::string outbox;
+  std::map<std::string, std::string, std::less<>> side_facts;  // by what follows kSideFactPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
   Origin origin;
 };

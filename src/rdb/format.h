@@ -75,10 +75,8 @@ constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a 
 
 // Facts that other servers read past. This one belongs to the next key: eviction spares it.
 constexpr char kNoEvictFact[] = "cobnut-no-evict";
-// This one, followed by a name, holds a record of process/group_records.h.
-constexpr std::string_view kGroupRecordFact = "cobnut-group-record:";
-// This one holds the records of executor/stores/outbox_records.h.
-constexpr char kOutboxFact[] = "cobnut-outbox";
+// Facts with this prefix hold the kinds of process/side_data.h, except the two that are named here.
+constexpr std::string_view kSideFactPrefix = "cobnut-";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
 // last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.
 constexpr char kActiveTimesFact[] = "cobnut-active-times";

@@ -52,7 +52,7 @@ ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
       on_news_(std::move(on_news)),
       reader_(parts.feed.stream(), parts.short_way, Hold::kReplicasBehind),
       backlog_(Backlog::Limits(), 0, "."),
-      converter_(backlog_, Renames::of(command_table())),
+      converter_(backlog_, Renames::of(command_table()), &parts_.server.side_data),
       replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
 
 void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,

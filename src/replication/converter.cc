@@ -11,8 +11,6 @@
 #include "base/text.h"
 #include "command/record_content.h"
 #include "command/table.h"
-#include "executor/stores/outbox_records.h"
-#include "process/group_records.h"
 #include "rdb/crc64.h"
 #include "rdb/format.h"
 #include "rdb/member_deadlines.h"
@@ -21,9 +19,9 @@
 namespace cobnut::replication {
 namespace {
 
-// Group records and those of the outbox have no row, since no client may send them.
-bool is_unknown_to_redis(Bytes command) {
-  if (equal_ignore_case(command, GroupRecords::kCommand) || command == kOutboxCommand) return true;
+// Records of side data have no row, since no client may send them.
+bool is_unknown_to_redis(Bytes command, const SideDataList* side_data) {
+  if (side_data != nullptr && side_data->of_command(command) != nullptr) return true;
   const CommandSpec* const row = command_table().find_by_either_name(command);
   return row != nullptr && (row->flags & kNotInRedis) != 0;
 }
@@ -130,7 +128,7 @@ void Converter::convert(const Record& record, bool more) {
 
 void Converter::write_words(std::span<const Bytes> words) {
   const bool is_field_ttl = is_field_ttl_command(words[0]);
-  if (!is_field_ttl && !is_unknown_to_redis(words[0])) {
+  if (!is_field_ttl && !is_unknown_to_redis(words[0], side_data_)) {
     const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
     return is_of_zset ? write_with_scores(words) : command(words);
   }

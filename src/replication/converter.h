@@ -34,6 +34,7 @@
 
 #include "base/bytes.h"
 #include "command/record.h"
+#include "process/side_data.h"
 #include "replication/byte_sink.h"
 #include "replication/renames.h"
 
@@ -46,7 +47,9 @@ class Converter {
 
   static bool is_field_ttl_command(Bytes name);
 
-  explicit Converter(ByteSink& to, Renames renames = {}) : to_(to), renames_(std::move(renames)) {}
+  // `side_data`: the kinds whose records it hides; nullptr: it gets no such records.
+  explicit Converter(ByteSink& to, Renames renames = {}, const SideDataList* side_data = nullptr)
+      : to_(to), renames_(std::move(renames)), side_data_(side_data) {}
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
@@ -95,6 +98,7 @@ class Converter {
 
   ByteSink& to_;
   const Renames renames_;
+  const SideDataList* const side_data_;
   // Short words wait here for the sink. Longer ones are not copied.
   static constexpr size_t kBufferBytes = 64 << 10;
   const std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);

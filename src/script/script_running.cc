@@ -221,26 +221,6 @@ size_t interpreter_bytes() {
   return bytes;
 }
 
-// Who copies or replaces libraries by these functions holds the first shard (I20).
-void keep_functions(Saving& saving) {
-  saving.libraries = [] {
-    std::vector<std::string> codes;
-    for (const auto& [name, library] : function_store().all()) codes.push_back(library->code);
-    return codes;
-  };
-  // No codes: all functions are dropped.
-  saving.load_libraries = [](const std::vector<std::string>& codes, bool replaces) -> Status {
-    if (codes.empty()) return function_store().flush(), Ok{};
-    std::vector<Library> libraries;
-    for (const std::string& code : codes) {
-      Result<Library> library = open_library(code, true);
-      if (!library.ok()) return Error{library.error()};
-      libraries.push_back(std::move(*library));
-    }
-    return function_store().add_all(std::move(libraries), replaces, false);
-  };
-}
-
 void script_shards(const Server& server, Args args, ShardSet& wanted) {
   if (server.options.current().script_keys == ScriptKeys::kAll) {
     wanted.add_all();

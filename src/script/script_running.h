@@ -106,9 +106,6 @@ void tidy_interpreters();
 // Memory of the interpreters of all threads: compiled scripts, and what functions keep.
 size_t interpreter_bytes();
 
-// For dump.rdb: sets Saving::libraries and load_libraries.
-void keep_functions(Saving& saving);
-
 // The first step of EVAL and FCALL: MONITOR shows them ahead of the commands that they call.
 void show_script_to_monitors(const Context& cx, Args args);
 // The rest of EVAL and FCALL, once the script is known.

@@ -53,8 +53,10 @@
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_keeper.h"
 #include "persist/log/log_start.h"
+#include "persist/outbox_data.h"
 #include "process/server.h"
 #include "replication/replicator.h"
+#include "script/library_data.h"
 #include "script/script_running.h"
 #include "server/background.h"
 #include "server/descriptors.h"
@@ -155,6 +157,10 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
                     : config_set_failed("bind", "Failed to bind to specified addresses.");
 }
 
+size_t thread_count(const Options& options, size_t cpus) {
+  return std::min(options.threads > 0 ? static_cast<size_t>(options.threads) : cpus, kThreadsMax);
+}
+
 size_t shard_count(const Options& options, size_t threads) {
   const size_t wanted =
       options.shards > 0 ? static_cast<size_t>(options.shards) : threads * kShardsPerThread;
@@ -165,6 +171,13 @@ size_t shard_count(const Options& options, size_t threads) {
 void take_seed_of_log(const Options& options) {
   const std::optional<uint64_t> seed = data_log::seed_of_log(options.dir + "/log");
   if (seed) set_hash_seed(*seed);
+}
+
+// The group records are there from the beginning. The other kinds live in higher layers.
+void add_side_data(Server& server) {
+  server.side_data.add(std::make_unique<OutboxData>(server));
+  server.side_data.add(std::make_unique<LibraryData>());
+  server.saving.libraries = library_codes;
 }
 
 Status build_shards(Server& server, const Options& options, size_t count) {
@@ -180,6 +193,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
+  add_side_data(server);
   const auto tenure = std::make_shared<store::Tenure>(server, options);
   server.stores.open = [&server, tenure](const MapDefinition& map) {
     return store::open_store(server, *tenure, map);
@@ -404,7 +418,8 @@ Status prepare_shards(Server& server, const Options& options, size_t threads) {
   return build_shards(server, options, shard_count(options, threads));
 }
 
-int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users) {
+int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users,
+               const std::function<void(Server&)>& extend) {
   const sigset_t signals = block_signals();
   Options options = line.options;
   if (options.dir.empty()) options.dir = ".";
@@ -413,8 +428,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   Background background(options);
   if (!prepare_process(line, options, background)) return 1;
   const size_t cpus = available_cpus();
-  const size_t threads =
-      std::min(options.threads > 0 ? static_cast<size_t>(options.threads) : cpus, kThreadsMax);
+  const size_t threads = thread_count(options, cpus);
   if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
     return fail_start(options, fitted.error());
   warn_of_threads(threads, cpus);
@@ -446,7 +460,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
     return apply_options(before, after, acceptor, services, threads);
   };
   background.write_pidfile();
-  keep_functions(server.saving);
+  if (extend) extend(server);
   acceptor.start();
   start_loops(loops, options, background);
   services.http.start(options);

@@ -2,6 +2,8 @@
 // in the mirrored order.
 #pragma once
 
+#include <functional>
+
 #include "access/user_list.h"
 #include "command/table.h"
 #include "config/flags.h"
@@ -14,6 +16,8 @@ struct Server;
 Status prepare_shards(Server& server, const Options& options, size_t threads);
 
 // Returns the process's exit status; errors go to stderr. `commands`: what clients may call.
-int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users);
+// `extend` gets the server before any loop runs, so a test can add a kind of side data.
+int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users,
+               const std::function<void(Server&)>& extend = {});
 
 }  // namespace cobnut

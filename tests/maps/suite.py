@@ -8,11 +8,12 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import application, clusters, lifetimes, options, replicas, restarts, rights, switches, waiting, walks, ways
+from . import (application, clusters, library_changes, lifetimes, options, replicas, restarts, rights, switches,
+               waiting, walks, ways)
 from .stage import Stage
 
 SCENARIOS = tests_in(ways, waiting, rights, lifetimes, restarts, switches, replicas, clusters, options, walks,
-                     application) | named([switches.random_switches])
+                     application, library_changes) | named([switches.random_switches])
 
 
 def main() -> int:

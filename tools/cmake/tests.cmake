@@ -127,6 +127,10 @@ foreach(library clock_shift disk_faults)
   target_link_options(${library} PRIVATE -fno-sanitize=all)
 endforeach()
 
+# The server with a fourth kind of side data, for the suite `compaction`.
+add_executable(note_server tests/compaction/note_server.cc)
+target_link_libraries(note_server PRIVATE server)
+
 # tests/*_test.cc run the built server over sockets (hiredis): one program, one ctest entry per file.
 file(GLOB integration_sources CONFIGURE_DEPENDS tests/*.cc)
 list(FILTER integration_sources EXCLUDE REGEX
@@ -139,7 +143,7 @@ target_compile_definitions(integration_test PRIVATE COBNUT_BINARY="$<TARGET_FILE
 target_include_directories(integration_test PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(integration_test PRIVATE commands_testing persist linearizability doctest_main PkgConfig::HIREDIS)
 target_precompile_headers(integration_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS})  # hiredis brings macros
-add_dependencies(integration_test cobnut clock_shift disk_faults)
+add_dependencies(integration_test cobnut clock_shift disk_faults note_server)
 
 list(FILTER integration_sources INCLUDE REGEX "_test\\.cc$")
 foreach(file ${integration_sources})

@@ -7,7 +7,6 @@
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "executor/held_shards.h"
-#include "executor/stores/outbox_records.h"
 #include "keyspace/nothing_due.h"
 #include "persist/dump/dump_file.h"
 
@@ -31,9 +30,10 @@ void append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
   found ? append_key(to, home, key.bytes, *found.entry) : append_words(to, {"del", key.bytes});
 }
 
-bool is_change_of_key(const Record& record) {
+bool is_change_of_key(const Server& server, const Record& record) {
   return record.has_key() && !record.is_log_only &&
-         !(record.kind == Record::Kind::kWords && is_outbox_record(record.words));
+         !(record.kind == Record::Kind::kWords &&
+           server.side_data.of_command(record.words[0]) != nullptr);
 }
 
 }  // namespace
@@ -145,7 +145,7 @@ void OutgoingKeys::hear(const Effects& effects) {
         }
         continue;
       }
-    } else if (!is_change_of_key(record) || !gets_changes(record.key_name())) {
+    } else if (!is_change_of_key(server_, record) || !gets_changes(record.key_name())) {
       continue;
     }
     record.flags &= static_cast<uint8_t>(~Record::kJoined);

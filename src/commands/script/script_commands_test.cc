@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
 #include "commands/testing.h"
+#include "rdb/file_reader.h"
+#include "script/library_data.h"
 #include "script/script_running.h"
 
 namespace cobnut::testing {
@@ -133,13 +135,13 @@ TEST_CASE("functions: a stored library that does not load keeps its code, a clie
               in_quotes(old) + "]]");
     CHECK(server.run("fcall f 0") == "-ERR Function not found");
     CHECK(server.run("fcall g 0") == ":2");
-    Saving saving;
-    keep_functions(saving);
-    CHECK(saving.libraries() == std::vector<std::string>{good, old, fails});
+    CHECK(library_codes() == std::vector<std::string>{good, old, fails});
   };
-  Saving saving;
-  keep_functions(saving);
-  REQUIRE(saving.load_libraries({old, good, fails}, false).ok());  // of dump.rdb
+  rdb::FileFacts dump_file;
+  dump_file.libraries = {old, good, fails};
+  LibraryData libraries;
+  libraries.clear(nullptr);
+  REQUIRE(libraries.load(dump_file, false).ok());
   check_all();
 
   const std::string dump = split_line(server.run("function dump"))[0];

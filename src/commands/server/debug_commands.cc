@@ -25,6 +25,7 @@
 #include "process/server.h"
 #include "rdb/codec.h"
 #include "rdb/digest.h"
+#include "script/library_data.h"
 #include "script/script_host.h"
 #include "types/list/list.h"
 
@@ -131,11 +132,10 @@ void debug_packed_threshold(Context& cx, Args args) {
 // -- the process
 
 // Each library that is there now, in place of those that the log knows.
-void record_libraries(const Saving& saving, Effects& effects) {
-  if (!saving.libraries) return;
+void record_libraries(Effects& effects) {
   const Bytes flush[] = {"FUNCTION", "FLUSH"};
   effects.write_function(flush);
-  for (const std::string& code : saving.libraries()) {
+  for (const std::string& code : library_codes()) {
     const Bytes load[] = {"FUNCTION", "LOAD", code};
     effects.write_function(load);
   }
@@ -162,7 +162,7 @@ void debug_reload(Context& cx, Args args) {
       return cx.reply.error("ERR " + saved.error());
   }
   const Status reloaded = saver.reload(how);
-  if (cx.keys.effects() != nullptr) record_libraries(cx.server.saving, *cx.keys.effects());
+  if (cx.keys.effects() != nullptr) record_libraries(*cx.keys.effects());
   reloaded.ok() ? cx.reply.ok() : cx.reply.error("ERR " + reloaded.error());
 }
 

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "command/record_content.h"
 #include "executor/replay.h"
-#include "executor/stores/outbox_records.h"
 #include "keyspace/collection.h"
 #include "keyspace/nothing_due.h"
 #include "keyspace/without_map_ttl.h"
@@ -14,7 +13,6 @@
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
-#include "rdb/format.h"
 
 namespace cobnut {
 namespace {
@@ -111,12 +109,8 @@ std::vector<std::string> libraries_now(const Server& server) {
 }
 
 void drop_everything(Server& server) {
-  if (server.saving.load_libraries) static_cast<void>(server.saving.load_libraries({}, false));
-  server.group_records.clear();
-  for (Shard* shard : server.shards) {
-    shard->keyspace.flush_all();
-    shard->outbox.clear();
-  }
+  for (const std::unique_ptr<SideData>& kind : server.side_data) kind->clear(nullptr);
+  for (Shard* shard : server.shards) shard->keyspace.flush_all();
 }
 
 rdb::Origin origin_now(const Server& server) {
@@ -130,15 +124,6 @@ void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
   for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
 }
 
-void write_group_records(rdb::FileWriter& file, const GroupRecords::All& records) {
-  for (const auto& [name, value] : records)
-    file.add_fact(std::string(rdb::kGroupRecordFact) + name, value);
-}
-
-void write_outbox(rdb::FileWriter& file, Bytes records) {
-  if (!records.empty()) file.add_fact(rdb::kOutboxFact, records);
-}
-
 Status write_dump(Server& server, const std::string& path) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
@@ -146,9 +131,7 @@ Status write_dump(Server& server, const std::string& path) {
   const rdb::Origin origin = origin_now(server);
   const bool with_due = origin.is_whole();
   write_origin(**file, origin);
-  write_group_records(**file, server.group_records.all());
-  write_outbox(**file, outbox_records(server));
-  for (const std::string& code : libraries_now(server)) (*file)->add_library(code);
+  SideDataCopy(server.side_data, server.shards.size()).save(**file);
   rdb::KeyRecords records(form);
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
     Status written = write_database(server, db, with_due, **file, records);
@@ -187,14 +170,11 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   server.saving.keys_expired.store(tally.expired);
   server.saving.keys_loaded.store(facts->keys - tally.expired);
   if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
-  for (const auto& [name, value] : facts->group_records) {
-    if (!server.group_records.set(nullptr, name, value))
-      return Error{"it has too many group records"};
+  for (const std::unique_ptr<SideData>& kind : server.side_data) {
+    if (Status loaded = kind->load(*facts, how.replaces); !loaded.ok())
+      return Error{loaded.error()};
   }
-  if (!apply_outbox_records(server, facts->outbox)) return Error{"its outbox is malformed"};
-  if (facts->libraries.empty() || !server.saving.load_libraries) return facts;
-  const Status loaded = server.saving.load_libraries(facts->libraries, how.replaces);
-  return loaded.ok() ? std::move(facts) : Error{loaded.error()};
+  return facts;
 }
 
 }  // namespace

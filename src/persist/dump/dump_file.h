@@ -22,7 +22,7 @@ std::string dump_path(const Options& options);
 // The code of each library of functions. REQUIRES: the first shard is held (I20).
 std::vector<std::string> libraries_now(const Server& server);
 
-// Drops all keys, libraries and group records. REQUIRES: all shards are held.
+// Drops all keys and side data. REQUIRES: all shards are held.
 void drop_everything(Server& server);
 
 // Where replication can go on from the keys as they are now; not whole: nowhere. A file with an
@@ -30,8 +30,6 @@ void drop_everything(Server& server);
 // REQUIRES: all shards are held.
 rdb::Origin origin_now(const Server& server);
 void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);  // if it is whole; before keys
-void write_group_records(rdb::FileWriter& file, const GroupRecords::All& records);
-void write_outbox(rdb::FileWriter& file, Bytes records);
 
 // REQUIRES: all shards are held.
 Status write_dump(Server& server, const std::string& path);

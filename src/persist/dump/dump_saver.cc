@@ -190,7 +190,7 @@ Status DumpSaver::write_moment() {
     return cancelled_.load() ? Error{"cancelled"} : Status(Ok{});
   };
   write_origin(**file, origin_);
-  walk_.write_libraries(**file);
+  walk_.write_side_data(**file);
   if (Status written = walk_.write_keys(**file, goes_on); !written.ok()) return written;
   if (Status finished = (*file)->finish(); !finished.ok()) return finished;
   const MutexLock lock(replacing_);
@@ -277,7 +277,7 @@ Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
     if (there == nullptr) return Error{"no replica needs it any more"};
     return there->grow(writer.file(), writer.written());
   };
-  if (order.with_functions) walk_.write_libraries(writer);
+  if (order.with_functions) walk_.write_side_data(writer);
   Status written = order.with_keys ? walk_.write_keys(writer, grow) : Ok{};
   if (!written.ok()) return written;
   if (order.last_facts) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <thread>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -10,8 +11,6 @@
 #include "command/request.h"
 #include "command/table.h"
 #include "executor/held_shards.h"
-#include "executor/stores/outbox_records.h"
-#include "persist/dump/dump_file.h"
 
 namespace cobnut {
 namespace {
@@ -22,9 +21,7 @@ constexpr int64_t kSliceUs = 50;  // that a shard is held for the walk
 
 void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
-  libraries_ = libraries_now(server_);
-  group_records_ = server_.group_records.all();
-  outbox_ = outbox_records(server_);
+  side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
   set_delay(server_.options.current().rdb_key_save_delay);
   // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
   const bool is_replica = server_.replication.is_replica.load();
@@ -54,14 +51,10 @@ void MomentWalk::before_change(const Key& key) {
 }
 
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
-void MomentWalk::write_libraries(rdb::FileWriter& file) {
-  std::string outbox;
-  with_shard(server_, 0, [&] {
-    write_group_records(file, group_records_);
-    outbox = std::exchange(outbox_, {});
-    for (const std::string& code : libraries_) file.add_library(code);
-  });
-  write_outbox(file, outbox);
+void MomentWalk::write_side_data(rdb::FileWriter& file) {
+  SideDataCopy copy;
+  with_shard(server_, 0, [&] { copy = std::exchange(side_data_, {}); });
+  copy.save(file);
 }
 
 Status MomentWalk::write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
@@ -108,7 +101,7 @@ void MomentWalk::end_shard(size_t index) {
 
 void MomentWalk::end() {
   for (size_t i = 0; i < moments_.size(); i++) end_shard(i);  // those that were not walked
-  libraries_.clear();
+  side_data_ = {};
 }
 
 }  // namespace cobnut

@@ -33,7 +33,7 @@ class MomentWalk {
   void set_delay(int64_t delay) { delay_.store(delay); }
 
   // -- one thread, which holds no shard
-  void write_libraries(rdb::FileWriter& file);  // and group records; before all keys
+  void write_side_data(rdb::FileWriter& file);  // before all keys
   // Writes all keys. After each step it asks `goes_on`, whose error ends it.
   Status write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on);
   void end();  // REQUIRES: once after begin(), also after an error
@@ -46,9 +46,7 @@ class MomentWalk {
   Server& server_;
   std::vector<MomentOfShard> moments_;  // by shard
   rdb::FileForm form_;
-  std::vector<std::string> libraries_;  // of functions
-  GroupRecords::All group_records_;
-  std::string outbox_;  // its records
+  SideDataCopy side_data_;
   std::atomic<int64_t> delay_{0};
 };
 

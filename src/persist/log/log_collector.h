@@ -8,7 +8,7 @@
 //   G3  In a generational cycle, `from` is the beginning of the walk before, which has also counted
 //       what lives in the files to choose from. If there was none, or it is too long ago, a survey
 //       comes first. So `from` rises with each cycle, which tells a start which one is the newest.
-//   G4  Each cycle copies the libraries of functions, the group records and the outbox.
+//   G4  Each cycle copies all side data (process/side_data.h).
 //   G5  What a cycle appends to the stream waits for the disk as all else does, and for the thread
 //       that sends changes to replicas, which passes it over. It rests while 8 MiB are waiting, and
 //       copies six times as much as others write, but at least 16 MiB a second. If the log grows
@@ -102,8 +102,7 @@ class LogCollector {
   bool walk_keys(const LogWalk::Plan& plan, Pace& pace);
   bool walk_slices(size_t index, KeptFiles* kept, Pace& pace);
   bool copy_the_rest(Pace& pace);
-  void copy_keyless();
-  std::optional<std::string> copy_outbox_slice(size_t index, const std::string& from);
+  bool copy_side_data(const SideData& kind, Pace& pace);
   bool end_cycle(const LogWriter::Cycle& cycle, LogWriter::CycleResult result, Pace& pace);
   void forget_deleted_files(uint32_t from);
 

@@ -7,8 +7,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "executor/held_shards.h"
-#include "executor/stores/outbox_records.h"
-#include "persist/dump/dump_file.h"
 #include "persist/log/cycle_pace.h"
 #include "persist/log/file_choice.h"
 #include "persist/log/log_collector.h"
@@ -273,12 +271,8 @@ bool LogCollector::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
 // What is no key (G4), and the keys that have moved meanwhile (K4).
 bool LogCollector::copy_the_rest(Pace& pace) {
   constexpr int kRounds = 3;
-  copy_keyless();
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    for (std::optional<std::string> from = ""; from; pace.keep()) {
-      if (stopped()) return false;
-      with_shard(server_, i, [&] { from = copy_outbox_slice(i, *from); });
-    }
+  for (const std::unique_ptr<SideData>& kind : server_.side_data) {
+    if (!copy_side_data(*kind, pace)) return false;
   }
   bool had_some = true;
   for (int round = 0; round < kRounds && std::exchange(had_some, false); round++) {
@@ -293,34 +287,20 @@ bool LogCollector::copy_the_rest(Pace& pace) {
   return true;
 }
 
-// Libraries and group records. The first shard gives them their place among their changes (I20).
-void LogCollector::copy_keyless() {
-  with_shard(server_, 0, [this] {
-    std::string records;
-    for (const auto& [name, value] : server_.group_records.all()) {
-      const Bytes words[] = {GroupRecords::kCommand, name, value};
-      append_record(records, {.key_word = 0, .words = words});
+// The shard gives the copies their place among the changes (D1).
+bool LogCollector::copy_side_data(const SideData& kind, Pace& pace) {
+  for (size_t i = 0; i < (kind.traits.has_keys ? server_.shards.size() : 1); i++) {
+    for (SideData::Next from = ""; from; pace.keep()) {
+      if (stopped()) return false;
+      with_shard(server_, i, [&] {
+        std::string records;
+        from = kind.records(i, *from, records);
+        if (!records.empty()) stream_.need_format(kind.traits.log_format);
+        walk_.append_others(i, records);
+      });
     }
-    for (const std::string& code : libraries_now(server_)) {
-      const Bytes words[] = {"FUNCTION", "LOAD", "REPLACE", code};
-      append_record(records, {.key_word = 0, .words = words});
-    }
-    walk_.append_others(0, records);
-  });
-}
-
-// Returns the key with which it goes on; nothing: all entries are copied. REQUIRES: the shard is
-// held.
-std::optional<std::string> LogCollector::copy_outbox_slice(size_t index, const std::string& from) {
-  constexpr size_t kSliceBytes = 32 << 10;
-  const Outbox::Entries& entries = server_.shards[index]->outbox.entries();
-  std::string records;
-  auto at = entries.lower_bound(from);
-  for (; at != entries.end() && records.size() < kSliceBytes; ++at)
-    append_outbox_records(records, at->first, at->second);
-  if (!records.empty()) stream_.need_format(kOutboxFormat);
-  walk_.append_others(index, records);
-  return at == entries.end() ? std::nullopt : std::optional(at->first);
+  }
+  return true;
 }
 
 // ---- the end

@@ -185,10 +185,13 @@ void LogKeeper::write_anew() {
 // files of an older log, which must not count any more, even if there is no key.
 Status LogKeeper::begin_log(uint32_t number, std::unique_ptr<LogFolder> folder) {
   FileHeader first{.number = number, .log_id = secure_random()};
-  const bool beside_data = has_data() || number > 1;
-  if (beside_data) first.flags = FileHeader::kBesideData;
+  bool beside_data = false;
   Status writes = Ok{};
-  run_with_all_shards(server_, [&] { writes = write_from(first, std::move(folder)); }).wait();
+  run_with_all_shards(server_, [&] {
+    beside_data = has_data() || number > 1;
+    if (beside_data) first.flags = FileHeader::kBesideData;
+    writes = write_from(first, std::move(folder));
+  }).wait();
   if (writes.ok() && !beside_data) collector_.go_on_after(0, true);
   return writes.ok() && beside_data ? write_first_cycle() : writes;
 }
@@ -243,11 +246,11 @@ void LogKeeper::set_path(const std::string& path) {
   path_ = path;
 }
 
+// REQUIRES: all shards are held.
 bool LogKeeper::has_data() const {
   const bool has_keys = std::ranges::any_of(
       server_.shards, [](const Shard* shard) { return shard->keyspace.stats().keys.get() != 0; });
-  return has_keys || !server_.group_records.all().empty() ||
-         (server_.saving.libraries && !server_.saving.libraries().empty());
+  return has_keys || !server_.side_data.empty();
 }
 
 // ---- the end

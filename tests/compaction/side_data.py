@@ -1,0 +1,100 @@
+"""What lasts beside the keys. The kind here is that of note_server.cc, of which the server's sources know nothing."""
+import os
+import shutil
+from typing import cast
+
+from tests.harness import HOST, Server, until
+from tests.harness.compactions import DEBUG
+from tests.harness.programs import debians_redis
+from tests.maps.stage import DURABLE, NO_MAPS, lines, run
+from tests.stores.databases import OwnStore
+from tests.stores.stage import BEHIND, MAP, map_of
+
+from .stage import LOGGED, LogNode, Stage
+
+
+def with_notes(scene: Stage, *flags: object) -> LogNode:
+    return cast(LogNode, scene.server(NO_MAPS, *flags, program=os.path.join(scene.libraries, "note_server")))
+
+
+def notes(node: LogNode) -> dict[bytes, bytes]:
+    words = node.ask("NOTE.ALL")
+    return dict(zip(words[::2], words[1::2]))
+
+
+def write_notes(node: LogNode) -> dict[bytes, bytes]:
+    with node.connect() as client:
+        run(client, [*lines("NOTE.SET a old; NOTE.SET b 2; NOTE.SET gone 3; NOTE.SET a 1"), ("NOTE.SET", "gone", "")])
+    return {b"a": b"1", b"b": b"2"}
+
+
+def test_new_kind_in_log(scene: Stage) -> None:
+    """a new kind of side data outlasts a kill, FLUSHALL, and compactions of both kinds"""
+    node = with_notes(scene, *LOGGED)
+    written = write_notes(node)
+    node.order("FLUSHALL")
+    for step in (lambda: None, node.compact, node.compact_generations, node.compact_generations):
+        step()
+        node.restart(node.kill).close()
+        assert notes(node) == written
+    assert not (node.data_log / "1.log").exists()
+
+
+def test_new_kind_in_dump(scene: Stage) -> None:
+    """it is in the files of BGSAVE and SAVE, from which a log can begin, and which the usual server reads"""
+    node = with_notes(scene, *DEBUG, "--save", "")
+    written = write_notes(node)
+    assert node.ask("BGSAVE") == b"Background saving started"
+    until("the file is written", lambda: node.info("persistence")["rdb_bgsave_in_progress"] == "0")
+    node.order("NOTE.SET", "late", 1)
+    node.order("DEBUG", "RELOAD", "NOSAVE")
+    assert notes(node) == written
+    node.order("NOTE.SET", "c", 3)
+    node.order("SAVE")
+    usual = scene.unlogged()
+    shutil.move(shutil.copy(os.path.join(node.folder, "dump.rdb"), scene.folder), usual.folder)
+    usual.restart(usual.kill).close()
+    node.flags += DURABLE
+    for _ in range(2):
+        node.restart(node.kill).close()
+        assert notes(node) == written | {b"c": b"3"}
+
+
+def test_new_kind_at_replicas(scene: Stage) -> None:
+    """a full sync replaces it, its changes follow, and Redis as a replica sees none of them"""
+    master, replica = with_notes(scene, "--save", ""), with_notes(scene, *LOGGED)
+    written = write_notes(master)
+    replica.order("NOTE.SET", "own", 1)
+    replica.order("REPLICAOF", HOST, master.port)
+    redis = scene.add(Server(debians_redis(), ["--replicaof", HOST, master.port, "--save", ""],
+                             name="redis", parent=scene.folder))
+    until("Redis has synced", lambda: redis.info("replication")["master_link_status"] == "up")
+    replica.await_synced(master)
+    assert notes(replica) == written
+    with master.connect() as client:
+        run(client, lines("MULTI; NOTE.SET c 3; SET key 1; EXEC"))
+    replica.await_synced(master)
+    until("Redis has the transaction", lambda: redis.ask("GET", "key") == b"1")
+    replica.await_compacted()
+    replica.order("REPLICAOF", "NO", "ONE")
+    replica.order("SET", "durable", 1)
+    replica.restart(replica.kill).close()
+    assert notes(replica) == written | {b"c": b"3"}
+
+
+def test_log_begins_beside_outbox(scene: Stage) -> None:
+    """a first log has the entries of dump.rdb, also if there is no key"""
+    store = OwnStore(scene.folder, scene.endings)
+    for line, rows in (("DEL m:1", {}), ("SET m:1 new; MAP.EVICT m:1", {"1": "new"})):
+        store.put({"1": "old"})
+        node = cast(LogNode, scene.server(map_of(store.fields(), BEHIND), *DEBUG, "--save", ""))
+        with store.away(), node.connect() as client:
+            run(client, lines(f"{line}; SAVE"))
+            node.flags += DURABLE
+            for _ in range(2):
+                node.restart(node.kill).close()
+                assert node.store()["outbox-keys"] == 1, line
+        node.ask("MAP.STORE", MAP, "RETRY")
+        node.await_sent()
+        assert store.rows() == rows
+        node.kill()
