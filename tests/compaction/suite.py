@@ -8,12 +8,12 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import crashes, faults, histories, maps_and_stores, operations, releases, replicas
+from . import crashes, faults, histories, maps_and_stores, operations, parts, releases, replicas, side_data
 from .stage import Stage
 
 CRASHES = [crashes.kills, crashes.power_cuts, crashes.torn_writes]
 SCENARIOS = (named([histories.random_history, *CRASHES]) |
-             tests_in(histories, faults, operations, replicas, maps_and_stores, releases))
+             tests_in(histories, faults, operations, replicas, maps_and_stores, parts, side_data, releases))
 HISTORIES_FOR_RECORDING = 30
 
 
@@ -26,7 +26,7 @@ def main() -> int:
                         help="the most logs that one of those three starts from; default: %(default)s")
     runner.add_argument("--old-binary", default="", metavar="PATH", help="an earlier release, for upgrade and rollback")
     runner.add_argument("--libraries", metavar="FOLDER",
-                        help="has libdisk_faults.so and libclock_shift.so; default: that of the binary")
+                        help="has libdisk_faults.so, libclock_shift.so and note_server; default: that of the binary")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
     plays = runner.plays(functools.partial(Stage, libraries=libraries, samples=given.samples,

@@ -42,7 +42,25 @@ void LogApplier::begin() {
   }
 }
 
+void LogApplier::drop_unfinished() {
+  for (const auto& [db, name] : parts_.unfinished()) {
+    const Key key(name);
+    Keyspace& home = *replay_.home_of(key);
+    home.set_time({home.clock_ms(), 0});  // nothing is due
+    const Found found = db >= 0 && db < home.databases() ? home.peek(db, key) : Found();
+    if (!found) continue;
+    home.remove(db, key, found, Event::kNone);
+    const Bytes words[] = {"DEL", name};
+    append_record(removals_,
+                  {.flags = Record::kGone, .db = static_cast<uint16_t>(db), .words = words});
+  }
+  if (!removals_.empty())
+    log::warning("log",
+                 "the data log holds only a part of some large values: their keys are left out");
+}
+
 void LogApplier::end() {
+  drop_unfinished();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
     shard->keyspace.set_active_expire(expires_);
@@ -187,6 +205,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
     whole_ = whole_ || record.from == reader_.from();
     return Ok{};
   }
+  if (record.kind != Record::Kind::kPart) parts_.note(record);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_nothing_due((item.frame->header.flags & FrameHeader::kNothingDue) != 0);
   const bool is_usual = record.kind == Record::Kind::kWords || record.kind == Record::Kind::kValue;

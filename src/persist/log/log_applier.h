@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "executor/replay.h"
@@ -40,6 +41,9 @@ class LogApplier {
   void end();  // it is now for the shards, and what is due goes
 
   uint64_t failures() const { return failures_; }  // that were passed over
+  // Records that delete the keys which end() has dropped, because the log has only some of their
+  // parts. The log needs them before any other change, or the next start would find those parts.
+  const std::string& removals() const { return removals_; }
 
  private:
   // Records whose keys are fetched into the cache together, as the executor does it with a batch.
@@ -67,6 +71,7 @@ class LogApplier {
   Status apply_batch(const CheckedFile& file);
   Status apply(const CheckedFile& file, const Item& item);
   Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
+  void drop_unfinished();
   void free_removed();
 
   const LogReader& reader_;
@@ -82,6 +87,7 @@ class LogApplier {
   bool whole_;               // all keys that the log holds are there
   bool expires_ = true;      // what DEBUG SET-ACTIVE-EXPIRE said before
   uint64_t failures_ = 0;
+  std::string removals_;
   Item batch_[kBatch];
   size_t batch_size_ = 0;
 };

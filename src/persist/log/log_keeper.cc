@@ -126,6 +126,7 @@ Status LogKeeper::write_on(const Options& options, const Begun& begun,
   Status writes = write_from(first, std::move(folder), begun.has_damage);
   if (!writes.ok()) return writes;
   collector_.go_on_after(begun.live_bytes, begun.has_places);
+  if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
   if (had_unlogged || (lacks_keys && begun.bookmark)) forget_unlogged_keys(server_.maps.in_force());
   judge_outbox(folder_of(options), begun.ends_cleanly);
   return writes;

@@ -129,4 +129,10 @@ uint64_t LogReplay::failures() const {
   return failures;
 }
 
+std::string LogReplay::removals() const {
+  std::string records;
+  for (const std::unique_ptr<Part>& part : parts_) records += part->applier.removals();
+  return records;
+}
+
 }  // namespace cobnut::data_log

@@ -42,7 +42,8 @@ class LogReplay {
   // Waits until all files are applied. Until the end of this object the shards stay held, and it is
   // now for them.
   Status finish();
-  uint64_t failures() const;  // that were passed over. REQUIRES: finish() has returned
+  uint64_t failures() const;     // that were passed over. REQUIRES: finish() has returned
+  std::string removals() const;  // LogApplier::removals(). REQUIRES: the same
 
  private:
   struct Part;

@@ -82,8 +82,9 @@ Begun begun_after(const LogReader& reader, const LogReplay& replay) {
               .live_bytes = reader.older_bytes(),
               .has_damage = reader.has_damage() || replay.failures() > 0,
               .bookmark = std::nullopt,
-              .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0};
-  if (replay.failures() == 0) begun.bookmark = reader.bookmark();
+              .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0,
+              .removals = replay.removals()};
+  if (replay.failures() == 0 && begun.removals.empty()) begun.bookmark = reader.bookmark();
   begun.has_places = !begun.has_damage;
   for (const StoredFile& file : reader.files()) {
     begun.live_bytes += file.bytes;

@@ -23,6 +23,7 @@ struct Begun {
   std::optional<Bookmark> bookmark;  // where the replication of these data has stopped
   bool ends_cleanly = false;         // LogReader::ends_cleanly()
   bool has_places = false;  // the keys know their records, and a cycle may leave these there
+  std::string removals;     // LogApplier::removals()
 };
 
 struct LoadHow {

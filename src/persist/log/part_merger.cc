@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "base/text.h"
 #include "memory/large.h"
 #include "rdb/codec.h"
 #include "rdb/member_range.h"
@@ -177,8 +178,29 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
         Written::kOk)
       return no_memory();
     loaded.stored();
+    unfinished_.emplace(record.db, key.bytes);
   }
+  if (part->last == UINT64_MAX) unfinished_.erase({record.db, std::string(key.bytes)});
   return done;
+}
+
+// A walk gives up a value that is renamed, and copies its new key before the cycle ends (K4).
+void PartMerger::follow(const Record& record) {
+  if (const std::optional<RenameContent> rename = rename_in(record)) {
+    unfinished_.erase({record.db, std::string(rename->from)});
+    unfinished_.erase({rename->to_db, std::string(rename->to)});
+  } else if (record.has_key()) {
+    if (record.kind == Record::Kind::kValue ||
+        (record.flags & (Record::kMade | Record::kGone)) != 0)
+      unfinished_.erase({record.db, std::string(record.key_name())});
+  } else if (record.kind == Record::Kind::kWords && record.words.size() == 3 &&
+             equal_ignore_case(record.words[0], "swapdb")) {
+    const auto a = static_cast<int>(parse_int(record.words[1]).value_or(0));
+    const auto b = static_cast<int>(parse_int(record.words[2]).value_or(0));
+    Names swapped;
+    for (const auto& [db, key] : unfinished_) swapped.emplace(db == a ? b : db == b ? a : db, key);
+    unfinished_.swap(swapped);
+  }
 }
 
 // `members`: nullptr for none.

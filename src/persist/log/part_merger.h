@@ -2,10 +2,18 @@
 // hash, a set or a sorted set in slices, each with all members whose hashes are in one range.
 //
 // The members replace those that the key has in this range. So it does not matter what has changed
-// between two parts, nor what the key had before the first. Owner: the thread that holds the shard.
+// between two parts, nor what the key had before the first.
+//
+// A key that a part has made is unfinished until its last part, or a record that replaces it. The
+// log ends before that if the server died while a map got its persistence back.
+//
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <memory>
+#include <set>
+#include <string>
+#include <utility>
 
 #include "base/result.h"
 #include "command/record_content.h"
@@ -28,10 +36,20 @@ class PartMerger {
   Status apply(const Record& record, const Key& key, Keyspace& home, uint64_t hash_seed,
                const Options& options);
 
+  // Each other record of the log, before it is applied.
+  void note(const Record& record) {
+    if (!unfinished_.empty()) follow(record);
+  }
+
+  using Names = std::set<std::pair<int, std::string>>;  // database and key
+  const Names& unfinished() const { return unfinished_; }
+
  private:
+  void follow(const Record& record);
   Status merge(const Record& record, const MergeTarget& to, const MemberRange& range,
                rdb::Loaded* members);
 
+  Names unfinished_;
   // The members of one part are read into a key of this one.
   PagePool pages_;
   std::unique_ptr<Keyspace> members_;

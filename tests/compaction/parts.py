@@ -1,0 +1,72 @@
+"""Logs that end between two parts of a large value."""
+from collections.abc import Iterator
+
+from tests.maps.stage import lines, run
+
+from .stage import Files, LogNode, Stage, files_in
+
+MEMBERS = 10_000
+VALUES = [(0, "HSET", "HLEN"), (3, "ZADD", "ZCARD")]  # the database of the key x:large, and its commands
+
+
+def write_large_values(node: LogNode) -> None:
+    with node.connect() as client:
+        for db, add, _ in VALUES:
+            run(client, [("SELECT", db), *((add, "x:large", *(word for member in range(first, first + 500)
+                                                              for word in (member, f"member {member:20}")))
+                                           for first in range(0, MEMBERS, 500))])
+
+
+def sizes(node: LogNode) -> list[int]:
+    with node.connect() as client:
+        return [run(client, [("SELECT", db), (count, "x:large")])[1] for db, _, count in VALUES]
+
+
+def cut_logs(node: LogNode, begin: str) -> Iterator[Files]:
+    """What a kill would leave at several moments of the rewrite that this request begins."""
+    before = files_in(node.data_log)
+    with node.connect() as client:
+        run(client, lines(begin))
+    node.await_compacted()
+    after = files_in(node.data_log)
+    name = max(after, key=lambda name: len(after[name]))
+    assert name not in before
+    earlier = {other: after[other] for other in after if other.endswith(".log") and other < name}
+    for eighths in (1, 3, 7):
+        yield before | earlier | {name: after[name][:len(after[name]) * eighths // 8]}
+
+
+def logged_in_one_file(scene: Stage, persistence: str) -> LogNode:
+    node = scene.logged(maps={"x:*": f"persistence {persistence}"})
+    node.set_file_bytes(64 << 20)
+    write_large_values(node)
+    node.order("SET", "durable", 1)
+    return node
+
+
+def test_last_part_is_missing(scene: Stage) -> None:
+    """after a kill while a map gets its persistence back, a value is whole or absent, and its parts never return"""
+    node = logged_in_one_file(scene, "no")
+    seen = set()
+    for files in list(cut_logs(node, "MAP.SET x:* persistence yes")):
+        node.replace_log(files)
+        with node.restart(node.kill, {"x:*": "persistence yes"}) as client:
+            found = sizes(node)
+            assert set(found) <= {0, MEMBERS}, found
+            for db, add, _ in VALUES:
+                run(client, [("SELECT", db), (add, "x:large", -1, "new")])
+        node.restart(node.kill).close()
+        assert sizes(node) == [size + 1 for size in found]
+        node.compact_generations()
+        node.verify()
+        seen |= set(found)
+    assert seen == {0, MEMBERS}
+
+
+def test_parts_of_logged_values(scene: Stage) -> None:
+    """a value that the log has from before the rewrite stays whole"""
+    node = logged_in_one_file(scene, "yes")
+    for files in list(cut_logs(node, "BGREWRITEAOF")):
+        node.replace_log(files)
+        node.restart(node.kill).close()
+        assert sizes(node) == [MEMBERS, MEMBERS]
