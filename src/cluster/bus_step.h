@@ -151,9 +151,10 @@ struct SetRole {
   bool is_master;
   std::string master_ip;  // empty: the master's address is not known yet
   uint16_t master_port = 0;
-  bool drops_keys = false;  // all of them: a replica was reset
-  uint64_t first_gate = 0;  // earlier gates were meant for the role before; 0: there were none
-  std::string master_id;    // only this node may send data
+  bool drops_keys = false;     // all of them, with the side data of the group: the node was reset
+  uint64_t first_gate = 0;     // earlier gates were meant for the role before; 0: there were none
+  std::string master_id;       // only this node may send data
+  bool changes_group = false;  // the data are those of another group than the new master's
   // Of a new master: it has won by the rule of backups, or has caught up with a paused master.
   bool has_backups = false, was_handed_over = false;
 };

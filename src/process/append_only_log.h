@@ -43,9 +43,10 @@ class AppendOnlyLog {
 
   // -- REQUIRES: all shards are held. For follow() only if appendonly or appendfsync changes.
   virtual Status follow(const Options& before, const Options& after) = 0;  // CONFIG SET
+  virtual Status settle() = 0;  // waits until the disk has all changes
   // The maps have changed while the log is on, perhaps in their persistence.
   virtual void follow_maps(const MapTable& before, const MapTable& after) = 0;
-  // DEBUG LOADAOF: syncs the log, drops all keys and libraries, and reads them from the log. If the
+  // DEBUG LOADAOF: syncs the log, drops all keys and side data, and reads them from the log. If the
   // log is damaged, they stay as they are. REQUIRES: nobody records what changes.
   virtual Status reload() = 0;
   // DEBUG LOG-VERIFY: whether the files have each key where its place says, and with its value.

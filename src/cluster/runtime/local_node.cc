@@ -4,8 +4,8 @@
 
 #include "cluster/migrate/slot_control.h"
 #include "cluster/moves/move_record.h"
-#include "executor/held_shards.h"
-#include "executor/replay.h"
+#include "cluster/runtime/group_data.h"
+#include "process/server.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -23,6 +23,17 @@ bool slot_has_keys(const Server& server, uint32_t slot) {
 
 bool slot_has_unsent_keys(const Server& server, uint32_t slot) {
   return !server.shards[server.shards.index_of_slot(slot)]->outbox.keys_in_slot(slot).empty();
+}
+
+// They are acknowledged writes, and this node can still send them.
+bool has_unsent_keys(const Server& server) {
+  const auto is_served = [&](const auto& named) {
+    return server.cluster.slots.state(slot_of(named.second.position)) != SlotState::kElsewhere;
+  };
+  return server.stores.unsent_keys() > 0 &&
+         std::ranges::any_of(server.shards, [&](const Shard* shard) {
+           return std::ranges::any_of(shard->outbox.entries(), is_served);
+         });
 }
 
 bool has_move_record(const Server& server, uint32_t slot) {
@@ -68,7 +79,8 @@ void LocalNode::note_keys(ClusterOrder& order) const {
     return;
   }
   const auto note = [&](auto& any) {
-    if constexpr (requires { any.has_keys; }) any.has_keys = database_has_keys(server_, 0);
+    if constexpr (requires { any.has_keys; })
+      any.has_keys = database_has_keys(server_, 0) || has_unsent_keys(server_);
   };
   std::visit(note, order);
 }
@@ -81,7 +93,7 @@ void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
                                                         : Succession::kSome);
     server_.replication.replication->lead();
   }
-  if (role && role->drops_keys) drop_all_keys(effects);
+  if (role && (role->drops_keys || role->changes_group)) drop_group_data(server_, effects);
 }
 
 // The slots change while this server is a master: after it leads, and before it follows.
@@ -93,16 +105,12 @@ void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   for (const action::SetSlot& set : change.slots)
     slots.push_back({set.slot, set.role, set.drops_keys});
   if (!slots.empty()) change_slots(server_, slots, effects);
-  if (role && !role->is_master)
+  if (!role) return;
+  if (!role->is_master)
     replication.follow_node(role->master_id, role->master_ip, role->master_port);
-}
-
-// By a command, so that the data log gets its record.
-void LocalNode::drop_all_keys(Effects* effects) {
-  const Bytes words[] = {"flushdb"};
-  const Result<std::string> ran = Replay(server_).run_request(words, 0, effects);
-  if (!ran.ok()) log::warning("cluster", "the keys stay: %s", ran.error().c_str());
-  advance_clocks(server_.shards.all());
+  // A partial resync with the former group would not bring back what was dropped.
+  if (role->changes_group) replication.forget_history();
+  server_.stores.resume_waiting();  // writes that wait for a drain are redirected now
 }
 
 // No key expires meanwhile, because that would move the offset.

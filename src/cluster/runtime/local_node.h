@@ -33,8 +33,6 @@ class LocalNode {
   input::Tick facts(int64_t now_ms);
 
  private:
-  void drop_all_keys(Effects* effects);
-
   Server& server_;
 
   // -- the bus thread

@@ -3,6 +3,15 @@
 #include "base/numbers.h"
 
 namespace cobnut::cluster {
+namespace {
+
+// Redis 7.0 has no ids of groups, so there a successor seems to be of another group.
+std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
+  const bool tells_group = &master == &bus.myself() || master.make == Node::Make::kCobnut;
+  return tells_group ? std::optional(master.group) : std::nullopt;
+}
+
+}  // namespace
 
 bool Duties::update_role(BusContext& bus) {
   const Node* master = bus.myself().master;
@@ -10,16 +19,23 @@ bool Duties::update_role(BusContext& bus) {
   NodeAddress address = master != nullptr ? master->address : NodeAddress();
   address.port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls);
   const bool is_new = id != master_id_;
-  if (is_new || address != master_address_) {
+  const std::optional<NodeId> group = certain_group(bus, bus.myself().head());
+  if (is_new || address != master_address_ || bus.drops_all_keys) {
     master_id_ = id;
     master_address_ = address;
     std::optional<action::SetRole>& role = bus.actions->role;
     const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
+    const bool changes_group =
+        (role && role->changes_group) ||
+        (is_new && master != nullptr && group && data_group_ && *group != *data_group_);
     role = {master == nullptr, address.ip, address.port, drops_keys};
     role->master_id = id;
     role->has_backups = std::exchange(bus.has_won_with_backups, false);
     role->was_handed_over = std::exchange(bus.has_caught_up, false);
+    role->changes_group = changes_group;
   }
+  // A master that has become a replica tells its new group before this node follows it there.
+  if (is_new || bus.myself().head().is_master()) data_group_ = group;
   has_new_role_ |= is_new;
   return is_new;
 }

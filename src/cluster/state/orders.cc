@@ -182,7 +182,8 @@ struct Clerk {
   Outcome operator()(const order::Reset& reset) const {
     if (myself.is_master() && reset.has_keys)
       return Error{"CLUSTER RESET can't be called with master nodes containing keys"};
-    bus.drops_all_keys = !myself.is_master();
+    const bool was_replica = !myself.is_master();
+    bus.drops_all_keys = true;
     make_master(bus, myself);
     manual.end(bus);
     bus.slots.hand_over(myself, nullptr);
@@ -195,7 +196,7 @@ struct Clerk {
       bus.witnessed.clear();
       bus.members.rename(myself, bus.random_id());
     }
-    if (reset.is_hard || bus.drops_all_keys) myself.group = NodeId(bus.random_id());
+    if (reset.is_hard || was_replica) myself.group = NodeId(bus.random_id());
     bus.note("This node has left its cluster. Its id is " + myself.id.text());
     return done();
   }

@@ -37,7 +37,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   // Before a stop: the log holds all keys. An error: the disk does not take them.
   Status finish_first_cycle();
   // Brings all changes to disk. REQUIRES: all shards are held, so that no more come.
-  Status settle();
+  Status settle() override;
   void begin_stop();  // while the loops still run, and no command any more
   void end();         // after the loops have ended
 

@@ -1,0 +1,54 @@
+#include "cluster/runtime/group_data.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "command/effects.h"
+#include "executor/held_shards.h"
+#include "executor/replay.h"
+
+namespace cobnut::cluster {
+namespace {
+
+bool has_group_data(const Server& server) {
+  const auto has_keys = [](const Shard* shard) { return shard->keyspace.stats().keys.get() > 0; };
+  const auto has_some = [](const auto& kind) {
+    return kind->traits.belongs_to_group && !kind->empty();
+  };
+  return std::ranges::any_of(server.shards, has_keys) ||
+         std::ranges::any_of(server.side_data, has_some);
+}
+
+// By a command, so that the data log gets its record.
+void drop_all_keys(Server& server, Effects* effects) {
+  const Bytes words[] = {"flushdb"};
+  const Result<std::string> ran = Replay(server).run_request(words, 0, effects);
+  if (!ran.ok()) log::warning("cluster", "the keys stay: %s", ran.error().c_str());
+  advance_clocks(server.shards.all());
+}
+
+}  // namespace
+
+// The caller's effects may be those of an EXEC, and reach the stream only when that ends. The first
+// records of the new group go there at once, and must come after these.
+void drop_group_data(Server& server, Effects* outer) {
+  if (!has_group_data(server)) return;
+  log::info("cluster", "This node is no longer in its group, so it drops the group's data");
+  Effects effects;
+  effects.begin(server.change_listeners, server.shards.all());
+  drop_all_keys(server, effects.if_begun());
+  for (const std::unique_ptr<SideData>& kind : server.side_data) {
+    if (kind->traits.belongs_to_group) kind->clear(effects.if_begun());
+  }
+  effects.finish();
+  if (outer != nullptr) {
+    for (Shard* shard : outer->shards()) shard->keyspace.set_recorder(outer);
+  }
+  if (server.data_log.log == nullptr) return;
+  if (const Status settled = server.data_log.log->settle(); !settled.ok()) {
+    log::warning("cluster", "the log may still hold the data of the former group: %s",
+                 settled.error().c_str());
+  }
+}
+
+}  // namespace cobnut::cluster

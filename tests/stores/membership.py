@@ -1,0 +1,134 @@
+"""A group's data end with the membership."""
+import pathlib
+from collections.abc import Callable
+
+from tests.cluster.moves import await_end
+from tests.harness import HOST, until
+from tests.harness.resp import is_error
+from tests.maps.clusters import TAG, atomically, hold_atomic
+from tests.maps.stage import DURABLE, lines, run
+
+from .databases import BAD
+from .stage import BEHIND, Stage, StoreNode, script
+
+LIBRARY = "#!lua name=own\nredis.register_function('one', function() return 1 end)"
+LOGGED = [*DURABLE, "--appendfsync", "everysec"]
+
+
+def leave(node: StoreNode) -> None:
+    node.order("CLUSTER", "LEAVE")
+    until(f"{node.name} is alone", lambda: len(node.table()) == 1)
+    del node.id
+
+
+def reset(node: StoreNode) -> None:
+    node.order("CLUSTER", "RESET")
+
+
+def reset_in_transaction(node: StoreNode) -> None:
+    with node.connect() as client:
+        assert run(client, lines("MULTI; CLUSTER RESET SOFT; EXEC"))[-1] == [b"OK"]
+
+
+def group_records(node: StoreNode) -> bytes:
+    """The dump.rdb of a node without keys."""
+    node.order("CONFIG", "SET", "rdbcompression", "no")
+    node.order("SAVE")
+    return pathlib.Path(node.folder, "dump.rdb").read_bytes()
+
+
+def check_outbox_ends(scene: Stage, end: Callable[[StoreNode], None], flags: list[str]) -> None:
+    store = scene.own_store()
+    scene.flags += flags
+    master, replica = scene.store_cluster(store, BEHIND, 2, [0])
+    assert master.ask("FUNCTION", "LOAD", LIBRARY) == b"own"
+    master.delay_writes(f"m:{TAG}none")
+    client = scene.connect(master)
+    script(client, f"SET m:{TAG}set old -> OK \n DEL m:{TAG}deleted -> 0")
+    replica.await_store(outbox_keys=2)
+    end(replica)
+    if flags:
+        replica.restart(replica.kill).close()
+    assert [library[1] for library in replica.ask("FUNCTION", "LIST")] == [b"own"]
+
+    master.tune("write-delay 1ms")
+    client.ok(f"MSET m:{TAG}set new m:{TAG}deleted new")
+    master.await_sent()
+    replica.order("CLUSTER", "MEET", HOST, master.port)
+    scene.settle()
+    atomically(scene, master, replica)
+    until("the node serves the slot", lambda: replica.ask("SET", f"m:{TAG}last", "new") == b"OK")
+    replica.await_sent()
+    assert store.rows() == {f"{TAG}{name}": "new" for name in ("set", "deleted", "last")}, store.rows()
+
+
+def test_replica_leaves(scene: Stage) -> None:
+    """a replica that has left during write-behind sends nothing of that when it gets the slot"""
+    check_outbox_ends(scene, leave, [])
+
+
+def test_replica_is_reset(scene: Stage) -> None:
+    """the same after CLUSTER RESET, with a kill right after its reply"""
+    check_outbox_ends(scene, reset, LOGGED)
+
+
+def test_reset_in_transaction(scene: Stage) -> None:
+    """the same inside EXEC"""
+    check_outbox_ends(scene, reset_in_transaction, LOGGED)
+
+
+def test_replica_changes_group(scene: Stage) -> None:
+    """it drops the data of the first group before the second one answers, and gets them all again if it returns"""
+    scene.flags += LOGGED
+    first, second, replica = scene.store_cluster(scene.own_store(), BEHIND, 3, [0])
+    first.delay_writes(f"m:{TAG}none")
+    first.order("SET", f"m:{TAG}", 1)
+    for restarts in (False, True):
+        replica.await_store(outbox_keys=1)
+        until("the replica has its key in the log", lambda: replica.ask("DBSIZE") == 1 and replica.is_ready())
+        replica.await_compacted()
+        with scene.paused(second):
+            replica.order("CLUSTER", "REPLICATE", second.id)
+            if restarts:
+                replica.restart(replica.kill).close()
+            assert (replica.store()["outbox-keys"], replica.ask("DBSIZE")) == (0, 0)
+            replica.order("CLUSTER", "REPLICATE", first.id)
+            replica.await_store(outbox_keys=1)
+
+
+def test_master_is_reset(scene: Stage) -> None:
+    """a master refuses while it has writes to send, also without keys; it drops those that are set aside"""
+    store = scene.own_store()
+    scene.flags += LOGGED
+    master, = scene.store_cluster(store, BEHIND, 1)
+    client = scene.connect(master)
+    with store.away():
+        script(client, f"""
+            MSET m:{TAG}good 1 m:{TAG}refused {BAD} -> OK
+            FLUSHALL -> OK
+            CLUSTER RESET -> ERR CLUSTER RESET can't be called with master nodes containing keys
+            CLUSTER FLUSHSLOTS -> ERR DB must be empty*""")
+    master.await_store(outbox_keys=1, set_aside=1)
+    assert store.rows() == {f"{TAG}good": "1"}
+    client.ok("CLUSTER RESET HARD")
+    assert master.store()["outbox-keys"] == 0
+    master.restart(master.kill).close()
+    assert master.store()["outbox-keys"] == 0
+
+
+def test_move_records_end(scene: Stage) -> None:
+    """the replicas of both sides leave amid a slot migration, and keep no record of it, also in their logs"""
+    scene.flags += LOGGED
+    source, target, *replicas = scene.store_cluster(scene.own_store(), BEHIND, 4, [0, 1])
+    assert not is_error(source.ask("SET", f"m:{TAG}", 1))
+    gate = hold_atomic(scene, source, target, "FAILOVER-GRANTED")
+    for replica in replicas:
+        until(f"{replica.name} knows of the move", lambda: b"cobnut-group-record:move:" in group_records(replica))
+    for replica, end in zip(replicas, (reset, leave)):
+        scene.absent.add(replica)
+        end(replica)
+        assert b"cobnut-group-record:" not in group_records(replica)
+        replica.restart(replica.kill).close()
+        assert b"cobnut-group-record:" not in group_records(replica)
+    gate.open()
+    await_end(scene, source, b"success")
