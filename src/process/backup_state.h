@@ -69,6 +69,9 @@ class BackupState {
   // The positions that were not answered when this node stopped being a master.
   std::atomic<uint64_t> doubt_after{0}, doubt_until{0};
   std::atomic<uint64_t> replies_without_backup{0};
+  // Monotonic. From then on the stores get changes that the backups lack, because the server stops
+  // without a log (O5).
+  std::atomic<int64_t> stores_wait_until_ms{INT64_MAX};
 
  private:
   const AppendOnlyLogState& data_log_;

@@ -92,19 +92,24 @@ Ending::Outcome Ending::attempt() {
   return outcome;
 }
 
-// A master of a cluster may let a replica take over first. Clients are served meanwhile.
+// A master of a cluster may let a replica take over first. Clients are served meanwhile. Without a
+// log the outbox goes before that: if all nodes stop, no successor will send it, and this master
+// soon loses its lease.
 void Ending::hand_over() {
+  constexpr int64_t kHeadStartMs = 2000;  // the drain goes on beside the handover after that
   {
     const MutexLock lock(mutex_);
     if (bus_ == nullptr || wish_.now || wish_.nosave) return;
   }
   const OnInterrupt hurries(&server_.lifecycle);
+  if (!server_.data_log.on.load()) await_outbox(kHeadStartMs, false);
   is_last_copy_ = bus_->hand_over();
 }
 
 Ending::Outcome Ending::try_to_end() {
   const OnInterrupt hurries(&server_.lifecycle);
   Status saved = await_log();
+  bool was_replica = server_.replication.is_replica.load();
   if (saved.ok()) await_stores();
   if (saved.ok()) await_replicas();
   while (saved.ok()) {
@@ -114,6 +119,11 @@ Ending::Outcome Ending::try_to_end() {
     if (has_new_log()) {
       release();
       saved = await_log();
+      continue;
+    }
+    if (std::exchange(was_replica, false) && !server_.replication.is_replica.load()) {
+      release();  // it was elected meanwhile, and has its predecessor's outbox to send
+      await_stores();
       continue;
     }
     saved = check_outbox();
@@ -143,23 +153,37 @@ Status Ending::await_log() {
   return keeper_.finish_first_cycle();
 }
 
-// Writes to maps with a store wait from here on. If the log keeps the outbox, the stop does not
-// wait for a store that is away.
+// Writes to maps with a store wait from here on. Without a log, backups that have stopped too must
+// not keep the outbox from the store. Those that run confirm it well within kBackupsMostMs.
+void Ending::begin_drain() {
+  constexpr int64_t kBackupsMostMs = 200;
+  if (std::exchange(drains_, true)) return;
+  server_.stores.begin_drain(kAllSlots);
+  if (!server_.data_log.on.load())
+    server_.backups.stores_wait_until_ms.store(monotonic_clock_ms() + kBackupsMostMs);
+}
+
+// If the log keeps the outbox, the stop does not wait for a store that is away.
 void Ending::await_stores() {
   constexpr int64_t kLoggedMostMs = 10'000, kUnloggedMostMs = 60'000;
-  Stores& stores = server_.stores;
-  if (stores.all().empty()) return;
-  if (!std::exchange(drains_, true)) stores.begin_drain(kAllSlots);
   const bool is_logged = server_.data_log.on.load();
-  const int64_t until_ms = monotonic_clock_ms() + (is_logged ? kLoggedMostMs : kUnloggedMostMs);
+  await_outbox(is_logged ? kLoggedMostMs : kUnloggedMostMs, !is_logged);
+}
+
+void Ending::await_outbox(int64_t most_ms, bool waits_for_absent_store) {
+  const Stores& stores = server_.stores;
+  if (stores.all().empty()) return;
+  begin_drain();
+  const int64_t until_ms = monotonic_clock_ms() + most_ms;
   const auto is_away = [](const StorePointer& store) {
     return !store->facts().is_up || store->facts().is_fenced;
   };
-  if (stores.unsent_keys() > 0)
-    log::info("server", "the stop waits until the stores have all writes");
-  while (stores.unsent_keys() > 0 && monotonic_clock_ms() < until_ms &&
-         server_.lifecycle.is_patient() && !server_.replication.is_replica.load() &&
-         !(is_logged && std::ranges::any_of(stores.all(), is_away))) {
+  const auto has_unsent = [&] {
+    return stores.unsent_keys() > 0 && !server_.replication.is_replica.load();
+  };
+  if (has_unsent()) log::info("server", "the stop waits until the stores have all writes");
+  while (has_unsent() && monotonic_clock_ms() < until_ms && server_.lifecycle.is_patient() &&
+         (waits_for_absent_store || std::ranges::none_of(stores.all(), is_away))) {
     stores.wake_all();
     std::this_thread::sleep_for(kPoll);
   }
@@ -264,6 +288,7 @@ void Ending::release() {
 
 void Ending::go_on() {
   release();
+  server_.backups.stores_wait_until_ms.store(INT64_MAX);
   if (std::exchange(drains_, false)) server_.stores.end_drain(kAllSlots);
   replicator_.let_clients_write();
   answer(false);

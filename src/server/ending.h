@@ -48,7 +48,9 @@ class Ending {
   Outcome try_to_end();
   void hand_over();
   Status await_log();
+  void begin_drain();
   void await_stores();
+  void await_outbox(int64_t most_ms, bool waits_for_absent_store);
   Status check_outbox();
   void await_replicas();
   Outcome await_shards();
@@ -59,7 +61,7 @@ class Ending {
   void answer(bool ends);
 
   bool has_stored_all_ = false;  // the main thread
-  bool drains_ = false;          // the same: await_stores() has begun a drain
+  bool drains_ = false;          // the same: begin_drain() has run
   bool is_last_copy_ = false;    // the same: no other node of the cluster is known to have the keys
   Server& server_;
   DumpSaver& saver_;

@@ -207,7 +207,8 @@ bool StoreWriter::await_needs(const AwaitedPositions& needs, uint64_t role) {
   for (; session_.leads(role); std::this_thread::sleep_for(std::chrono::microseconds(100))) {
     const bool awaits_backups = backups.holds.load();
     const bool is_backed = !awaits_backups || needs.backups <= backups.answered.load() ||
-                           backups.unanswered.load() == BackupState::Fate::kUnbacked;
+                           backups.unanswered.load() == BackupState::Fate::kUnbacked ||
+                           monotonic_clock_ms() >= backups.stores_wait_until_ms.load();
     if (is_backed &&
         !server_.data_log.must_wait(std::max(needs.disk, awaits_backups ? needs.backups : 0)))
       return session_.leads(role);
