@@ -1,4 +1,4 @@
-#include "store_program/sql_driver.h"
+#include "store_program/sql/sql_driver.h"
 
 #include <algorithm>
 

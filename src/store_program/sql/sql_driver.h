@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "store_program/driver.h"
-#include "store_program/table.h"
+#include "store_program/sql/table.h"
 
 namespace cobnut::store_program {
 

@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "store_program/hex.h"
-#include "store_program/postgres_connection.h"
-#include "store_program/sql_driver.h"
+#include "store_program/sql/postgres_connection.h"
+#include "store_program/sql/sql_driver.h"
 
 namespace cobnut::store_program {
 namespace {

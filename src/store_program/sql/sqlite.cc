@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
-#include "store_program/sql_driver.h"
+#include "store_program/sql/sql_driver.h"
 
 namespace cobnut::store_program {
 namespace {

@@ -1,4 +1,4 @@
-#include "store_program/table.h"
+#include "store_program/sql/table.h"
 
 #include <algorithm>
 #include <ctime>

@@ -1,4 +1,4 @@
-#include "store_program/postgres_connection.h"
+#include "store_program/sql/postgres_connection.h"
 
 #include <poll.h>
 
