@@ -100,6 +100,7 @@ constexpr Setting kSettings[] = {
     {"load", "postgres sqlite", set_text<&Settings::load_sql>},
     {"save", "postgres sqlite", set_text<&Settings::save_sql>},
     {"delete", "postgres sqlite", set_text<&Settings::delete_sql>},
+    {"key-prefix", "postgres sqlite http", set_text<&Settings::key_prefix>},
     {"timeout-ms", "postgres sqlite http", set_timeout},
     {"read-only", "postgres sqlite http", set_read_only},
 };

@@ -28,6 +28,7 @@ struct Settings {
   std::string load_sql;
   std::string save_sql;
   std::string delete_sql;
+  std::string key_prefix;  // with which all keys begin; only --check uses it
   int timeout_ms = 10'000;
   bool is_read_only = false;
   bool is_check = false;  // the program runs with --check

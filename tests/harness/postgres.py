@@ -43,7 +43,8 @@ def has_ended(pid: int) -> bool:
 class Postgres:
     """`settings` are like "fsync=on", which is off otherwise. Every login needs a password."""
 
-    def __init__(self, *settings: str) -> None:
+    def __init__(self, *settings: str, standby_of: "Postgres | None" = None) -> None:
+        self.primary = standby_of
         self.endings = contextlib.ExitStack()
         self.port = self.endings.enter_context(reserved_ports(1))
         self.settings = [f"port={self.port}", f"listen_addresses={HOST}", "unix_socket_directories=", "fsync=off",
@@ -51,7 +52,7 @@ class Postgres:
         # The user nobody could not enter the directory of a scene.
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="cobnut-postgres-"))
         self.endings.callback(shutil.rmtree, self.folder, ignore_errors=True)
-        self.password = secrets.token_hex(12)
+        self.password: str = standby_of.password if standby_of else secrets.token_hex(12)
         self.password_file = self.folder / "password"
         self.password_file.write_text(self.password + "\n", encoding="utf-8")
         self.log_file = self.folder / "log"
@@ -77,8 +78,12 @@ class Postgres:
     def start(self) -> None:
         """Returns when it accepts logins. After `kill()` it has the same data and the same port."""
         if not (self.folder / "data").exists():
-            run = subprocess.run([program("initdb"), "--pgdata=data", "--no-sync", "--locale=C", "--encoding=UTF8",
-                                  f"--username={SUPERUSER}", "--auth=scram-sha-256", "--pwfile=password"],
+            words = [program("initdb"), "--locale=C", "--encoding=UTF8", f"--username={SUPERUSER}",
+                     "--auth=scram-sha-256", "--pwfile=password"]
+            if self.primary:
+                words = [program("pg_basebackup"), "--write-recovery-conf", "--checkpoint=fast",
+                         f"--dbname={self.primary.address()} password={self.password}"]
+            run = subprocess.run([*words, "--pgdata=data", "--no-sync"],
                                  capture_output=True, text=True, check=False, **self.as_owner)
             assert run.returncode == 0, run.stderr
         with open(self.log_file, "ab") as log:

@@ -10,10 +10,11 @@ from tests.harness import Play, Runner
 from tests.harness.postgres import Postgres
 from tests.harness.runner import tests_in
 
-from . import tables, with_header, with_http, with_postgres, with_sqlite
+from . import changes, names, real_postgres, real_sqlite, tables, with_header, with_http, with_postgres, with_sqlite
 from .stage import PostgresStage, SqliteStage, Stage
 
-GROUPS = {"postgres": tests_in(with_postgres, tables), "sqlite": tests_in(with_sqlite, tables),
+GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, names),
+          "sqlite": tests_in(with_sqlite, real_sqlite, tables, changes, names),
           "http": tests_in(with_http), "header": tests_in(with_header)}
 
 

@@ -81,7 +81,7 @@ def test_expiries(stage: SqlStage) -> None:
 
 
 def test_hashes(stage: SqlStage) -> None:
-    """a hash is written by one upsert, which no foreign key notices"""
+    """a whole hash is written by one statement, which no foreign key notices"""
     stage.sql("CREATE TABLE t (name text, id integer PRIMARY KEY, ends bigint, age integer,"
               " twice integer GENERATED ALWAYS AS (age * 2) STORED);"
               "CREATE TABLE pets (owner integer REFERENCES t (id) ON DELETE CASCADE);"

@@ -24,14 +24,16 @@ def test_one_query(stage: PostgresStage) -> None:
 
 
 def test_sqlstates(stage: PostgresStage) -> None:
-    """the classes 22 and 23 refuse, and all others are away"""
+    """the classes 22 and 23 refuse, some errors pass, and no error of one row ends the session"""
     stage.sql(STRINGS + "; CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql"
               " AS $$ BEGIN RAISE NOTICE 'noise'; RAISE E'two\\nlines' USING ERRCODE = NEW.body; END $$;"
               "CREATE TRIGGER fail BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fail()")
     client = stage.start()
-    for state in ("22001", "22P02", "23502", "23505", "25006", "40001", "40P01", "42501", "53100", "P0001", "XX000"):
-        code = "ERR" if state[:2] in ("22", "23") else "TRYAGAIN"
-        assert client.call("SET", "k", state) == f"{code} two lines (SQLSTATE {state})"
+    client.ok("FENCE users")
+    for code, states in {"ERR": "22001 22P02 23502 23505", "LATER": "40001 40P01 53100 55P03 57014",
+                         "FAILED": "08006 25006 42501 42P01 P0001 XX000"}.items():
+        for state in states.split():
+            assert client.call("SET", "k", state) == f"{code} two lines (SQLSTATE {state})"
     assert "noise" not in stage.describe()
 
 
@@ -78,7 +80,7 @@ def test_grants(stage: PostgresStage) -> None:
     client = stage.start()
     client.ok("SET k v")
     stage.sql(f"REVOKE INSERT ON t FROM {user}")
-    fails(client.call("SET", "k", "w"), "TRYAGAIN", "permission denied")
+    fails(client.call("SET", "new", "w"), "TRYAGAIN", "permission denied")
     assert client.call("GET", "k") == b"v"
     stage.check(1, "save: permission denied")
     stage.sql(f"REVOKE SELECT ON t FROM {user}; ALTER USER {user} PASSWORD 'second secret'")
@@ -140,17 +142,18 @@ def test_killed(stage: PostgresStage) -> None:
 
 def test_late_batch(stage: PostgresStage) -> None:
     """a batch that waits in the database never commits after a FENCE, or after its time limit"""
-    stage.sql(STRINGS + "; INSERT INTO t VALUES ('locked', 'first')")
+    stage.sql(STRINGS + "; CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql"
+              " AS $$ BEGIN PERFORM pg_sleep(90); RETURN NEW; END $$;"
+              "CREATE TRIGGER slow BEFORE INSERT ON t FOR EACH ROW WHEN (NEW.id = 'slow') EXECUTE FUNCTION slow()")
     old, new, hasty = stage.start(timeout_ms=90_000), stage.start(), stage.start(timeout_ms=300)
     old.ok("FENCE users")
-    with stage.holding("UPDATE t SET body = 'held'"):
-        old.send_batch(["SET", "k", "old"], ["SET", "locked", "old"])
-        until("the batch waits", stage.waiting_sessions)
-        new.ok("FENCE users", "SET k new")
-        fails(old.read(), "FENCED")
-        until("the batch has timed out",
-              lambda: "57014" in hasty.batch(["SET", "k", "hasty"], ["SET", "locked", "hasty"]))
-    assert stage.sql("SELECT * FROM t ORDER BY id FOR UPDATE") == ["k|new", "locked|first"]
+    old.send_batch(["SET", "k", "old"], ["SET", "slow", "old"])
+    until("the batch waits", lambda: stage.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+                                               " AND datname = current_database()"))
+    new.ok("FENCE users", "SET k new")
+    fails(old.read(), "FENCED")
+    until("the batch has timed out", lambda: "57014" in hasty.batch(["SET", "k", "hasty"], ["SET", "slow", "hasty"]))
+    assert stage.sql("SELECT * FROM t ORDER BY id FOR UPDATE") == ["k|new"]
 
 
 def test_ended_session(stage: PostgresStage) -> None:

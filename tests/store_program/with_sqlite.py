@@ -32,7 +32,7 @@ def test_files(stage: SqliteStage) -> None:
     stage.sql(STRINGS + "; INSERT INTO t VALUES ('k', 'new file')")
     assert client.call("GET", "k") == b"new file"
     endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT $1 AS id, count(*) AS body FROM n"
-    fails(stage.start(load=endless, timeout_ms=50).call("GET", "k"), "TRYAGAIN", "interrupted")
+    fails(stage.start(load=endless, timeout_ms=50).call("GET", "k"), "LATER", "more than 50 ms")
 
 
 def test_loose_columns(stage: SqliteStage) -> None:

@@ -1,31 +1,53 @@
-// The driver of PostgreSQL. A load is one prepared statement with an array of keys. A batch is a
-// pipeline of prepared statements, and takes two round trips.
-#include <poll.h>
+// PostgreSQL as a Database. A read takes one round trip, and so does each change() and the commit.
+// The statements that begin a transaction travel in the same pipeline as its first calls.
+#include <algorithm>
 
-#include "base/clock.h"
 #include "base/numbers.h"
-#include "store_program/hex.h"
+#include "base/text.h"
+#include "store_program/sql/database.h"
 #include "store_program/sql/postgres_connection.h"
-#include "store_program/sql/sql_driver.h"
+#include "store_program/sql/postgres_fence.h"
 
 namespace cobnut::store_program {
 namespace {
 
-// From the catalog pg_type, where they never change.
-constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 23, kTextOid = 25,
-              kVarcharOid = 1043, kTimestampOid = 1114, kTimestamptzOid = 1184, kUuidOid = 2950;
-constexpr int kVarcharHeaderBytes = 4;  // which the type modifier includes
-constexpr int kLockPauseMs = 5;
+constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
+constexpr int kGraceMs = 500;          // lets the database's own statement_timeout come first
+constexpr size_t kClockReadsMax = 32;  // in one pipeline
+// A plan that reads a small table from end to end must not last while that table grows.
+constexpr size_t kCallsOfPlansMax = 20'000;
 
-// The rows of other sessions for the advisory lock ($1, $2).
-constexpr char kOtherHolders[] =
-    " FROM pg_locks WHERE locktype = 'advisory' AND classid = $1 AND objid = $2 AND pid <> $3"
-    " AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
+// They last for one transaction.
+constexpr char kSetUpSql[] =
+    "SELECT current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),"
+    " set_config('idle_in_transaction_session_timeout', $2, true),"
+    " set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),"
+    " set_config('extra_float_digits', '3', true)";
+// A locked row must not hold up other keys for long. No statement may use more than what is left of
+// the $1 ms that the transaction had at its beginning.
+constexpr char kLimitWaitsSql[] =
+    "SELECT set_config('lock_timeout', '100', true), set_config('statement_timeout', greatest(1,"
+    " $1::integer - (1000 * date_part('epoch', clock_timestamp() - now()))::integer)::text, true)";
+// A description does not show these.
+constexpr char kGeneratedSql[] =
+    "SELECT array_agg(attnum ORDER BY attnum) FROM pg_attribute"
+    " WHERE attrelid = ANY($1) AND (attgenerated <> '' OR attidentity = 'a')";
+constexpr char kTraitsSql[] =
+    "SELECT format_type(t.oid, -1), typname = 'citext', collisdeterministic IS FALSE,"
+    " attgenerated <> '' OR attidentity = 'a', EXISTS (SELECT FROM pg_index WHERE indrelid = "
+    "attrelid"
+    " AND indisunique AND indnkeyatts = 1 AND indkey[0] = attnum AND indpred IS NULL)"
+    " FROM pg_type t LEFT JOIN pg_attribute ON attrelid = $1 AND attnum = $2"
+    " LEFT JOIN pg_collation c ON c.oid = attcollation WHERE t.oid = $3";
+constexpr char kChangedRowsSql[] =
+    "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del), current_setting('track_counts')"
+    " FROM pg_stat_xact_user_tables";
 
 Column column_of_result(const PGresult* result, int index) {
   const std::string name = PQfname(result, index);
   const int modifier = PQfmod(result, index);
-  switch (PQftype(result, index)) {
+  const Oid type = PQftype(result, index);
+  switch (type) {
     case kSmallintOid:
       return {name, Column::kInteger, INT16_MAX};
     case kIntegerOid:
@@ -33,8 +55,10 @@ Column column_of_result(const PGresult* result, int index) {
     case kBigintOid:
       return {name, Column::kInteger};
     case kTextOid:
+    case kCharOid:
     case kVarcharOid:
-      return {name, Column::kText, modifier < 0 ? INT64_MAX : modifier - kVarcharHeaderBytes};
+      return {name, Column::kText, modifier < 0 ? INT64_MAX : modifier - kLengthHeaderBytes,
+              type == kCharOid};
     case kByteaOid:
       return {name, Column::kBytes};
     case kUuidOid:
@@ -47,188 +71,314 @@ Column column_of_result(const PGresult* result, int index) {
   }
 }
 
-std::optional<std::string> cell_of_result(const PGresult* result, int row, int column) {
-  if (PQgetisnull(result, row, column)) return std::nullopt;
-  const Bytes text(PQgetvalue(result, row, column), PQgetlength(result, row, column));
-  if (PQftype(result, column) != kByteaOid) return std::string(text);
-  return from_hex(text.substr(2));  // after \x
-}
-
-std::string array_literal(std::span<const std::optional<std::string>> keys, bool are_bytes) {
+std::string fingerprint_of(const PGresult* description) {
   std::string text;
-  for (const auto& key : keys) {
-    if (!key) continue;
-    text += text.empty() ? "\"" : ",\"";
-    for (const char c : are_bytes ? "\\x" + to_hex(*key) : *key) {
-      if (c == '"' || c == '\\') text += '\\';
-      text += c;
-    }
-    text += '"';
+  for (int i = 0; i < PQnfields(description); i++) {
+    const int64_t numbers[] = {PQftable(description, i), PQftablecol(description, i),
+                               PQftype(description, i), PQfmod(description, i)};
+    text.append(PQfname(description, i)).push_back('\0');
+    for (const int64_t number : numbers) text.append(to_text(number)).push_back(' ');
   }
-  return "{" + text + "}";
+  return text;
 }
 
-class PostgresDriver final : public SqlDriver {
+class Postgres final : public Database {
  public:
-  explicit PostgresDriver(const Settings& settings) : SqlDriver(settings), connection_(settings) {}
+  explicit Postgres(const Settings& settings)
+      : Database(settings),
+        all_columns_sql_(all_columns_sql(settings)),
+        connection_(settings),
+        fence_(settings, connection_) {}
 
- private:
   MaybeFailure open() override { return connection_.open(); }
   bool is_open() override { return connection_.is_open(); }
-  void close() override { connection_.close(); }
+  void close() override {
+    connection_.close();
+    holds_name_ = is_changing_ = false;
+    is_outdated_ = true;
+    opening_.reset();
+  }
 
-  MaybeFailure describe(const std::string& query, std::vector<Column>& columns) override {
-    if (auto failure = prepare_as("", query)) return failure;
-    std::vector<std::vector<std::string>> origins;
-    for (int i = 0; i < PQnfields(last_reply()); i++) {
-      columns.push_back(column_of_result(last_reply(), i));
-      origins.push_back(
-          {to_text(PQftable(last_reply(), i)), to_text(PQftablecol(last_reply(), i))});
+  // The description locks the table, so the later queries see the same columns.
+  MaybeFailure describe(std::vector<Column>& columns) override {
+    is_outdated_ = true;
+    const Opening opening = begin(Access::kRead);
+    if (auto failure = finish()) return failure;
+    if (settings_.is_check && !settings_.is_read_only && connection_.cell(opening.set_up) == "on") {
+      return read_only();
     }
-    for (const auto& origin : origins) {
-      connection_.send(
-          "SELECT attgenerated <> '' OR attidentity = 'a', collisdeterministic IS FALSE"
-          " FROM pg_attribute LEFT JOIN pg_collation ON pg_collation.oid = attcollation"
-          " WHERE attrelid = $1 AND attnum = $2",
-          origin);
+    const PGresult* description = connection_.reply(opening.description);
+    fingerprint_ = fingerprint_of(description);
+    std::vector<size_t> traits;
+    tables_ = "{0";
+    for (int i = 0; i < PQnfields(description); i++) {
+      columns.push_back(column_of_result(description, i));
+      const std::string table = to_text(PQftable(description, i));
+      if (!tables_.ends_with("," + table)) tables_ += "," + table;
+      traits.push_back(connection_.send_once(
+          kTraitsSql,
+          {table, to_text(PQftablecol(description, i)), to_text(PQftype(description, i))}));
     }
-    if (auto failure = connection_.finish()) return failure;
-    for (size_t i = 0; i < columns.size(); i++) {
-      const PGresult* traits = connection_.replies()[i].get();
-      if (PQntuples(traits) == 0) continue;  // an expression
-      columns[i].is_generated = cell_of_result(traits, 0, 0) == "t";
-      if (cell_of_result(traits, 0, 1) == "t") columns[i].type = Column::kOther;
-    }
+    tables_ += "}";
+    const size_t generated = connection_.send_once(kGeneratedSql, {tables_});
+    connection_.send_commit();
+    if (auto failure = finish()) return failure;
+    generated_ = connection_.cell(generated);
+    for (size_t i = 0; i < columns.size(); i++) add_traits(traits[i], columns[i]);
+    is_outdated_ = counts_no_rows_ = false;
     return {};
   }
 
-  MaybeFailure prepare() override {
-    if (auto failure = connection_.run("DEALLOCATE ALL")) return failure;
-    for (size_t i = 0; i < Table::kStatements; i++) {
-      const Table::Sql& sql = table_.statements[i];
-      if (sql.text.empty()) continue;
-      MaybeFailure failure = prepare_as(name_of(i), sql.text);
-      if (!failure) failure = check_parameters(sql, PQnparams(last_reply()));
-      if (!failure) failure = explain(i);
-      if (failure) return Failure{failure->cause, sql.purpose + (": " + failure->text)};
-    }
-    return {};
-  }
-
-  // Planning finds a missing unique key or grant, and runs nothing.
-  MaybeFailure explain(size_t statement) {
-    std::string nulls = "NULL";
-    for (size_t i = 1; i < table_.statements[statement].parameters.size(); i++) nulls += ", NULL";
-    auto failure = connection_.run("EXPLAIN EXECUTE " + name_of(statement) + "(" + nulls + ")");
+  MaybeFailure check(const Sql& sql) override {
+    MaybeFailure failure = check_signature(sql);
+    if (failure) return failure;
+    failure = plan({&sql, std::vector<const std::string*>(sql.parameters.size())});
     if (!failure || failure->cause == Failure::kRefused) return {};  // a domain may refuse NULL
-    if (connection_.sqlstate() == "42P10") return misconfigured("no unique key: " + failure->text);
+    if (failure->cause != Failure::kFailed) return failure;
     // Loads go on while the right to write is revoked.
-    if (connection_.sqlstate() == "42501" && !settings_.is_check) return {};
-    return failure;
+    if (sqlstate_ == "42501" && !settings_.is_check) return {};
+    return misconfigured((sqlstate_ == "42P10" ? "no unique key: " : "") + failure->text);
   }
 
-  MaybeFailure select(Table::Statement statement, const Cells& parameters,
-                      std::vector<Cells>& result) override {
-    const bool is_load = statement == Table::kLoad;
-    send(statement, is_load ? Cells{array_literal(parameters, table_.key.type == Column::kBytes)}
-                            : parameters);
-    if (auto failure = connection_.finish()) {
-      if (!is_load || connection_.sqlstate() != "22P05") return failure;
-      // The database's encoding lacks a character of some key, which is therefore absent.
-      for (size_t i = 0; parameters.size() > 1 && i < parameters.size(); i++) {
-        if (auto again = select(statement, {parameters[i]}, result)) return again;
-      }
+  MaybeFailure read(Call& call) override {
+    if (time_left_ms() <= 0) return out_of_time();
+    begin(Access::kRead);
+    const size_t reply = connection_.send(call);
+    connection_.send_commit();
+    const MaybeFailure failure = finish();
+    if (!failure) take_result(reply, call);
+    // The database's encoding lacks a character of the key, which is therefore absent.
+    const bool is_unknown_key =
+        sqlstate_ == "22P05" && call.sql->takes_keys && call.parameters.size() == 1;
+    return !failure || is_unknown_key ? MaybeFailure() : blame(*failure, call);
+  }
+
+  MaybeFailure change(std::span<Call> calls) override {
+    if (time_left_ms() <= 0) return roll_back().value_or(out_of_time());
+    if (!is_changing_) begin(Access::kWrite);
+    std::vector<size_t> replies(calls.size());
+    for (size_t i = 0; i < calls.size(); i++) {
+      if (i % (1 + calls.size() / kClockReadsMax) == 0)
+        connection_.send(kLimitWaitsSql, {time_at_begin_ms_});
+      replies[i] = connection_.send(calls[i]);
+    }
+    calls_of_plans_ += calls.size();
+    if (auto failure = finish()) {
+      const size_t failed = std::ranges::lower_bound(replies, failed_reply_) - replies.begin();
+      return failed < calls.size() ? blame(*failure, calls[failed]) : failure;
+    }
+    for (size_t i = 0; i < calls.size(); i++) take_result(replies[i], calls[i]);
+    return {};
+  }
+
+  // A trigger that returns NULL hides its work from the count. The statistics of a rehearsal show it.
+  MaybeFailure find_uncounted_change(Call& call) override {
+    if (!counts_no_rows_) {
+      connection_.send_once("SAVEPOINT rehearsal");
+      const size_t before = connection_.send_once(kChangedRowsSql);
+      connection_.send(call);
+      const size_t after = connection_.send_once(kChangedRowsSql);
+      connection_.send_once("ROLLBACK TO rehearsal");
+      connection_.send_once("RELEASE rehearsal");
+      if (auto failure = finish()) return failure;
+      counts_no_rows_ = connection_.cell(before) != connection_.cell(after) ||
+                        connection_.cell(after, 0, 1) != "on";
+    }
+    call.has_changed = counts_no_rows_;
+    return {};
+  }
+
+  // COMMIT has a pipeline of its own. Otherwise a batch that we have given up could commit later.
+  MaybeFailure commit() override {
+    // A COMMIT that fails would give a pinned session back to the pooler.
+    if (connection_.is_pinned()) connection_.send_once("SET CONSTRAINTS ALL IMMEDIATE");
+    connection_.send_commit();
+    is_changing_ = false;
+    return finish();
+  }
+
+  MaybeFailure roll_back() override {
+    is_changing_ = false;
+    connection_.send_rollback();
+    const MaybeFailure failure = connection_.finish(give_up_ms());
+    return failure ? away(failure->text) : failure;
+  }
+
+  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
+    send_set_up(Access::kRead);
+    if (auto failure = fence_.take(bid, claim, give_up_ms())) return failure;
+    holds_name_ = true;
+    connection_.send_commit();
+    return finish();
+  }
+
+  bool has_successor() override { return fence_.has_successor(); }
+
+ private:
+  enum class Access : uint8_t { kRead, kWrite };
+  // The replies to the statements that begin a transaction.
+  struct Opening {
+    size_t fence = 0;  // 0: the session holds no name
+    size_t set_up = 0, description = 0;
+    size_t last = 0;  // about generated columns, unless it is the description
+  };
+
+  static Failure read_only() {
+    return misconfigured(
+        "the database is read-only, as a standby is; a map that writes needs the primary");
+  }
+
+  // The database's own timeouts should end all work before this time.
+  int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
+
+  // A read needs a snapshot from after its wait for the table, which ALTER TABLE may have rewritten.
+  Opening send_set_up(Access access) {
+    connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
+                                                   : "BEGIN");
+    Opening opening{.fence = holds_name_ ? fence_.send_check() : 0};
+    if (is_outdated_ || calls_of_plans_ > kCallsOfPlansMax) {
+      connection_.forget_plans();
+      calls_of_plans_ = 0;
+    }
+    time_at_begin_ms_ = to_text(std::max<int64_t>(time_left_ms(), 1));
+    opening.set_up =
+        connection_.send(kSetUpSql, {time_at_begin_ms_, to_text(settings_.timeout_ms + kGraceMs)});
+    return opening;
+  }
+
+  Opening begin(Access access) {
+    Opening opening = send_set_up(access);
+    is_changing_ = access == Access::kWrite;
+    // Parsing takes the table's lock for writes. So the short lock timeout is left to the rows.
+    if (is_changing_ && settings_.delete_sql.empty()) {
+      connection_.send_description("DELETE FROM " + table_name(settings_));
+    }
+    opening.last = opening.description = connection_.send_description(all_columns_sql_);
+    if (!is_outdated_ && settings_.has_hashes() && !settings_.is_read_only) {
+      opening.last = connection_.send(kGeneratedSql, {tables_});
+    }
+    opening_ = opening;
+    return opening;
+  }
+
+  // Waits for all that has been sent, and keeps Q1 to Q3.
+  MaybeFailure finish() {
+    MaybeFailure failure = connection_.finish(give_up_ms());
+    sqlstate_ = connection_.sqlstate();
+    failed_reply_ = connection_.failed_reply();
+    const std::optional<Opening> opening = std::exchange(opening_, std::nullopt);
+    if (failure && failure->ends_session()) return failure;
+    if (opening) failure = judge(*opening, failure);
+    if (!failure || failure->ends_session()) return failure;
+    return roll_back() ? away(failure->text) : failure;
+  }
+
+  MaybeFailure judge(const Opening& opening, MaybeFailure failure) {
+    if (failure && failed_reply_ <= opening.fence && opening.fence > 0) {
+      return away(
+          "the session no longer holds its name; a pooler or a trigger may have released the lock");
+    }
+    if (failure && failed_reply_ <= opening.last) {
+      return sqlstate_.starts_with("40") ? *failure : of_whole_store(*failure);
+    }
+    if (is_changing_ && connection_.cell(opening.set_up) == "on") return read_only();
+    if (is_outdated_) return failure;  // describe() asks
+    const bool is_same =
+        fingerprint_of(connection_.reply(opening.description)) == fingerprint_ &&
+        (opening.last == opening.description || connection_.cell(opening.last) == generated_);
+    if (is_same) return failure;
+    sqlstate_.clear();
+    return outdated();
+  }
+
+  // Q4. NULLs keep the values out of it. If a domain refuses them, only the values are left.
+  MaybeFailure blame(const Failure& failure, const Call& call) {
+    if (failure.cause != Failure::kFailed) return failure;
+    MaybeFailure general =
+        plan({call.sql, std::vector<const std::string*>(call.parameters.size())});
+    if (general && general->cause == Failure::kRefused) general = plan(call);
+    if (!general || general->cause == Failure::kRefused) return failure;
+    return general->cause == Failure::kFailed ? misconfigured(general->text) : general;
+  }
+
+  // Planning finds a missing unique key or grant, and runs nothing. CALL has no plan.
+  MaybeFailure plan(const Call& call) {
+    begin(Access::kRead);
+    const size_t parsed = connection_.send_description(call.sql->text);
+    connection_.send_once("EXPLAIN (COSTS OFF) " + call.sql->text, call);
+    connection_.send_commit();
+    const MaybeFailure failure = finish();
+    const bool has_no_plan =
+        failure && !failure->ends_session() && sqlstate_ == "42601" && failed_reply_ > parsed;
+    return has_no_plan ? MaybeFailure() : failure;
+  }
+
+  MaybeFailure check_signature(const Sql& sql) {
+    if (!sql.is_own) return {};
+    begin(Access::kRead);
+    const size_t parsed = connection_.send_description(sql.text);
+    connection_.send_commit();
+    if (auto failure = finish())
+      return failure->cause == Failure::kLater ? *failure : of_whole_store(*failure);
+    if (auto failure = check_parameters(sql, PQnparams(connection_.reply(parsed)))) return failure;
+    // A statement may also take the array as text, and take it apart.
+    if (!sql.takes_keys || sql.text.find('[') != Bytes::npos ||
+        to_lower(sql.text).find("array") != Bytes::npos) {
       return {};
     }
-    for (int row = 0; row < PQntuples(last_reply()); row++) {
-      Cells& cells = result.emplace_back();
-      for (int column = 0; column < PQnfields(last_reply()); column++) {
-        cells.push_back(cell_of_result(last_reply(), row, column));
-      }
-    }
-    return {};
+    const std::string type = to_text(PQparamtype(connection_.reply(parsed), 0));
+    begin(Access::kRead);
+    const size_t category =
+        connection_.send_once("SELECT typcategory FROM pg_type WHERE oid = $1", {type});
+    connection_.send_commit();
+    if (auto failure = finish()) return failure;
+    if (connection_.cell(category) == "A") return {};
+    return misconfigured("$1 is an array of keys, so write '= ANY($1)' in place of '= $1'");
   }
 
-  // COMMIT is not part of the pipeline. Otherwise a batch that we have given up could commit later.
-  MaybeFailure commit(std::span<const Change> changes) override {
-    connection_.send("BEGIN");
-    for (const Change& change : changes) send(change.statement, change.parameters);
-    if (auto failure = connection_.finish()) {
-      if (failure->cause != Failure::kRefused) return failure;
-      return connection_.run("ROLLBACK").value_or(*failure);
-    }
-    for (size_t i = 0; i < changes.size(); i++) {
-      *changes[i].found = Bytes(PQcmdTuples(connection_.replies()[1 + i].get())) != "0";
-    }
-    return connection_.run("COMMIT");
+  void add_traits(size_t reply, Column& column) const {
+    const auto has = [&](int trait) { return connection_.cell(reply, 0, trait) == "t"; };
+    column.type_sql = connection_.cell(reply).value_or("text");
+    column.is_loose = has(1);
+    if (column.is_loose) column.type = Column::kText;
+    if (has(2)) column.type = Column::kOther;
+    column.is_generated = has(3);
+    column.is_unique = has(4);
   }
 
-  // The exclusive lock has one 64-bit key. Before that, the session takes a shared lock with the
-  // same bits as two keys. So the terminated holder sees a successor even before that has the lock.
-  MaybeFailure take_lock() override {
-    locking_pid_ = PQbackendPID(connection_.get());
-    const std::vector<std::string> lock = lock_parameters();
-    connection_.send("SELECT pg_advisory_lock_shared($1, $2)", {lock[0], lock[1]});
-    const int64_t deadline = monotonic_clock_ms() + settings_.timeout_ms;
-    do {
-      connection_.send(
-          std::string("SELECT pg_terminate_backend(pid)") + kOtherHolders + " AND objsubid = 1",
-          lock);
-      connection_.send("SELECT pg_try_advisory_lock($1::bigint << 32 | $2)", {lock[0], lock[1]});
-      if (auto failure = connection_.finish()) return failure;
-      if (cell_of_result(last_reply(), 0, 0) == "t") return {};
-      poll(nullptr, 0, kLockPauseMs);
-    } while (monotonic_clock_ms() < deadline);
-    return away("the session that holds the name does not end");
-  }
-
-  bool is_lock_lost() override {
-    PostgresConnection probe(settings_);
-    return !probe.open() && !probe.run(std::string("SELECT") + kOtherHolders, lock_parameters()) &&
-           PQntuples(probe.replies()[0].get()) > 0;
-  }
-
-  // The halves of the lock have 31 bits, so that they read the same as `integer` and as `oid`.
-  std::vector<std::string> lock_parameters() const {
-    return {to_text(*lock_ >> 33), to_text(*lock_ & INT32_MAX), to_text(locking_pid_)};
-  }
-
-  static std::string name_of(size_t statement) { return "cobnut_" + to_text(statement); }
-  const PGresult* last_reply() const { return connection_.replies().back().get(); }
-
-  // Afterwards last_reply() describes the statement.
-  MaybeFailure prepare_as(const std::string& name, const std::string& sql) {
-    if (!PQsendPrepare(connection_.get(), name.c_str(), sql.c_str(), 0, nullptr) ||
-        !PQsendDescribePrepared(connection_.get(), name.c_str())) {
-      close();
-    }
-    return connection_.finish();
-  }
-
-  // Bytes travel in the binary format. The server parses all else from text.
-  void send(Table::Statement statement, const Cells& parameters) {
-    std::vector<const char*> values;
-    std::vector<int> lengths, formats;
-    for (size_t i = 0; i < parameters.size(); i++) {
-      values.push_back(parameters[i] ? parameters[i]->c_str() : nullptr);
-      lengths.push_back(parameters[i] ? parameters[i]->size() : 0);
-      formats.push_back(statement != Table::kLoad &&
-                        table_.statements[statement].parameters[i] == Column::kBytes);
-    }
-    if (!PQsendQueryPrepared(connection_.get(), name_of(statement).c_str(), values.size(),
-                             values.data(), lengths.data(), formats.data(), 0)) {
-      close();
+  void take_result(size_t reply, Call& call) const {
+    PGresult* result = connection_.reply(reply);
+    call.has_changed = Bytes(PQcmdTuples(result)) != "0";
+    for (int row = 0; row < PQntuples(result); row++) {
+      Cells& cells = call.rows.emplace_back(PQnfields(result));
+      for (size_t i = 0; i < cells.size(); i++) cells[i] = connection_.cell(reply, row, i);
     }
   }
 
+  const std::string all_columns_sql_;
   PostgresConnection connection_;
-  int locking_pid_ = 0;  // of the session that took the lock
+  PostgresFence fence_;
+  bool holds_name_ = false;
+  size_t calls_of_plans_ = 0;
+
+  // What describe() has seen.
+  std::string fingerprint_;
+  std::string tables_;  // an array of the tables from which the columns come
+  std::optional<std::string> generated_;
+  bool counts_no_rows_ = false;  // the user's `save` has changed rows without counting them
+
+  // The current transaction.
+  bool is_changing_ = false;
+  std::string time_at_begin_ms_;
+  std::optional<Opening> opening_;  // until its replies are judged
+  std::string sqlstate_;            // these two outlast the rollback after a failure
+  size_t failed_reply_ = 0;
 };
 
 }  // namespace
 
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
-  return std::make_unique<PostgresDriver>(settings);
+  return make_sql_driver(settings, std::make_unique<Postgres>(settings));
 }
 
 }  // namespace cobnut::store_program

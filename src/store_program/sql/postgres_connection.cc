@@ -4,26 +4,52 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "base/numbers.h"
+#include "store_program/hex.h"
 
 namespace cobnut::store_program {
 namespace {
 
-constexpr int kGraceMs = 500;  // lets the database's own statement_timeout come first
+constexpr Oid kByteaCellOid = 17;
+constexpr int kConnectSecondsMin = 2;  // libpq knows no shorter time
 
 // libpq quotes the parts of an address that it cannot use, and these may belong to a password.
-MaybeFailure check_conninfo(const std::string& address) {
-  PQconninfoOption* options = PQconninfoParse(address.c_str(), nullptr);
-  if (options == nullptr) {
+Failure malformed_address(Bytes address, Bytes error) {
+  const bool is_in_url = error.starts_with("invalid URI query parameter");
+  if (!is_in_url && !error.starts_with("invalid connection option")) {
     return misconfigured(
         "the address is neither like 'host=db dbname=app' nor a postgresql:// URL");
   }
-  PQconninfoFree(options);
+  const size_t start = error.find('"') + 1;
+  const Bytes name = error.substr(start, error.rfind('"') - start);
+  const size_t password = address.find("password");
+  const bool is_secret = password != Bytes::npos && address.find(name) > password;
+  return misconfigured(
+      "libpq does not know " +
+      (is_secret ? "a parameter after the password" : "the parameter " + in_quotes(name)) +
+      " in the address; remove it, or correct its name");
+}
+
+MaybeFailure count_hosts(const std::string& address, int& hosts) {
   const size_t last_at = address.rfind('@');
   if ((address.starts_with("postgresql://") || address.starts_with("postgres://")) &&
       last_at != Bytes::npos && address.find_first_of("@/", address.find("//") + 2) != last_at) {
     return misconfigured("in the address, a name or password must have %40 for @, and %2F for /");
   }
+  char* error = nullptr;
+  PQconninfoOption* options = PQconninfoParse(address.c_str(), &error);
+  if (options == nullptr) {
+    const Failure failure = malformed_address(address, error ? error : "");
+    PQfreemem(error);
+    return failure;
+  }
+  for (const PQconninfoOption* option = options; option->keyword; option++) {
+    if (option->val && Bytes(option->keyword).starts_with("host")) {
+      hosts = std::max<int>(hosts, 1 + std::ranges::count(Bytes(option->val), ','));
+    }
+  }
+  PQconninfoFree(options);
   return {};
 }
 
@@ -37,41 +63,74 @@ bool is_login_wrong(const char* const* names, const char* const* values, Bytes e
 Failure::Cause cause_of_sqlstate(Bytes sqlstate) {
   const Bytes family = sqlstate.substr(0, 2);
   if (family == "22" || family == "23") return Failure::kRefused;
-  // Connections, read-only transactions, deadlocks, resources, locks, shutdowns and I/O errors.
-  for (const Bytes passing : {"", "08", "25", "40", "53", "55", "57", "58"}) {
-    if (family == passing) return Failure::kAway;
+  // Deadlocks and serialization, a full disk or memory, a locked row, and the statement timeout.
+  if (family == "40" || family == "53" || sqlstate == "55P03" || sqlstate == "57014") {
+    return Failure::kLater;
   }
-  return Failure::kMisconfigured;
+  return sqlstate.empty() ? Failure::kAway : Failure::kFailed;
+}
+
+std::string array_literal(std::span<const std::string* const> keys, bool are_bytes) {
+  std::string text = "{";
+  for (const std::string* key : keys) {
+    if (!key) continue;
+    text += text.size() == 1 ? "\"" : ",\"";
+    for (const char c : are_bytes ? "\\x" + to_hex(*key) : *key) {
+      if (c == '"' || c == '\\') text += '\\';
+      text += c;
+    }
+    text += '"';
+  }
+  return text + "}";
 }
 
 }  // namespace
 
 MaybeFailure PostgresConnection::open() {
-  if (auto failure = check_conninfo(settings_.address)) return failure;
-  Result<std::string> password = read_password(settings_);
-  if (!password) return misconfigured(password.error());
-  const std::string seconds = to_text((settings_.timeout_ms + 999) / 1000);
-  // The address, as `dbname`, overrides what stands before it. libpq skips empty values.
-  const char* const names[] = {"connect_timeout", "fallback_application_name",
-                               "dbname",          "client_encoding",
-                               "password",        nullptr};
-  const char* const values[] = {seconds.c_str(), "cobnut-store",    settings_.address.c_str(),
-                                "UTF8",          password->c_str(), nullptr};
-  connection_.reset(PQconnectdbParams(names, values, 1));
-  if (PQstatus(get()) != CONNECTION_OK) {
-    const std::string error = PQerrorMessage(get());
-    return settings_.is_check && is_login_wrong(names, values, error) ? misconfigured(error)
-                                                                      : away(error);
-  }
+  int hosts = 1;
+  if (auto failure = count_hosts(settings_.address, hosts)) return failure;
+  // Loads of a map that writes need the primary too. A single host serves them while it is read-only.
+  const bool chooses_host = hosts > 1 && !settings_.is_read_only;
+  if (auto failure = log_in(chooses_host ? "read-write" : "", hosts)) return failure;
   PQsetNoticeProcessor(
       get(), [](void*, const char*) {}, nullptr);
   if (PQsetnonblocking(get(), 1) != 0 || PQenterPipelineMode(get()) != 1) {
     return away(PQerrorMessage(get()));
   }
-  return run(
-      "SELECT set_config('statement_timeout', $1, false), set_config('bytea_output', 'hex', false),"
-      " set_config('idle_in_transaction_session_timeout', $2, false)",
-      {to_text(settings_.timeout_ms), to_text(settings_.timeout_ms + kGraceMs)});
+  const size_t pid = send_once("SELECT pg_backend_pid()");
+  if (auto failure = finish(monotonic_clock_ms() + settings_.timeout_ms)) return failure;
+  is_direct_ = cell(pid) == to_text(PQbackendPID(get()));  // a pooler invents that number
+  name_prefix_ = "cobnut_";
+  return {};
+}
+
+MaybeFailure PostgresConnection::log_in(const char* session_attributes, int hosts) {
+  Result<std::string> password = read_password(settings_);
+  if (!password) return misconfigured(password.error());
+  const std::string seconds_per_host =
+      to_text(std::max(kConnectSecondsMin, (settings_.timeout_ms + 999) / 1000 / hosts));
+  // The address, as `dbname`, overrides what stands before it. libpq skips empty values.
+  const std::pair<const char*, const char*> parameters[] = {
+      {"connect_timeout", seconds_per_host.c_str()},
+      {"target_session_attrs", session_attributes},
+      {"keepalives_idle", "15"},  // seconds; keeps the connection in the table of a NAT
+      {"keepalives_interval", "5"},
+      {"keepalives_count", "3"},
+      {"fallback_application_name", "cobnut-store"},
+      {"dbname", settings_.address.c_str()},
+      {"client_encoding", "UTF8"},
+      {"password", password->c_str()},
+      {nullptr, nullptr}};
+  std::vector<const char*> names, values;
+  for (const auto& [name, value] : parameters) {
+    names.push_back(name);
+    values.push_back(value);
+  }
+  connection_.reset(PQconnectdbParams(names.data(), values.data(), 1));
+  if (PQstatus(get()) == CONNECTION_OK) return {};
+  const std::string error = PQerrorMessage(get());
+  const bool is_wrong = settings_.is_check && is_login_wrong(names.data(), values.data(), error);
+  return is_wrong ? misconfigured(error) : away(error);
 }
 
 // A server that has ended the session has sent an error, and then closed the socket.
@@ -81,52 +140,177 @@ bool PostgresConnection::is_open() {
   return poll(&socket, 1, 0) <= 0;
 }
 
-void PostgresConnection::send(const std::string& sql, const std::vector<std::string>& parameters) {
-  std::vector<const char*> values(parameters.size());
-  std::ranges::transform(parameters, values.begin(), &std::string::c_str);
-  if (!PQsendQueryParams(get(), sql.c_str(), values.size(), nullptr, values.data(), nullptr,
-                         nullptr, 0)) {
-    close();
-  }
+void PostgresConnection::close() {
+  connection_.reset();
+  is_direct_ = is_pinned_ = is_in_transaction_ = false;
+  plans_.clear();
+  unnamed_sql_.clear();
+  requests_ = finished_requests_ = 0;
 }
 
-MaybeFailure PostgresConnection::finish() {
+// ---- Transactions
+
+// If a failed COMMIT lets the session go, no name means anything in the next session.
+void PostgresConnection::keep_session(int pid) {
+  is_pinned_ = !is_direct_;
+  name_prefix_ = "cobnut_" + to_text(pid) + "_";
+}
+
+void PostgresConnection::send_begin(const char* begin) {
+  if (is_in_transaction_) send_once("COMMIT");
+  send_once(begin);
+}
+
+void PostgresConnection::send_commit() {
+  send_once("COMMIT");
+  if (is_pinned_) send_once("BEGIN");
+}
+
+void PostgresConnection::send_rollback() {
+  if (is_in_transaction_) send_once("ROLLBACK");
+  if (is_pinned_) send_once("BEGIN");
+}
+
+// ---- Requests
+
+size_t PostgresConnection::send(const std::string& sql, const Texts& parameters) {
+  return execute(prepare(sql, true), parameters);
+}
+
+size_t PostgresConnection::send(const Call& call) {
+  return execute(prepare(call.sql->text, true), call);
+}
+
+size_t PostgresConnection::send_once(const std::string& sql, const Texts& parameters) {
+  return execute(prepare(sql, false), parameters);
+}
+
+size_t PostgresConnection::send_once(const std::string& sql, const Call& call) {
+  return execute(prepare(sql, false), call);
+}
+
+size_t PostgresConnection::send_description(const std::string& sql) {
+  const char* name = prepare(sql, false);
+  return count_request(PQsendDescribePrepared(get(), name));
+}
+
+void PostgresConnection::forget_plans() {
+  if (!plans_.empty()) send_once("DEALLOCATE ALL");
+  plans_.clear();
+}
+
+// Returns the statement's name. The unnamed statement keeps its plan until another one follows.
+const char* PostgresConnection::prepare(const std::string& sql, bool keeps_plan) {
+  const char* name = "";
+  if (keeps_plan && (is_direct_ || is_pinned_)) {
+    if (const auto plan = plans_.find(sql); plan != plans_.end()) return plan->second.name.c_str();
+    if (plans_.size() < kKeptStatementsMax) {
+      name = (plans_[sql] = {name_prefix_ + to_text(requests_), requests_}).name.c_str();
+    }
+  }
+  if (*name == '\0') {
+    if (unnamed_sql_ == sql) return name;
+    unnamed_sql_ = sql;
+  }
+  count_request(PQsendPrepare(get(), name, sql.c_str(), 0, nullptr));
+  return name;
+}
+
+size_t PostgresConnection::execute(const char* name, const Texts& parameters) {
+  std::vector<const char*> values(parameters.size());
+  std::ranges::transform(parameters, values.begin(), &std::string::c_str);
+  return count_request(
+      PQsendQueryPrepared(get(), name, values.size(), values.data(), nullptr, nullptr, 0));
+}
+
+// Bytes travel in the binary format. The server parses all else from text.
+size_t PostgresConnection::execute(const char* name, const Call& call) {
+  const std::vector<Column::Type>& types = call.sql->parameters;
+  if (call.sql->takes_keys) {
+    return execute(name, Texts{array_literal(call.parameters, types[0] == Column::kBytes)});
+  }
+  const size_t count = call.parameters.size();
+  std::vector<const char*> values(count);
+  std::vector<int> lengths(count), formats(count);
+  for (size_t i = 0; i < count; i++) {
+    if (!call.parameters[i]) continue;
+    values[i] = call.parameters[i]->c_str();
+    lengths[i] = call.parameters[i]->size();
+    formats[i] = types[i] == Column::kBytes;
+  }
+  return count_request(
+      PQsendQueryPrepared(get(), name, count, values.data(), lengths.data(), formats.data(), 0));
+}
+
+size_t PostgresConnection::count_request(int is_sent) {
+  if (!is_sent) connection_.reset();  // finish() reports it
+  return requests_++ - finished_requests_;
+}
+
+// ---- Replies
+
+MaybeFailure PostgresConnection::finish(int64_t deadline_ms) {
   replies_.clear();
   sqlstate_.clear();
-  if (!PQpipelineSync(get())) return away("the connection to the database has broken");
+  unnamed_sql_.clear();
+  failed_reply_ = 0;
+  if (!PQpipelineSync(get())) {
+    close();
+    return away("the connection to the database has broken");
+  }
   MaybeFailure first;
   for (;;) {
-    if (auto failure = await_reply()) {
+    if (auto failure = await_reply(deadline_ms)) {
       close();
-      return first && first->cause != Failure::kRefused ? first : failure;
+      return first && first->cause != Failure::kRefused ? away(first->text) : failure;
     }
     Reply reply(PQgetResult(get()), PQclear);
     if (!reply) continue;  // stands between two statements
-    if (PQresultStatus(reply.get()) == PGRES_PIPELINE_SYNC) return first;
-    if (PQresultStatus(reply.get()) == PGRES_FATAL_ERROR && !first) {
-      const char* sqlstate = PQresultErrorField(reply.get(), PG_DIAG_SQLSTATE);
-      const char* message = PQresultErrorField(reply.get(), PG_DIAG_MESSAGE_PRIMARY);
-      sqlstate_ = sqlstate ? sqlstate : "";
-      first = Failure{cause_of_sqlstate(sqlstate_),
-                      sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
-                                          : PQresultErrorMessage(reply.get())};
-    }
+    if (PQresultStatus(reply.get()) == PGRES_PIPELINE_SYNC) break;
+    if (PQresultStatus(reply.get()) == PGRES_FATAL_ERROR && !first) first = note_error(reply.get());
+    if (!first) failed_reply_++;
     replies_.push_back(std::move(reply));
   }
+  if (first) {  // the server has skipped all that follows the error
+    std::erase_if(plans_, [&](const auto& plan) {
+      return plan.second.request >= finished_requests_ + failed_reply_;
+    });
+  }
+  finished_requests_ = requests_;
+  is_in_transaction_ = PQtransactionStatus(get()) != PQTRANS_IDLE;
+  return first;
 }
 
-MaybeFailure PostgresConnection::await_reply() {
+Failure PostgresConnection::note_error(const PGresult* reply) {
+  const char* sqlstate = PQresultErrorField(reply, PG_DIAG_SQLSTATE);
+  const char* message = PQresultErrorField(reply, PG_DIAG_MESSAGE_PRIMARY);
+  sqlstate_ = sqlstate ? sqlstate : "";
+  return {cause_of_sqlstate(sqlstate_), sqlstate && message
+                                            ? message + (" (SQLSTATE " + sqlstate_ + ")")
+                                            : PQresultErrorMessage(reply)};
+}
+
+MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
   while (PQstatus(get()) == CONNECTION_OK) {
     const int unsent = PQflush(get());
     if (unsent < 0) break;
     if (!PQisBusy(get())) return {};
     pollfd socket{PQsocket(get()), static_cast<short>(unsent ? POLLIN | POLLOUT : POLLIN), 0};
-    if (poll(&socket, 1, settings_.timeout_ms + kGraceMs) == 0) {
-      return away("the database has not answered for " + to_text(settings_.timeout_ms) + " ms");
+    const int64_t left_ms = deadline_ms - monotonic_clock_ms();
+    if (left_ms <= 0 || poll(&socket, 1, left_ms) == 0) {
+      return away("the database has not answered within " + to_text(settings_.timeout_ms) + " ms");
     }
     if (!PQconsumeInput(get())) break;
   }
   return away(std::string("the connection to the database has broken: ") + PQerrorMessage(get()));
+}
+
+std::optional<std::string> PostgresConnection::cell(size_t index, int row, int column) const {
+  const PGresult* result = reply(index);
+  if (PQgetisnull(result, row, column)) return std::nullopt;
+  const Bytes text(PQgetvalue(result, row, column), PQgetlength(result, row, column));
+  if (PQftype(result, column) != kByteaOid) return std::string(text);
+  return from_hex(text.substr(2));  // after \x
 }
 
 }  // namespace cobnut::store_program

@@ -1,46 +1,92 @@
 // A connection to PostgreSQL that sends statements in pipelines, and never waits without a limit.
 // Its errors contain no password. One thread.
+//
+// A pooler may give each transaction another session. So the connection sets nothing for the
+// session, and names prepared statements only in a session that nobody else will get.
 #pragma once
 
 #include <postgresql/libpq-fe.h>
 
 #include <memory>
+#include <span>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
-#include "store_program/driver.h"
+#include "store_program/sql/database.h"
 
 namespace cobnut::store_program {
 
+// From the catalog pg_type, where they never change.
+constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 23, kTextOid = 25,
+              kCharOid = 1042, kVarcharOid = 1043, kTimestampOid = 1114, kTimestamptzOid = 1184,
+              kUuidOid = 2950;
+
 class PostgresConnection {
  public:
-  using Reply = std::unique_ptr<PGresult, decltype(&PQclear)>;
+  using Texts = std::vector<std::string>;
 
   explicit PostgresConnection(const Settings& settings) : settings_(settings) {}
 
   MaybeFailure open();
   bool is_open();
-  void close() { connection_.reset(); }
-  PGconn* get() const { return connection_.get(); }  // for the PQsend functions
+  void close();
 
-  void send(const std::string& sql, const std::vector<std::string>& parameters = {});
+  // A pooler cannot take away a session that is in a transaction, and ends that session with the
+  // connection. So behind a pooler, an empty transaction follows each one from now on.
+  // REQUIRES: a transaction is open in the session `pid`.
+  void keep_session(int pid);
+  bool is_pinned() const { return is_pinned_; }
+  void send_begin(const char* begin);
+  void send_commit();
+  void send_rollback();
+
+  // Each of these returns the index of its reply. send() keeps the plan if it can.
+  size_t send(const std::string& sql, const Texts& parameters = {});
+  size_t send(const Call& call);
+  size_t send_once(const std::string& sql, const Texts& parameters = {});
+  size_t send_once(const std::string& sql, const Call& call);  // with the parameters of the call
+  size_t send_description(const std::string& sql);             // which does not run it
+  void forget_plans();
+
   // Waits for all that has been sent, and returns its first failure.
-  MaybeFailure finish();
-  MaybeFailure run(const std::string& sql, const std::vector<std::string>& parameters = {}) {
-    send(sql, parameters);
-    return finish();
-  }
+  MaybeFailure finish(int64_t deadline_ms);
 
-  // These tell of the last finish().
-  const std::vector<Reply>& replies() const { return replies_; }
+  // These tell of the last finish(). The replies before `failed_reply()` are good.
+  PGresult* reply(size_t index) const { return replies_[index].get(); }
+  std::optional<std::string> cell(size_t index, int row = 0, int column = 0) const;
+  size_t failed_reply() const { return failed_reply_; }
   const std::string& sqlstate() const { return sqlstate_; }
 
  private:
-  MaybeFailure await_reply();
+  using Reply = std::unique_ptr<PGresult, decltype(&PQclear)>;
+
+  MaybeFailure log_in(const char* session_attributes, int hosts);
+  const char* prepare(const std::string& sql, bool keeps_plan);
+  size_t execute(const char* name, const Texts& parameters);
+  size_t execute(const char* name, const Call& call);
+  size_t count_request(int is_sent);
+  MaybeFailure await_reply(int64_t deadline_ms);
+  Failure note_error(const PGresult* reply);
+  PGconn* get() const { return connection_.get(); }
 
   const Settings& settings_;
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, PQfinish};
+  bool is_direct_ = false;  // no pooler is in between
+  bool is_pinned_ = false;
+  bool is_in_transaction_ = false;  // at the last finish()
+
+  struct Plan {
+    std::string name;
+    size_t request;  // that prepares it, counted since open()
+  };
+  std::unordered_map<std::string, Plan> plans_;  // by SQL
+  std::string name_prefix_;
+  std::string unnamed_sql_;  // of the current pipeline
+  size_t requests_ = 0, finished_requests_ = 0;
+
   std::vector<Reply> replies_;
+  size_t failed_reply_ = 0;
   std::string sqlstate_;
 };
 

@@ -1,99 +1,272 @@
-#include "store_program/sql/sql_driver.h"
-
+// The driver of PostgreSQL and SQLite: rows to and from statements, and the rules for connecting,
+// fencing and changes of the schema.
 #include <algorithm>
 
-#include "base/clock.h"
 #include "base/numbers.h"
+#include "store_program/sql/batch.h"
+#include "store_program/sql/database.h"
 
 namespace cobnut::store_program {
 namespace {
 
-// FNV-1a. All versions of the program must find the same lock for a name.
-uint64_t lock_of(Bytes name) {
-  uint64_t hash = 0xcbf29ce484222325;
-  for (const char c : name) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3;
-  return hash;
+constexpr int kSchemaChangesMax = 20;  // during one request
+
+// As Unix milliseconds, all of these would be times before 1974.
+constexpr int64_t kSecondsMin = 1'000'000'000, kSecondsMax = 100'000'000'000;
+constexpr int64_t kJulianDaysMin = 2'440'000, kJulianDaysMax = 5'400'000;
+
+bool may_lie_in_row(const Failure& failure) {
+  return failure.cause == Failure::kRefused || failure.cause == Failure::kFailed;
 }
 
-// The cell may also have a fraction, or be infinite.
-std::optional<int64_t> expiry_of(const std::optional<std::string>& cell) {
-  if (!cell) return std::nullopt;
-  if (const std::optional<int64_t> ms = parse_int(*cell)) return ms;
-  const std::optional<double> ms = parse_double(*cell);
-  if (!ms || *ms >= 0x1p63) return std::nullopt;
-  return static_cast<int64_t>(std::max(*ms, 0.0));
-}
+class SqlDriver final : public Driver {
+ public:
+  SqlDriver(const Settings& settings, std::unique_ptr<Database> database)
+      : settings_(settings), database_(std::move(database)) {}
 
-bool has_passed(std::optional<int64_t> expires_ms) {
-  return expires_ms && *expires_ms <= wall_clock_ms();
-}
-
-}  // namespace
-
-template <typename Work>
-MaybeFailure SqlDriver::in_session(Work work) {
-  MaybeFailure failure;
-  const bool has_ended = !is_open() && fence_ != Fence::kNone;
-  if (!is_open()) failure = has_ended ? away(last_failure_ + " (FENCE again)") : connect();
-  if (!failure) failure = work();
-  if (!failure || failure->cause == Failure::kRefused) return failure;
-  if (!has_ended) last_failure_ = failure->text;
-  close();
-  if (fence_ == Fence::kHeld || fence_ == Fence::kEnded) {
-    fence_ = is_lock_lost() ? Fence::kLost : Fence::kEnded;
+  MaybeFailure ping() override {
+    return in_session(Access::kRead, [&] {
+      MaybeFailure failure = load_nothing();
+      if (!failure && settings_.is_check) failure = check_rows();
+      return failure;
+    });
   }
-  if (fence_ == Fence::kLost) return Failure{Failure::kFenced, "another FENCE has taken the name"};
-  return failure;
-}
 
-MaybeFailure SqlDriver::connect() {
-  close();
-  if (auto failure = open()) return failure;
-  return inspect();
-}
+  MaybeFailure load(Rows& rows) override {
+    return in_session(Access::kRead, [&] {
+      std::vector<const std::string*> keys;
+      for (auto& [key, row] : rows) {
+        row.reset();
+        if (table_.key.fits(key)) keys.push_back(&key);
+      }
+      return load_part(keys, rows);
+    });
+  }
 
-MaybeFailure SqlDriver::inspect() {
-  std::vector<Column> columns;
-  MaybeFailure failure = describe(all_columns_sql(settings_), columns);
-  if (!failure) {
+  MaybeFailure write(std::span<Write> writes) override {
+    return in_session(Access::kWrite,
+                      [&] { return Batch(settings_, table_, *database_).run(writes); });
+  }
+
+  MaybeFailure fields(std::vector<std::string>& names) override {
+    if (auto failure = ping()) return failure;
+    for (const Column& column : table_.values) names.push_back(column.name);
+    return {};
+  }
+
+  MaybeFailure fence(Bytes name, Bytes owner) override {
+    if (!can_fence()) return Driver::fence(name, owner);
+    Claim unused = Claim::kFree;
+    return take_name({std::string(name), std::string(owner), true}, unused);
+  }
+
+  MaybeFailure claim(Bytes name, Bytes owner, Claim& claim) override {
+    if (!can_fence()) return Driver::claim(name, owner, claim);
+    claim = Claim::kKept;
+    if (fence_ == Fence::kHeld && held_->name == name && held_->owner == owner && !ping())
+      return {};
+    return take_name({std::string(name), std::string(owner), false}, claim);
+  }
+
+  MaybeFailure scan(const std::optional<std::string>& after, size_t count, Page& page) override {
+    if (settings_.table.empty()) return Driver::scan(after, count, page);
+    const std::string limit = to_text(count);
+    Call call{};
+    const auto read = [&](Table::Statement first, Table::Statement next) {
+      call = {&table_.statements[after ? next : first], {&limit}};
+      if (after) call.parameters.push_back(&*after);
+      return database_->read(call);
+    };
+    MaybeFailure failure = in_session(Access::kRead, [&] {
+      // One row that cannot be read must not hide the other keys of its page.
+      MaybeFailure first = read(Table::kFirstPage, Table::kNextPage);
+      return first && may_lie_in_row(*first) ? read(Table::kFirstKeys, Table::kNextKeys) : first;
+    });
+    if (failure) return failure;
+    for (const Cells& cells : call.rows) {
+      if (table_.key.fits(*cells[0]) && !has_passed(expiry_of(cells[1]))) {
+        page.keys.push_back(*cells[0]);
+      }
+    }
+    if (call.rows.size() == count) page.last = call.rows.back()[0];
+    return {};
+  }
+
+ private:
+  enum class Access : uint8_t { kRead, kWrite };
+  enum class Fence : uint8_t { kNone, kHeld, kEnded, kLost };
+
+  // ---- The session
+
+  template <typename Work>
+  MaybeFailure in_session(Access access, Work work) {
+    const bool was_open = database_->is_open();
+    database_->start_clock();
+    if (!was_open && fence_ != Fence::kNone) return end_session(std::nullopt);
+    MaybeFailure failure = was_open ? MaybeFailure() : connect();
+    if (!failure) failure = with_current_columns(work);
+    // A firewall that has forgotten an idle connection resets it at its next use.
+    if (failure && was_open && access == Access::kRead && fence_ == Fence::kNone &&
+        !database_->is_open() && database_->time_left_ms() > 0) {
+      failure = connect();
+      if (!failure) failure = with_current_columns(work);
+    }
+    return failure && failure->ends_session() ? end_session(failure) : failure;
+  }
+
+  // `failure` is nullopt if the session had ended before the request.
+  Failure end_session(const MaybeFailure& failure) {
+    database_->close();
+    if (failure) last_failure_ = failure->text;
+    if (fence_ == Fence::kHeld) fence_ = Fence::kEnded;
+    if (fence_ == Fence::kEnded && held_ && database_->time_left_ms() > 0 &&
+        database_->has_successor()) {
+      fence_ = Fence::kLost;
+    }
+    if (fence_ == Fence::kLost) return {Failure::kFenced, "another FENCE has taken the name"};
+    return failure.value_or(away(last_failure_ +
+                                 "; the session has ended. Cobnut begins a new one by"
+                                 " itself, and another client must send FENCE again"));
+  }
+
+  MaybeFailure connect() {
+    database_->close();
+    is_checked_ = false;
+    const MaybeFailure failure = database_->open();
+    database_->start_clock();
+    return failure ? of_whole_store(*failure) : failure;
+  }
+
+  bool can_fence() const { return settings_.kind != Kind::kSqlite || !settings_.is_read_only; }
+
+  // The table is inspected first, so that a client with wrong settings ends no other session.
+  MaybeFailure take_name(const Bid& bid, Claim& claim) {
+    if (held_ && held_->name != bid.name) {
+      held_.reset();
+      fence_ = Fence::kEnded;
+    }
+    MaybeFailure failure = connect();
+    if (!failure) failure = with_current_columns([] { return MaybeFailure(); });
+    if (!failure) failure = database_->take_name(bid, claim);
+    if (!failure) {
+      held_ = bid;
+      fence_ = Fence::kHeld;
+      last_failure_ = "the connection to the database has broken";
+      return {};
+    }
+    database_->close();
+    last_failure_ = failure->text;
+    if (fence_ != Fence::kLost) fence_ = Fence::kEnded;
+    if (failure->cause == Failure::kFenced) fence_ = Fence::kLost;
+    return of_whole_store(*failure);
+  }
+
+  // ---- The columns
+
+  template <typename Work>
+  MaybeFailure with_current_columns(Work work) {
+    MaybeFailure failure;
+    for (int changes = 0; changes <= kSchemaChangesMax; changes++) {
+      failure = database_->is_outdated() ? inspect() : MaybeFailure();
+      if (!failure) failure = work();
+      if (!failure || !database_->is_outdated() || !database_->is_open()) break;
+      if (database_->time_left_ms() <= 0) break;
+    }
+    return failure;
+  }
+
+  MaybeFailure inspect() {
+    std::vector<Column> columns;
+    if (auto failure = database_->describe(columns)) {
+      database_->close();
+      return of_whole_store(*failure);
+    }
+    MaybeFailure failure = adopt(columns);
+    // SQL of the user's own lists its columns. It goes on without those that were added since.
+    const auto is_new = [&](const Column& column) {
+      return std::ranges::count(adopted_, column.name, &Column::name) == 0;
+    };
+    if (failure && failure->cause == Failure::kMisconfigured && !adopted_.empty() &&
+        std::erase_if(columns, is_new) > 0 && (!adopt(columns) || database_->is_outdated())) {
+      return database_->is_outdated() ? failure : MaybeFailure();
+    }
+    return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
+  }
+
+  // Our own statements are checked once in a session. So frequent changes cannot outrun the checks.
+  MaybeFailure adopt(const std::vector<Column>& columns) {
     Result<Table> table = lay_out_table(settings_, columns);
     if (!table) return misconfigured(table.error());
     table_ = std::move(*table);
-    failure = prepare();
-  }
-  // No key or value of a client is involved here.
-  if (failure && failure->cause == Failure::kRefused) failure->cause = Failure::kMisconfigured;
-  return failure;
-}
-
-MaybeFailure SqlDriver::check_parameters(const Table::Sql& sql, size_t count) {
-  if (count == sql.parameters.size()) return {};
-  return misconfigured("the statement has " + to_text(count) + " parameters, and must have " +
-                       to_text(sql.parameters.size()));
-}
-
-MaybeFailure SqlDriver::ping() {
-  return in_session([&]() -> MaybeFailure {
-    std::vector<Cells> none;
-    const MaybeFailure failure = select(Table::kLoad, {std::nullopt}, none);
-    return failure && failure->cause == Failure::kRefused ? misconfigured(failure->text) : failure;
-  });
-}
-
-MaybeFailure SqlDriver::load(Rows& rows) {
-  std::vector<Cells> result;
-  const auto query = [&] {
-    Cells keys;
-    for (const auto& entry : rows) {
-      if (table_.key.fits(entry.first)) keys.emplace_back(entry.first);
+    for (const Table::Statement each : {Table::kLoad, Table::kSave, Table::kDelete}) {
+      const Sql& sql = table_.statements[each];
+      if (sql.text.empty() || (is_checked_ && !sql.is_own)) continue;
+      if (auto failure = database_->check(sql)) {
+        return Failure{failure->cause, sql.purpose + (": " + failure->text)};
+      }
     }
-    return select(Table::kLoad, keys, result);
-  };
-  if (auto failure = in_session(query)) return failure;
-  for (Cells& cells : result) {
+    is_checked_ = true;
+    adopted_ = columns;
+    return {};
+  }
+
+  // With these mistakes a store runs, but gives wrong answers. A query that fails proves nothing.
+  MaybeFailure check_rows() {
+    const Column& key = table_.key;
+    if (!key.fits_keys_after(settings_.key_prefix)) {
+      return misconfigured("the key column " + in_quotes(key.name) + " takes " +
+                           key.fitting_keys() + ", but all keys begin with " +
+                           in_quotes(settings_.key_prefix) + "; set strip-prefix");
+    }
+    if (!settings_.load_sql.empty()) return {};
+    const auto rows_of = [&](const Sql& sql) {
+      Call call{&sql};
+      return database_->read(call) ? std::vector<Cells>() : std::move(call.rows);
+    };
+    for (const Cells& row : rows_of(some_expiries_sql(settings_, table_))) {
+      const int64_t time = expiry_of(row[0]).value_or(0);
+      const bool is_seconds = time >= kSecondsMin && time < kSecondsMax;
+      if (!is_seconds && (time < kJulianDaysMin || time >= kJulianDaysMax)) continue;
+      return misconfigured("the expiry column " + in_quotes(settings_.expiry_column) + " has " +
+                           to_text(time) + ", which looks like " +
+                           (is_seconds ? "Unix seconds" : "Julian days") +
+                           " and not like Unix milliseconds; convert it in load and save of your"
+                           " own, or leave it out of columns");
+    }
+    if (key.is_unique) return {};
+    const std::vector<Cells> repeated = rows_of(repeated_key_sql(settings_, table_));
+    if (repeated.empty()) return {};
+    return misconfigured("the key column " + in_quotes(key.name) +
+                         " is not unique: several rows have " + in_quotes(*repeated[0][0]));
+  }
+
+  // ---- Loads
+
+  MaybeFailure load_nothing() {
+    Call call{&table_.statements[Table::kLoad], {nullptr}};
+    const MaybeFailure failure = database_->read(call);
+    return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
+  }
+
+  // Halves a query that fails, until it has the keys of the bad rows.
+  MaybeFailure load_part(std::span<const std::string* const> keys, Rows& rows) {
+    Call call{&table_.statements[Table::kLoad], {keys.begin(), keys.end()}};
+    MaybeFailure failure = database_->read(call);
+    if (!failure) {
+      for (Cells& cells : call.rows) add_row(cells, rows);
+    } else if (may_lie_in_row(*failure) && keys.size() > 1) {
+      failure = load_part(keys.first(keys.size() / 2), rows);
+      if (!failure) failure = load_part(keys.subspan(keys.size() / 2), rows);
+    } else if (may_lie_in_row(*failure) && keys.size() == 1 && rows.size() > 1) {
+      rows[*keys[0]] = Row{.failure = std::exchange(failure, std::nullopt)};
+    }
+    return failure;
+  }
+
+  void add_row(Cells& cells, Rows& rows) const {
     const auto asked = cells[0] ? rows.find(*cells[0]) : rows.end();
     Row row{.expires_ms = expiry_of(cells[1])};
-    if (asked == rows.end() || has_passed(row.expires_ms)) continue;
+    if (asked == rows.end() || has_passed(row.expires_ms)) return;
     if (settings_.has_hashes()) {
       for (size_t i = 0; i < table_.values.size(); i++) {
         if (cells[2 + i]) row.fields[table_.values[i].name] = std::move(*cells[2 + i]);
@@ -101,99 +274,27 @@ MaybeFailure SqlDriver::load(Rows& rows) {
     } else if (cells[2]) {
       row.value = std::move(*cells[2]);
     } else {
-      continue;
+      return;
     }
     asked->second = std::move(row);
   }
-  return {};
-}
 
-MaybeFailure SqlDriver::write(std::span<Write> writes) {
-  const auto has_unknown_field = [&](const Write& write) {
-    const auto is_set = [&](const Column& column) {
-      return write.row.fields.contains(column.name);
-    };
-    return std::ranges::count_if(table_.values, is_set) < std::ssize(write.row.fields);
-  };
-  return in_session([&]() -> MaybeFailure {
-    if (std::ranges::any_of(writes, has_unknown_field)) {  // the table may have got a new column
-      if (auto failure = inspect()) return failure;
-    }
-    std::vector<Change> changes;
-    for (Write& write : writes) {
-      if (auto failure = add_change(write, changes)) return failure;
-    }
-    return commit(changes);
-  });
-}
+  const Settings& settings_;
+  const std::unique_ptr<Database> database_;
+  Table table_;
+  std::vector<Column> adopted_;  // the last columns with which all statements were right
+  bool is_checked_ = false;
 
-// Moves the values out of `write`.
-MaybeFailure SqlDriver::add_change(Write& write, std::vector<Change>& changes) {
-  if (!table_.key.fits(write.key)) {
-    return refused("the key " + in_quotes(write.key) + " does not fit the column " +
-                   in_quotes(table_.key.name));
-  }
-  Change change{Table::kDelete, {write.key}, &write.found};
-  if (write.action == Write::kExpire) {
-    if (!table_.expiry) return {};
-    if (settings_.table.empty()) return refused("PEXPIREAT alone needs the setting table");
-    change.statement = Table::kExpire;
-  } else if (write.action == Write::kSave) {
-    change.statement = Table::kSave;
-    auto& fields = write.row.fields;
-    if (!settings_.has_hashes()) fields[settings_.value_column] = std::move(write.row.value);
-    for (const Column& column : table_.values) {
-      std::optional<std::string>& cell = change.parameters.emplace_back();
-      if (auto field = fields.extract(column.name)) cell = std::move(field.mapped());
-      if (cell && !column.takes(*cell)) {
-        return refused("the column " + in_quotes(column.name) +
-                       " holds only UTF-8 text without zero bytes");
-      }
-    }
-    if (!fields.empty()) return refused("there is no field " + in_quotes(fields.begin()->first));
-  }
-  if (write.action != Write::kDelete && table_.expiry) {
-    std::optional<std::string>& cell = change.parameters.emplace_back();
-    if (write.row.expires_ms)
-      cell = table_.expiry->time_text(*write.row.expires_ms, settings_.kind);
-  }
-  changes.push_back(std::move(change));
-  return {};
-}
+  Fence fence_ = Fence::kNone;
+  std::optional<Bid> held_;   // the name that this client holds, or has held
+  std::string last_failure_;  // that has ended a session, or has kept one from beginning
+};
 
-MaybeFailure SqlDriver::fields(std::vector<std::string>& names) {
-  if (auto failure = in_session([&] { return inspect(); })) return failure;
-  for (const Column& column : table_.values) names.push_back(column.name);
-  return {};
-}
+}  // namespace
 
-MaybeFailure SqlDriver::fence(Bytes name, Bytes owner) {
-  if (settings_.kind == Kind::kSqlite && settings_.is_read_only) return Driver::fence(name, owner);
-  lock_ = lock_of(name);
-  MaybeFailure failure = connect();
-  if (!failure) failure = take_lock();
-  if (failure) close();
-  if (failure) last_failure_ = failure->text;
-  fence_ = failure ? Fence::kFailed : Fence::kHeld;
-  return failure;
-}
-
-MaybeFailure SqlDriver::scan(const std::optional<std::string>& after, size_t count, Page& page) {
-  if (settings_.table.empty()) return Driver::scan(after, count, page);
-  Cells parameters = {to_text(count)};
-  if (after) parameters.push_back(after);
-  std::vector<Cells> result;
-  const Table::Statement statement = after ? Table::kNextPage : Table::kFirstPage;
-  if (auto failure = in_session([&] { return select(statement, parameters, result); })) {
-    return failure;
-  }
-  for (const Cells& cells : result) {
-    if (table_.key.fits(*cells[0]) && !has_passed(expiry_of(cells[1]))) {
-      page.keys.push_back(*cells[0]);
-    }
-  }
-  if (result.size() == count) page.last = result.back()[0];
-  return {};
+std::unique_ptr<Driver> make_sql_driver(const Settings& settings,
+                                        std::unique_ptr<Database> database) {
+  return std::make_unique<SqlDriver>(settings, std::move(database));
 }
 
 }  // namespace cobnut::store_program

@@ -1,0 +1,236 @@
+#include "store_program/sql/batch.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <unordered_set>
+
+namespace cobnut::store_program {
+namespace {
+
+using RowsByKey = std::unordered_map<Bytes, const Cells*>;
+
+RowsByKey by_key(const std::vector<Cells>& rows) {
+  RowsByKey index(rows.size());
+  for (const Cells& row : rows) {
+    if (row[0]) index.emplace(*row[0], &row);
+  }
+  return index;
+}
+
+}  // namespace
+
+MaybeFailure Batch::run(std::span<Write> writes) {
+  for (Write& write : writes) {
+    write.found = write.has_defaults = false;
+    MaybeFailure refusal = check(write);
+    if (!refusal) continue;
+    // It holds only if the columns are still the same (Q2).
+    if (auto failure = database_.change({})) return failure;
+    return refuse(refusal->text);
+  }
+  // What a write finds depends on earlier writes of its key, so a repeated key begins a new part.
+  Steps steps;
+  std::unordered_set<Bytes> keys(writes.size());
+  for (Write& write : writes) {
+    if (!keys.insert(write.key).second) {
+      if (auto failure = apply(steps)) return failure;
+      steps.clear();
+      keys = {write.key};
+    }
+    steps.push_back({&write});
+  }
+  if (auto failure = apply(steps)) return failure;
+  return database_.commit();
+}
+
+MaybeFailure Batch::check(const Write& write) const {
+  if (!table_.key.fits(write.key)) {
+    return refused("the key " + in_quotes(write.key) + " does not fit the column " +
+                   in_quotes(table_.key.name) + ", which takes " + table_.key.fitting_keys());
+  }
+  if (write.action == Write::kExpire && table_.expiry && settings_.table.empty()) {
+    return refused("PEXPIREAT alone needs the setting table");
+  }
+  if (write.action != Write::kSave) return {};
+  size_t known = 0;
+  for (const Column& column : table_.values) {
+    const std::string* value = given_value(write, column).value_or(nullptr);
+    known += value != nullptr;
+    if (value && !column.takes(*value)) {
+      return refused("the column " + in_quotes(column.name) +
+                     " holds only UTF-8 text without zero bytes");
+    }
+  }
+  if (known >= write.row.fields.size()) return {};
+  for (const auto& field : write.row.fields) {
+    if (std::ranges::count(table_.values, field.first, &Column::name) == 0) {
+      return refused("there is no field " + in_quotes(field.first));
+    }
+  }
+  return {};
+}
+
+// Rows are locked only where that matters, because a lock costs nearly as much as an update.
+MaybeFailure Batch::apply(Steps& steps) {
+  const auto resets_expired_row = [](const Step& step) {
+    return step.state == State::kExpired && step.write->scope >= Write::kCreate;
+  };
+  MaybeFailure failure = find_rows(steps, Table::kFind);
+  if (!failure && std::ranges::any_of(steps, resets_expired_row)) {
+    failure = find_rows(steps, Table::kLock);  // another session may renew such a row
+  }
+  Steps missed, skipped;
+  if (!failure) failure = send(steps, missed);
+  if (failure || missed.empty()) return failure;
+  // Another session has deleted these rows, or a policy hides them from UPDATE. If an UPDATE misses
+  // a locked row too, a trigger has skipped it.
+  failure = find_rows(missed, Table::kLock);
+  return failure ? failure : send(missed, skipped);
+}
+
+MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
+  if (!settings_.save_sql.empty()) return {};
+  Call find{&table_.statements[statement]};
+  for (const Step& step : steps) {
+    if (step.write->action == Write::kSave) find.parameters.push_back(&step.write->key);
+  }
+  if (find.parameters.empty()) return {};
+  if (auto failure = database_.change({&find, 1})) return failure;
+  const RowsByKey rows = by_key(find.rows);
+  for (Step& step : steps) {
+    if (step.write->action != Write::kSave) continue;
+    const auto row = rows.find(step.write->key);
+    step.state = row == rows.end()                          ? State::kAbsent
+                 : has_passed(expiry_of((*row->second)[1])) ? State::kExpired
+                                                            : State::kLive;
+  }
+  return {};
+}
+
+MaybeFailure Batch::send(Steps& steps, Steps& missed) {
+  std::vector<Call> calls;
+  Steps sent, partial;
+  Call filled{&table_.statements[Table::kFilled]};
+  for (Step& step : steps) {
+    std::optional<Call> call = call_of(step);
+    if (!call) continue;
+    calls.push_back(std::move(*call));
+    sent.push_back(step);
+    const Write& write = *step.write;
+    if (settings_.has_hashes() && write.scope != Write::kWhole &&
+        (write.scope != Write::kPatch || step.inserts) &&
+        write.row.fields.size() < table_.values.size()) {
+      partial.push_back(step);
+      filled.parameters.push_back(&write.key);
+    }
+  }
+  if (!partial.empty()) calls.push_back(std::move(filled));
+  if (auto failure = database_.change(calls)) return failure;
+  if (!partial.empty()) note_defaults(partial, calls.back().rows);
+  for (size_t i = 0; i < sent.size(); i++) {
+    Write& write = *sent[i].write;
+    write.found = calls[i].has_changed;
+    if (write.found || write.action != Write::kSave) continue;
+    if (is_own_save(write)) {
+      if (auto failure = judge_uncounted(sent[i], calls[i])) return failure;
+    } else if (!sent[i].inserts) {
+      missed.push_back(sent[i]);
+    } else if (table_.key.is_loose) {
+      return refuse("the table takes the key " + in_quotes(write.key) + " for another one");
+    }
+  }
+  return {};
+}
+
+// nullopt: the write changes nothing.
+std::optional<Call> Batch::call_of(Step& step) {
+  const Write& write = *step.write;
+  if (write.action == Write::kDelete) return Call{&table_.statements[Table::kDelete], {&write.key}};
+  const bool is_save = write.action == Write::kSave;
+  const bool sets_value =
+      is_save && (settings_.has_hashes() ? write.scope == Write::kWhole || !write.row.fields.empty()
+                                         : write.has_value);
+  shape_.inserts = step.inserts = step.state == State::kAbsent;
+  if (step.inserts && !sets_value) return std::nullopt;
+
+  const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && sets_value;
+  const bool resets = settings_.has_hashes() && (renews || write.scope == Write::kReplace);
+  Call call{&table_.statements[Table::kSave], {&write.key}};
+  const auto add = [&](std::optional<const std::string*> given, bool gets_default) {
+    shape_.cells.push_back(given ? Shape::kGiven : gets_default ? Shape::kDefault : Shape::kStays);
+    if (given) call.parameters.push_back(*given);
+  };
+  shape_.cells.clear();
+  for (const Column& column : table_.values) {
+    add(is_save ? given_value(write, column) : std::nullopt, resets);
+  }
+  if (table_.expiry)
+    add(write.keeps_expiry ? std::nullopt : std::optional(given_expiry(write)), renews);
+  if (is_own_save(write)) return call;
+  if (std::ranges::count(shape_.cells, Shape::kStays) == std::ssize(shape_.cells))
+    return std::nullopt;
+
+  const auto [entry, is_new] = statements_.try_emplace(shape_);
+  if (is_new) entry->second = write_sql(settings_, table_, shape_);
+  call.sql = &entry->second;
+  return call;
+}
+
+// nullopt: the write does not name the column. nullptr: it sets NULL.
+std::optional<const std::string*> Batch::given_value(const Write& write,
+                                                     const Column& column) const {
+  if (!settings_.has_hashes())
+    return write.has_value ? std::optional(&write.row.value) : std::nullopt;
+  const auto field = write.row.fields.find(column.name);
+  if (field != write.row.fields.end()) return &field->second;
+  if (write.scope == Write::kWhole || std::ranges::count(write.removed, column.name) > 0)
+    return nullptr;
+  return std::nullopt;
+}
+
+const std::string* Batch::given_expiry(const Write& write) {
+  if (!write.row.expires_ms) return nullptr;
+  return &expiries_.emplace_back(table_.expiry->time_text(*write.row.expires_ms, settings_.kind));
+}
+
+// The user's `save` has counted no row. That is right if the batch is sent for the second time, and
+// if a trigger does the work.
+MaybeFailure Batch::judge_uncounted(const Step& step, Call& call) {
+  if (auto failure = database_.find_uncounted_change(call)) return failure;
+  step.write->found = call.has_changed;
+  if (call.has_changed) return {};
+  Call load{&table_.statements[Table::kLoad], {&step.write->key}};
+  if (auto failure = database_.change({&load, 1})) return failure;
+  const auto has_write = [&](const Cells& row) { return is_stored(*step.write, row); };
+  if (std::ranges::any_of(load.rows, has_write)) return {};
+  return refuse("save has changed no row for the key " + in_quotes(step.write->key));
+}
+
+bool Batch::is_stored(const Write& write, const Cells& row) const {
+  for (size_t i = 0; i < table_.values.size(); i++) {
+    const std::string* value = given_value(write, table_.values[i]).value_or(nullptr);
+    if (value ? row[2 + i] != *value : row[2 + i].has_value()) return false;
+  }
+  return row[0] == write.key && (!table_.expiry || expiry_of(row[1]) == write.row.expires_ms);
+}
+
+void Batch::note_defaults(const Steps& steps, const std::vector<Cells>& rows) const {
+  const RowsByKey filled = by_key(rows);
+  for (const Step& step : steps) {
+    const auto row = filled.find(step.write->key);
+    for (size_t i = 0; row != filled.end() && i < table_.values.size(); i++) {
+      step.write->has_defaults |=
+          (*row->second)[1 + i] == "1" && !step.write->row.fields.contains(table_.values[i].name);
+    }
+  }
+}
+
+bool Batch::is_own_save(const Write& write) const {
+  return write.action == Write::kSave && !settings_.save_sql.empty();
+}
+
+MaybeFailure Batch::refuse(std::string cause) {
+  return database_.roll_back().value_or(refused(std::move(cause)));
+}
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,54 @@
+// Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
+//
+// One query finds the rows that exist. These get an UPDATE, and the others an INSERT. An upsert
+// alone would fail on a NOT NULL column that the write does not name, and run the INSERT triggers.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "store_program/sql/database.h"
+
+namespace cobnut::store_program {
+
+class Batch {
+ public:
+  Batch(const Settings& settings, const Table& table, Database& database)
+      : settings_(settings), table_(table), database_(database) {}
+
+  MaybeFailure run(std::span<Write> writes);
+
+ private:
+  enum class State : uint8_t { kAbsent, kLive, kExpired };
+  struct Step {
+    Write* write;
+    State state = State::kLive;  // of its row
+    bool inserts = false;
+  };
+  using Steps = std::vector<Step>;  // each key occurs once
+
+  MaybeFailure check(const Write& write) const;
+  MaybeFailure apply(Steps& steps);
+  MaybeFailure find_rows(Steps& steps, Table::Statement statement);
+  MaybeFailure send(Steps& steps, Steps& missed);
+  std::optional<Call> call_of(Step& step);
+  std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
+  const std::string* given_expiry(const Write& write);
+  MaybeFailure judge_uncounted(const Step& step, Call& call);
+  bool is_stored(const Write& write, const Cells& row) const;
+  void note_defaults(const Steps& steps, const std::vector<Cells>& rows) const;
+  bool is_own_save(const Write& write) const;
+  MaybeFailure refuse(std::string cause);
+
+  const Settings& settings_;
+  const Table& table_;
+  Database& database_;
+  std::map<Shape, Sql> statements_;
+  Shape shape_;                       // of the last write; kept for its memory
+  std::deque<std::string> expiries_;  // parameters point here
+};
+
+}  // namespace cobnut::store_program
