@@ -150,6 +150,8 @@ class Runner(argparse.ArgumentParser):
                          formatter_class=argparse.RawDescriptionHelpFormatter)
         if self.scenarios:
             self.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="some of those below")
+            self.add_argument("--except", dest="excepted", nargs="+", action="extend", default=[], metavar="SCENARIO",
+                              help="leaves these scenarios out")
         self.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"), help="default: build/cobnut")
         self.add_argument("--jobs", type=positive, default=jobs, help="scenarios at once; default: %(default)s")
         self.add_argument("--keep", action="store_true", help="also keep the files of scenarios that pass")
@@ -157,7 +159,8 @@ class Runner(argparse.ArgumentParser):
     def parse(self, takes_test_binary: bool = True) -> argparse.Namespace:
         """`make asan-integration` and its like name their server in COBNUT_TEST_BINARY, which overrides --binary."""
         self.options = options = self.parse_intermixed_args()
-        if unknown := [name for name in getattr(options, "scenarios", []) if name not in self.scenarios]:
+        names = [*options.scenarios, *options.excepted] if self.scenarios else []
+        if unknown := [name for name in names if name not in self.scenarios]:
             self.error(f"there is no scenario {', '.join(unknown)}; --help lists them")
         if takes_test_binary:
             options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
@@ -165,8 +168,9 @@ class Runner(argparse.ArgumentParser):
         return options
 
     def chosen(self) -> dict[str, Scenario]:
-        """The scenarios that the command line names, or else all."""
-        return {name: self.scenarios[name] for name in self.options.scenarios or self.scenarios}
+        """The scenarios that the command line names, or else all, without those after --except."""
+        return {name: self.scenarios[name] for name in self.options.scenarios or self.scenarios
+                if name not in self.options.excepted}
 
     def plays(self, make_scene: Callable[[str, str], Scene] = Scene) -> list[Play]:
         """One for each chosen scenario. `make_scene` gets the binary and the directory."""
@@ -174,7 +178,7 @@ class Runner(argparse.ArgumentParser):
                 for name, scenario in self.chosen().items()]
 
     def run(self, plays: Sequence[Play], stops_at_failure: bool = False) -> int:
-        """Ends with the line `N passed, N failed`, and returns the exit status."""
+        """Ends with the line `N passed, N failed`, and returns the exit status. A run that tests nothing fails."""
         with contextlib.closing(outcomes_of(plays, self.options.jobs, self.options.keep)) as outcomes:
             for outcome in outcomes:
                 self.outcomes.append(outcome)
@@ -184,5 +188,7 @@ class Runner(argparse.ArgumentParser):
         if self.total:
             print(f"in all: {self.total}")
         counts = collections.Counter(outcome.status for outcome in self.outcomes)
+        if not counts[PASSED] and not counts[FAILED]:
+            print("FAILED: nothing was tested, because every scenario was skipped or left out")
         print(f"{counts[PASSED]} passed, {counts[FAILED]} failed", flush=True)
-        return 1 if counts[FAILED] else 0
+        return 0 if counts[PASSED] and not counts[FAILED] else 1

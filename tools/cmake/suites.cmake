@@ -1,14 +1,14 @@
 # The suites in Python, as far as `make test` runs them. Each starts the built server by itself.
+# A scenario runs here unless it follows --except. The lists long_SUITE name those that only `make SUITE` runs.
 set(suite ${CMAKE_SOURCE_DIR}/tests/run)
 
 # Kills and stops the server under load, and looks what comes back; longer: `make crash`.
-add_test(NAME crash COMMAND ${suite} crash keys --binary $<TARGET_FILE:cobnut> --rounds 10)
+add_test(NAME crash COMMAND ${suite} crash --except stores --binary $<TARGET_FILE:cobnut> --rounds 10)
 set_tests_properties(crash PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Compactions beside writes, crashes, faults and the other features; all scenarios, and more rounds: `make compaction`.
-add_test(NAME compaction COMMAND ${suite} compaction random_history power_cuts torn_writes copies_go_stale deadlines
-         automatic figures kept_file_fails damage snapshots off_and_on other_directory tools file_size_is_checked
-         full_sync partial_resync moves_between_maps outbox kept_logs --rounds 3 --samples 25
+set(long_compaction kills master_compacts persistence_switches rollback turned_on_late upgrade)
+add_test(NAME compaction COMMAND ${suite} compaction --except ${long_compaction} --rounds 3 --samples 25
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(compaction PROPERTIES TIMEOUT 600 LABELS integration)
 
@@ -17,7 +17,7 @@ add_test(NAME mixed COMMAND ${suite} mixed --binary $<TARGET_FILE:cobnut> --roun
 set_tests_properties(mixed PROPERTIES TIMEOUT 600 LABELS integration)
 
 # A replica of redis-server under load, with cut links and kills; longer, and with other servers: `make replicas`.
-add_test(NAME replicas COMMAND ${suite} replicas rounds --binary $<TARGET_FILE:cobnut> --master redis
+add_test(NAME replicas COMMAND ${suite} replicas --except sentinel --binary $<TARGET_FILE:cobnut> --master redis
          --rounds 4 --seconds 2 --seed 1)
 set_tests_properties(replicas PROPERTIES TIMEOUT 600 LABELS integration)
 
@@ -40,24 +40,30 @@ add_test(NAME renames COMMAND ${suite} renames --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(renames PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Clusters of Cobnut and redis-server; more scenarios, and with other servers: `make cluster`.
-add_test(NAME clusters COMMAND ${suite} cluster try_cluster lone_node grow pause replies messages
-         descriptions move_slots move_granted full_target moved_functions balance --binary $<TARGET_FILE:cobnut>
+set(long_cluster broken_move failover groups libraries move_failovers move_restarts move_valkey replace restart)
+add_test(NAME clusters COMMAND ${suite} cluster --except ${long_cluster} --binary $<TARGET_FILE:cobnut>
          --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
-add_test(NAME backups COMMAND ${suite} backups crash replica_dies forced no_witnesses waiting_read
-         no_backups checks stranger only_copy_stops unheard_claim outvoted_claim unheard_setslot open_source_dies
-         open_target_stops last_copy_leaves seventh_node other_backup_count waiting_ask
+set(long_backups all_die all_lose_data all_stop answers_anyway config_set eighth_node empty_master forgotten impatient
+    loading_replica migrating_replica open_source_stops open_target_dies outvoted_setslot redis_replica stale_replica
+    two_leave upgrade upgrade_no_log)
+add_test(NAME backups COMMAND ${suite} backups --except stores ${long_backups}
          --binary $<TARGET_FILE:cobnut> --rounds 3 --seed 0 --timeout 1000)
 set_tests_properties(backups PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Maps beside the other features, and Django and RQ during a flood; all scenarios, and more rounds: `make maps`.
-add_test(NAME maps COMMAND ${suite} maps ttl_in_every_way refusal_in_every_way eviction_in_every_way
-         whole_transactions blocked_clients busy_shard wait_for_disk wait_for_backup permissions clock_step moving_keys
-         replay not_in_the_log full_disk switch_by_configuration switch_by_command random_switches equal_replicas
-         promotion digest replica_restarts failover during_migration migration_by_keys rewrite config_set monitoring
-         exactly_once clear_promise client_leaves shop shop_without_maps
+set(long_maps atomic_at_replica atomic_migration backups_need_persistence clear_of_new_map counters
+    eviction_beside_busy_shard evictions_are_announced exactly_once_in_many_shards full_target idle_after_changes
+    idle_after_replay idle_after_snapshot idle_and_policy idle_at_the_master idle_is_no_ttl idle_key_is_not_found
+    keys_go_during_walk kill_during_compaction log_turned_on master_restarts master_without_maps max_idle
+    named_keys_stay numbers_are_reused paused_replica refusals_have_no_effect revoked_during_clear revoked_during_walk
+    rights_inside_function slow_reader smaller_after_restart snapshot stop_during_walk ttl_on_write
+    wait_follows_definition wait_in_pipeline wait_of_blocked_clients wait_of_patterns wait_of_walks
+    wait_without_persistence waits_are_independent walk_is_admitted walk_is_killed walk_loses_keys walk_loses_slot
+    walks_and_roles walks_during_handover walks_side_by_side)
+add_test(NAME maps COMMAND ${suite} maps --except exec_without_keys ${long_maps}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults> --rounds 2)
 add_test(NAME map_races COMMAND ${suite} maps exec_without_keys --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(maps map_races PROPERTIES TIMEOUT 600 LABELS integration)
@@ -98,11 +104,10 @@ set_tests_properties(large_values PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Compressed values beside the other features, and the same random commands to valkey-server and to a server with them.
 # Sanitizers run the first of these. `make compression` runs the whole suite.
-add_test(NAME compressed_values COMMAND ${suite} compression shapes retirement what_is_compressed between_maps
-         slow_reader flush_during_save --binary $<TARGET_FILE:cobnut>)
-add_test(NAME compressed_caches COMMAND ${suite} compression same_replies swapdb other_servers on_and_off noise options
-         restart_from_log restart_from_dump full_sync full_map off_without_eviction off_with_eviction compaction
-         failover acl slot_migration store monitoring --binary $<TARGET_FILE:cobnut>)
+set(sanitized_compression shapes retirement what_is_compressed between_maps slow_reader flush_during_save)
+add_test(NAME compressed_values COMMAND ${suite} compression ${sanitized_compression} --binary $<TARGET_FILE:cobnut>)
+add_test(NAME compressed_caches COMMAND ${suite} compression --except ${sanitized_compression}
+         --binary $<TARGET_FILE:cobnut>)
 add_test(NAME differ_with_compression COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --compression
          --count 20000 --resp 2 --types string,key,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(compressed_values compressed_caches differ_with_compression PROPERTIES TIMEOUT 600
@@ -117,15 +122,17 @@ add_test(NAME store_program COMMAND ${suite} store_program --binary $<TARGET_FIL
 set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Maps with a store, through outages, restarts and migrations; all scenarios: `make stores`.
-add_test(NAME stores COMMAND ${suite} stores what_loads_postgres transactions_sqlite row_expiry_sqlite absent_rows
-         pipelines map_of_one_key reads_without_writes map_load_sqlite map_fcall writes_sqlite expiry_column_sqlite
-         hashes_sqlite refused_commands copy_of_absent_hash batches http redis slow_own away_own outbox_fills_own
-         refused_through_sqlite set_aside_sqlite wrong_answers program_killed_sqlite change_during_load unused_answer
-         change_during_batch replies_wait store_waits_for_disk key_expires_before_batch key_leaves_in_transaction
-         only_clients_write permissions moved text_stays_text_sqlite passwords check_config_sqlite changing_the_map
-         log_own unanswered_write graceful_stop dump log_snapshot promotion_own full_sync equal_replicas fencing_sqlite
-         store_headers program_log sigchld_ignored
-         atomic_migration migration_by_keys store_waits_for_backup random_walk --rounds 6
+set(long_stores atomic_migration_away away_at_start_own away_at_start_postgres away_at_start_sqlite away_postgres
+    away_sqlite cache_alone_own cache_alone_postgres cache_alone_sqlite check_config_postgres conditional_deletes
+    each_loaded_once expiry_column_own expiry_column_postgres failover_own failover_postgres fence_comes_first
+    fencing_postgres hashes_postgres kills_under_load log_postgres log_sqlite map_load_own map_load_postgres
+    migration_by_keys_away no_expiry_column_postgres no_expiry_column_sqlite old_release outbox_bytes
+    outbox_fills_postgres outbox_fills_sqlite own_sql_postgres own_sql_sqlite partial_sync program_killed_postgres
+    promotion_postgres refused_load refused_stop refused_through_own refused_through_postgres reload revoked_grant
+    row_expiry_own row_expiry_postgres set_aside_own set_aside_postgres silent slot_taken_by_force slow_postgres
+    slow_sqlite start_without_map sync_replaces_entries text_stays_text_postgres transactions_own
+    transactions_postgres what_loads_own what_loads_sqlite writes_own writes_postgres)
+add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
 
@@ -133,6 +140,9 @@ set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
 add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(differ PROPERTIES TIMEOUT 300 LABELS integration)
+
+# What the suites choose to run, and their exit status.
+add_test(NAME suite_runner COMMAND python3 -m tests.harness.runner_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 
 # The plot and the tables that `make bench` writes into the manual.
 add_test(NAME bench_pages COMMAND python3 -m tools.bench.pages_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

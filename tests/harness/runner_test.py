@@ -1,0 +1,66 @@
+"""What a suite runs, and with which status it ends: `python3 -m tests.harness.runner_test`."""
+import contextlib
+import io
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+from .programs import ROOT
+from .runner import Runner, named
+from .scene import Scene
+
+
+def passes(_: Scene) -> str:
+    return "passes"
+
+
+def also_passes(_: Scene) -> str:
+    return "also_passes"
+
+
+def skips(_: Scene) -> None:
+    raise unittest.SkipTest("it needs something")
+
+
+def run_suite(command_line: str) -> tuple[int, list[object]]:
+    """The exit status, and the scenarios that passed."""
+    with mock.patch.object(sys, "argv", ["suite", *command_line.split()]), contextlib.redirect_stdout(io.StringIO()):
+        runner = Runner(None, named([passes, also_passes, skips]))
+        runner.parse()
+        return runner.run(runner.plays()), [outcome.note for outcome in runner.outcomes if outcome.note]
+
+
+def run_tests(output: str) -> subprocess.CompletedProcess[str]:
+    """Runs tools/run_tests on one test, which prints this line and ends with status 0."""
+    with tempfile.TemporaryDirectory() as build:
+        pathlib.Path(build, "CTestTestfile.cmake").write_text(f'add_test(one echo "{output}")\n', encoding="utf-8")
+        return subprocess.run([f"{ROOT}/tools/run_tests", build], capture_output=True, text=True, check=False)
+
+
+class RunnerTest(unittest.TestCase):
+    def test_a_scenario_runs_unless_it_is_excepted(self) -> None:
+        self.assertEqual(run_suite(""), (0, ["passes", "also_passes"]))
+        self.assertEqual(run_suite("--except passes"), (0, ["also_passes"]))
+
+    def test_a_misspelt_exception_is_refused(self) -> None:
+        with contextlib.redirect_stderr(io.StringIO()), self.assertRaises(SystemExit):
+            run_suite("--except pases")
+
+    def test_a_suite_that_tests_nothing_fails(self) -> None:
+        self.assertEqual(run_suite("skips"), (1, []))
+        self.assertEqual(run_suite("--except passes also_passes skips"), (1, []))
+
+    def test_a_program_without_test_cases_fails(self) -> None:
+        self.assertEqual(run_tests("[doctest] test cases: 0 | 0 passed | 0 failed | 7 skipped").returncode, 1)
+        self.assertEqual(run_tests("[doctest] test cases: 1 | 1 passed | 0 failed | 7 skipped").returncode, 0)
+
+    def test_make_test_says_what_was_skipped(self) -> None:
+        for line in ("skipped upgrade: it needs --old-binary", "left out: lint, because there is no helm"):
+            self.assertTrue(run_tests(line).stdout.endswith(f"one: {line}\n1 passed, 0 failed\n"))
+
+
+if __name__ == "__main__":
+    unittest.main()
