@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.harness import Scene, Server, until
 from tests.harness.compression import figure, record, vocabulary
 
-from .stage import (ON, await_all_plain, await_compressed, check_values, digest, fields_of, is_compressed, records,
-                    send, start, used_memory, write)
+from .stage import (ON, SAMPLE, await_all_plain, await_compressed, check_values, digest, fields_of, is_compressed,
+                    records, send, start, used_memory, write)
 
 GOOD_RATIO = 350  # percent. With a dictionary of another shape, records get less than 200
 
@@ -102,10 +102,13 @@ def test_noise(scene: Scene) -> None:
     """random bytes get no dictionary, and the map notices when its values shrink again"""
     server = start(scene, *ON)
     dice = random.Random(1)
-    values = {f"noise:{number}": dice.randbytes(500) for number in range(3000)}
-    write(server, values)
+    noise = [(f"noise:{number}", dice.randbytes(500)) for number in range(3000)]
+    # The overhead is also small before the server has counted the sample. So the sample first stays one value short.
+    write(server, dict(noise[:SAMPLE - 1]))
+    until("the sample is counted", lambda: figure(server, "compression_overhead_bytes") >= 500 * (SAMPLE - 1))
+    write(server, values := dict(noise))
     until("the sample is given up", lambda: figure(server, "compression_overhead_bytes") < 10_000)
-    assert figure(server, "compression_dictionaries") == 0
+    assert figure(server, "compression_dictionaries") == figure(server, "compressed_values") == 0
 
     def compresses() -> bool:
         write(server, records(500))
