@@ -246,7 +246,8 @@ Failed StoreWriter::send(Batch& batch) {
     if (own && (!failed || own->kind == Failure::kSlowDown || own->ends_session())) failed = own;
   }
   passed > 0 ? size_.note_passed(writes.size(), took_us / 1000) : size_.note_failed(writes.size());
-  if (passed > 0) {
+  batch.has_passed = passed > 0;
+  if (batch.has_passed) {
     context_.health.rows_written.fetch_add(passed);
     context_.health.note_success(StoreHealth::kWrites, StoreHealth::Of::kRequest);
     session_.note_success();
@@ -300,7 +301,7 @@ void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
 void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch) {
   const StoreFailure& failure = *sent.result.failed;
   const bool is_first = entry.trouble.failures == 0;
-  failed_keys_ += is_first && failure.kind != Failure::kRefused;
+  failed_keys_ += is_first && failure.kind != Failure::kRefused && !batch.has_passed;
   batch.attempt.kind = failure.kind;
   batch.attempt.passed_sweep = failed_keys_ <= kFailedKeysMax ? passed_sweep_ : 0;
   batch.attempt.others_have_tried = batch.others_have_tried >= sent.number;

@@ -45,7 +45,8 @@ class StoreWriter {
     AwaitedPositions needs;
     uint64_t others_have_tried = 0;  // all changes of other maps up to this number
     Try attempt{};
-    bool is_of_keys = true;  // none of its failures speaks against the store
+    bool has_passed = false;  // some write of it
+    bool is_of_keys = true;   // none of its failures speaks against the store
   };
 
   int64_t round();  // returns how long to sleep

@@ -50,7 +50,8 @@ std::optional<int64_t> WriterSession::advance(uint64_t role) {
 
 bool WriterSession::has_entries() const {
   const MapNumber map = server_.maps.table()->find(context_.store.name);
-  return server_.stores.outbox_of(map).keys.load() > 0;
+  const OutboxLoad& load = server_.stores.outbox_of(map);
+  return load.keys.load() > load.set_aside.load();
 }
 
 // Nothing: that is not known yet.
@@ -75,7 +76,8 @@ std::optional<Takeover> WriterSession::judge_role(uint64_t role, int64_t now_ms)
     return Takeover{.doubt = has_all ? Bytes() : outdated::kPromoted};
   }
   if (!context_.tenure.was_current()) return Takeover{.doubt = outdated::kOldLog};
-  if (!stores.has_all_changes && !has_entries()) return Takeover{};
+  const MapNumber map = server_.maps.table()->find(context_.store.name);
+  if (!stores.has_all_changes && stores.outbox_of(map).keys.load() == 0) return Takeover{};
   const std::optional<bool> are_back =
       are_replicas_back(INT64_MIN, role_began_ms_ + kReplicaReturnMs, now_ms);
   if (!are_back) return std::nullopt;
@@ -120,8 +122,7 @@ void WriterSession::take_by_force() {
 
 std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
   Store& store = context_.store;
-  context_.columns.note_answered(context_.columns.asked());
-  store.note_change();
+  answer_columns(context_.columns.asked());  // nobody waits for a store that is away
   // A server that has only just come waits until the name is free. One that was replaced does not.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
@@ -180,7 +181,9 @@ void WriterSession::keep_alive(int64_t now_ms) {
     if (failed) fail(*failed);
   }
   checked_ms_ = monotonic_clock_ms();
-  if (is_open_) context_.health.note_session(!has_entries());
+  if (!is_open_) return;
+  if (!has_entries()) failures_ = 0;
+  context_.health.note_session(!has_entries());
 }
 
 bool WriterSession::look_at_columns() {
@@ -189,10 +192,15 @@ bool WriterSession::look_at_columns() {
   std::optional<std::vector<std::string>> names;
   const Failed failed = link_.columns(&names);
   const bool has_changed = names && context_.columns.set(*names);
-  context_.columns.note_answered(question);
-  context_.store.note_change();
+  answer_columns(question);
   if (failed && failed->ends_session()) fail(*failed);
   return has_changed;
+}
+
+void WriterSession::answer_columns(uint64_t question) {
+  if (context_.columns.has_answered(question)) return;
+  context_.columns.note_answered(question);
+  context_.store.note_change();
 }
 
 // ---- failures

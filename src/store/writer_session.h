@@ -42,10 +42,11 @@ class WriterSession {
   std::optional<bool> are_replicas_back(int64_t heard_since_ms, int64_t until_ms, int64_t now_ms);
   bool check_gap(int64_t now_ms);
   void keep_alive(int64_t now_ms);
+  void answer_columns(uint64_t question);
   void fail(const StoreFailure& failure);
   void stand_back();
   void doubt();
-  bool has_entries() const;
+  bool has_entries() const;  // that are not set aside
 
   StoreContext& context_;
   Server& server_;

@@ -93,15 +93,17 @@ std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& k
 }
 
 // O8: notes which parts of the row this command has changed, as change `number`.
-void name_parts(RowChange& change, Context& cx, Args args, const ChangedKey& changed,
-                uint64_t number) {
+void name_parts(RowChange& change, const Store& store, Context& cx, Args args,
+                const ChangedKey& changed, uint64_t number) {
   change.scope = changed.is_new ? RowChange::Scope::kCreate : RowChange::Scope::kPatch;
   change.scope_number = changed.is_new ? number : 0;
   change.fields.clear();
   if (change.kind != RowChange::Kind::kPut) return;
   const bool has_expired = change.row.expiry_ms != kNoExpiry && !change.keeps_expiry &&
                            change.row.expiry_ms < cx.keys.now_ms();
-  change.expiry_number = changed.expiry != ChangedKey::Expiry::kKept || has_expired ? number : 0;
+  const bool keeps_expiry =
+      store.source.has_expiry() && changed.expiry == ChangedKey::Expiry::kKept;
+  change.expiry_number = keeps_expiry && !has_expired ? 0 : number;
   if (change.row.kind == Row::Kind::kString && changed.value_changed && !has_expired)
     change.fields.emplace("", number);
   for (const Bytes field : fields_written_by(cx.spec, args)) change.fields.emplace(field, number);
@@ -121,7 +123,7 @@ void note_store_changes(Context& cx, Args args) {
     std::optional<RowChange> change = change_of(cx, *store, key, changed, unsent);
     if (!change) continue;
     const uint64_t number = cx.server.stores.next_number();
-    name_parts(*change, cx, args, changed, number);
+    name_parts(*change, *store, cx, args, changed, number);
     if (unsent != nullptr) change->follow(*unsent);
     const bool is_through = store->source.write == StoreWrite::kThrough;
     put_outbox_entry(cx.server, key, number, std::make_shared<const RowChange>(std::move(*change)),

@@ -46,7 +46,8 @@ StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
       fetches_(wait, question.server.replication.epoch.load()) {}
 
 StoreGate::~StoreGate() {
-  for (const Answer& answer : answers_) keys_.at(answer.key).maps().just_loaded.clear();
+  for (const Answer& answer : answers_)
+    keys_.at(answer.key).maps().just_loaded.erase(answer.key.position);
   for (const Key& key : lent_) take_row_back(keys_, key);
   for (const FetchPointer& fetch : absent_) fetch->absent_for--;
   for (const Key& key : outdated_) drop_outdated_row(server_, keys_, key);
