@@ -50,7 +50,7 @@ Tenure::Tenure(Server& server, const Options& options)
       had_replicas_ms_(monotonic_clock_ms()) {
   const std::string path = folder_ + kFileName;
   if (access(path.c_str(), F_OK) != 0) return;
-  const Result<std::string> text = read_small_file(path);
+  Result<std::string> text = read_small_file(path);
   saved_ = text.ok() ? *text : "";
   std::map<std::string, std::string> fields;
   std::istringstream lines(saved_);
