@@ -83,17 +83,21 @@ def test_replica_changes_group(scene: Stage) -> None:
     first, second, replica = scene.store_cluster(scene.own_store(), BEHIND, 3, [0])
     first.delay_writes(f"m:{TAG}none")
     first.order("SET", f"m:{TAG}", 1)
-    for restarts in (False, True):
+
+    def await_data() -> None:
+        until("the replica has synced", lambda: replica.ask("DBSIZE") == 1 and replica.is_ready())
         replica.await_store(outbox_keys=1)
-        until("the replica has its key in the log", lambda: replica.ask("DBSIZE") == 1 and replica.is_ready())
         replica.await_compacted()
+
+    await_data()
+    for restarts in (False, True):
         with scene.paused(second):
             replica.order("CLUSTER", "REPLICATE", second.id)
             if restarts:
                 replica.restart(replica.kill).close()
             assert (replica.store()["outbox-keys"], replica.ask("DBSIZE")) == (0, 0)
             replica.order("CLUSTER", "REPLICATE", first.id)
-            replica.await_store(outbox_keys=1)
+            await_data()
 
 
 def test_master_is_reset(scene: Stage) -> None:
