@@ -132,6 +132,8 @@ set(long_stores atomic_migration_away away_at_start_own away_at_start_postgres a
     row_expiry_own row_expiry_postgres set_aside_own set_aside_postgres silent slot_taken_by_force slow_postgres
     slow_sqlite start_without_map sync_replaces_entries text_stays_text_postgres transactions_own
     transactions_postgres what_loads_own what_loads_sqlite writes_own writes_postgres)
+list(APPEND long_stores long_timeout nginx_caching nginx_forbidden_keys nginx_gzip nginx_paths nginx_rate_limit
+     nginx_retry_after slow_puts)
 add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
