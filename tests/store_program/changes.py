@@ -172,3 +172,15 @@ def test_check_rows(stage: SqlStage) -> None:
     wrong, right = ("= ANY($1)", "'= $1'") if stage.kind == "sqlite" else ("= $1", "'= ANY($1)'")
     for table in ("t", "sums"):
         stage.check(1, "write " + right, table=table, read_only="yes", load=f"SELECT * FROM {table} WHERE id {wrong}")
+
+
+def test_malformed_requests(stage: SqlStage) -> None:
+    """a PUT, FENCE or CLAIM with wrong arguments is refused, and so is the transaction around it"""
+    stage.sql(PEOPLE)
+    client = stage.start(columns="id, name")
+    for line in ("PUT 1 PATCH KEEP", "PUT 1 WHOLE KEEP 0", "PUT 1 PATCH soon 0", "PUT 1 PATCH KEEP -1",
+                 "PUT 1 PATCH KEEP 1 f", f"PUT 1 PATCH KEEP {2**63 - 1} f v", "PUT 1 PATCH KEEP 2 f v g w",
+                 "PUT 1 PATCH KEEP 0 name", "CLAIM users", "FENCE users ann bob", "FENCE users " + "x" * 201):
+        fails(client.call(*line.split()), "ERR", "wrong arguments")
+        fails(client.batch(["SET", 2, "Bo"], line.split()), "ERR")
+    assert stage.sql("SELECT id FROM t") == []
