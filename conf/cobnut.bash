@@ -93,6 +93,7 @@ _cobnut_flags="
   --http-console
   --http-hosts
   --loglevel
+  --hide-user-data-from-log
   --logfile
   --syslog-enabled
   --syslog-ident
@@ -256,7 +257,6 @@ _cobnut_flags="
   --hz
   --disable-thp
   --jemalloc-bg-thread
-  --hide-user-data-from-log
   --log-format
   --log-timestamp-format
   --slowlog-entry-max-argc
@@ -371,6 +371,7 @@ _cobnut() {
     --http-port) words="0" ;;
     --http-console) words="no local yes" ;;
     --loglevel) words="debug verbose notice warning nothing" ;;
+    --hide-user-data-from-log) words="yes no" ;;
     --syslog-enabled) words="yes no" ;;
     --syslog-facility) words="user local0 local1 local2 local3 local4 local5 local6 local7" ;;
     --rdbcompression) words="yes no" ;;
@@ -492,7 +493,6 @@ _cobnut() {
     --hz) words="10" ;;
     --disable-thp) words="yes no" ;;
     --jemalloc-bg-thread) words="yes no" ;;
-    --hide-user-data-from-log) words="yes no" ;;
     --log-format) words="legacy logfmt json" ;;
     --log-timestamp-format) words="legacy iso8601 milliseconds" ;;
     --slowlog-entry-max-argc) words="32" ;;
@@ -514,7 +514,7 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags
