@@ -143,6 +143,31 @@ bool stops_others(const MaybeFailure& failure) {
   return failure && (failure->ends_session() || failure->cause == Failure::kSlowDown);
 }
 
+// The least time between two writes. A rate limit without a burst takes only one of the requests
+// that begin together, so it gets its full rate only if they are spread.
+class Pace {
+ public:
+  int64_t wait_ms() const {
+    return std::clamp<int64_t>(next_ms_ - monotonic_clock_ms(), 0, gap_ms_);
+  }
+  void note_begun() { next_ms_ = monotonic_clock_ms() + gap_ms_; }
+  void note_slow_down() {
+    gap_ms_ = std::min(gap_ms_ * 3 / 2 + 2, kGapMsMax);
+    passed_ = 0;
+  }
+  void note_passed() {
+    if (++passed_ % kPassedForStep == 0) gap_ms_ = gap_ms_ * 3 / 4;
+  }
+
+ private:
+  static constexpr int64_t kGapMsMax = 50;
+  static constexpr uint64_t kPassedForStep = 50;
+
+  int64_t gap_ms_ = 0;
+  int64_t next_ms_ = 0;
+  uint64_t passed_ = 0;  // since the last kSlowDown
+};
+
 class HttpDriver final : public Driver {
  public:
   explicit HttpDriver(const Settings& settings) : settings_(settings) {
@@ -200,6 +225,7 @@ class HttpDriver final : public Driver {
       exchanges.push_back({.key = write.key, .write = &write});
     }
     if (auto failure = perform(exchanges)) return failure;
+    adjust_pace(exchanges);
     for (Write& write : writes) {
       const auto place = places.find(write.key);
       if (place == places.end()) continue;
@@ -238,6 +264,15 @@ class HttpDriver final : public Driver {
     return is_kept ? noted->second.stored_ms : write.row.expires_ms;
   }
 
+  void adjust_pace(std::span<const Exchange> exchanges) {
+    bool slows_down = false;
+    for (const Exchange& exchange : exchanges) {
+      if (!exchange.failure) pace_.note_passed();
+      slows_down |= exchange.failure && exchange.failure->cause == Failure::kSlowDown;
+    }
+    if (slows_down) pace_.note_slow_down();
+  }
+
   // Gives each exchange its result. It returns a failure only if that is true for all of them.
   MaybeFailure perform(std::span<Exchange> exchanges) {
     has_worked_ = false;
@@ -263,15 +298,20 @@ class HttpDriver final : public Driver {
     const int64_t until_ms = monotonic_clock_ms() + settings_.timeout_ms * kBeginningPercent / 100;
     std::list<Transfer> transfers;
     size_t begun = 0;
-    for (bool stops = false;; stops |= monotonic_clock_ms() > until_ms) {
-      while (!stops && begun < exchanges.size() && transfers.size() < kParallelRequestsMax) {
+    const bool is_paced = exchanges[0].write != nullptr;
+    for (bool stops = false;; stops |= begun > 0 && monotonic_clock_ms() > until_ms) {
+      const auto may_begin = [&] {
+        return !stops && begun < exchanges.size() && transfers.size() < kParallelRequestsMax;
+      };
+      while (may_begin() && (!is_paced || pace_.wait_ms() == 0)) {
+        if (is_paced) pace_.note_begun();
         Exchange& exchange = exchanges[begun++];
         transfers.push_back({exchange});
         exchange.failure = begin(transfers.back());
         stops = exchange.failure.has_value();
         if (stops) transfers.pop_back();
       }
-      if (transfers.empty()) return begun;
+      if (transfers.empty() && !may_begin()) return begun;
       const size_t under_way = transfers.size();
       int unused = 0;
       curl_multi_perform(multi_.get(), &unused);
@@ -284,7 +324,8 @@ class HttpDriver final : public Driver {
         transfers.erase(transfer);
       }
       if (transfers.size() == under_way) {
-        curl_multi_poll(multi_.get(), nullptr, 0, kCurlPollMs, nullptr);
+        const int wait_ms = may_begin() ? static_cast<int>(pace_.wait_ms()) : kCurlPollMs;
+        curl_multi_poll(multi_.get(), nullptr, 0, wait_ms, nullptr);
       }
     }
   }
@@ -384,6 +425,7 @@ class HttpDriver final : public Driver {
   std::string password_;
   std::vector<std::string> secrets_;
   std::map<std::string, Expiry> expiries_;  // of the last load, by key
+  Pace pace_;
   bool has_worked_ = false;
 };
 
