@@ -76,7 +76,7 @@ MaybeFailure Batch::apply(Steps& steps) {
     return step.state == State::kExpired && step.write->scope >= Write::kCreate;
   };
   MaybeFailure failure = find_rows(steps, Table::kFind);
-  if (!failure && std::ranges::any_of(steps, resets_expired_row)) {
+  if (!failure && has_round_trips() && std::ranges::any_of(steps, resets_expired_row)) {
     failure = find_rows(steps, Table::kLock);  // another session may renew such a row
   }
   Steps missed, skipped;
@@ -89,16 +89,19 @@ MaybeFailure Batch::apply(Steps& steps) {
 }
 
 MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
-  if (!settings_.save_sql.empty()) return {};
+  const auto needs_state = [&](const Write& write) {
+    if (write.action != Write::kSave || is_own_save(write)) return false;
+    return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
+  };
   Call find{&table_.statements[statement]};
   for (const Step& step : steps) {
-    if (step.write->action == Write::kSave) find.parameters.push_back(&step.write->key);
+    if (needs_state(*step.write)) find.parameters.push_back(&step.write->key);
   }
   if (find.parameters.empty()) return {};
   if (auto failure = database_.change({&find, 1})) return failure;
   const RowsByKey rows = by_key(find.rows);
   for (Step& step : steps) {
-    if (step.write->action != Write::kSave) continue;
+    if (!needs_state(*step.write)) continue;
     const auto row = rows.find(step.write->key);
     step.state = row == rows.end()                          ? State::kAbsent
                  : has_passed(expiry_of((*row->second)[1])) ? State::kExpired
@@ -109,24 +112,16 @@ MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
 
 MaybeFailure Batch::send(Steps& steps, Steps& missed) {
   std::vector<Call> calls;
-  Steps sent, partial;
-  Call filled{&table_.statements[Table::kFilled]};
+  Steps sent;
   for (Step& step : steps) {
     std::optional<Call> call = call_of(step);
+    if (auto failure = has_round_trips() ? MaybeFailure() : run_at_once(step, call)) return failure;
     if (!call) continue;
     calls.push_back(std::move(*call));
     sent.push_back(step);
-    const Write& write = *step.write;
-    if (settings_.has_hashes() && write.scope != Write::kWhole &&
-        (write.scope != Write::kPatch || step.inserts) &&
-        write.row.fields.size() < table_.values.size()) {
-      partial.push_back(step);
-      filled.parameters.push_back(&write.key);
-    }
   }
-  if (!partial.empty()) calls.push_back(std::move(filled));
-  if (auto failure = database_.change(calls)) return failure;
-  if (!partial.empty()) note_defaults(partial, calls.back().rows);
+  if (auto failure = database_.change(has_round_trips() ? calls : std::span<Call>()))
+    return failure;
   for (size_t i = 0; i < sent.size(); i++) {
     Write& write = *sent[i].write;
     write.found = calls[i].has_changed;
@@ -139,7 +134,19 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
       return refuse("the table takes the key " + in_quotes(write.key) + " for another one");
     }
   }
-  return {};
+  return find_defaults(sent);
+}
+
+// The UPDATE itself finds out whether the row exists.
+MaybeFailure Batch::run_at_once(Step& step, std::optional<Call>& call) {
+  if (!call) return {};
+  if (auto failure = database_.change({&*call, 1})) return failure;
+  const Write& write = *step.write;
+  if (call->has_changed || step.inserts || write.action != Write::kSave || is_own_save(write))
+    return {};
+  step.state = State::kAbsent;
+  call = call_of(step);
+  return call ? database_.change({&*call, 1}) : MaybeFailure();
 }
 
 // nullopt: the write changes nothing.
@@ -214,15 +221,27 @@ bool Batch::is_stored(const Write& write, const Cells& row) const {
   return row[0] == write.key && (!table_.expiry || expiry_of(row[1]) == write.row.expires_ms);
 }
 
-void Batch::note_defaults(const Steps& steps, const std::vector<Cells>& rows) const {
-  const RowsByKey filled = by_key(rows);
+// It reads the rows again, because a trigger may fill them after the statement.
+MaybeFailure Batch::find_defaults(Steps& steps) {
+  std::erase_if(steps, [&](const Step& step) {
+    const Write& write = *step.write;
+    return !settings_.has_hashes() || !write.found || write.scope == Write::kWhole ||
+           (write.scope == Write::kPatch && !step.inserts) ||
+           write.row.fields.size() == table_.values.size();
+  });
+  if (steps.empty()) return {};
+  Call filled{&table_.statements[Table::kFilled]};
+  for (const Step& step : steps) filled.parameters.push_back(&step.write->key);
+  if (auto failure = database_.change({&filled, 1})) return failure;
+  const RowsByKey rows = by_key(filled.rows);
   for (const Step& step : steps) {
-    const auto row = filled.find(step.write->key);
-    for (size_t i = 0; row != filled.end() && i < table_.values.size(); i++) {
+    const auto row = rows.find(step.write->key);
+    for (size_t i = 0; row != rows.end() && i < table_.values.size(); i++) {
       step.write->has_defaults |=
           (*row->second)[1 + i] == "1" && !step.write->row.fields.contains(table_.values[i].name);
     }
   }
+  return {};
 }
 
 bool Batch::is_own_save(const Write& write) const {

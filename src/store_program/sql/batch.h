@@ -1,7 +1,8 @@
 // Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
 //
-// One query finds the rows that exist. These get an UPDATE, and the others an INSERT. An upsert
-// alone would fail on a NOT NULL column that the write does not name, and run the INSERT triggers.
+// A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT NULL
+// column that the write does not name, and would run the INSERT triggers. For PostgreSQL one query
+// finds the rows first, so that all statements can travel in one pipeline and in their order.
 #pragma once
 
 #include <deque>
@@ -34,12 +35,14 @@ class Batch {
   MaybeFailure apply(Steps& steps);
   MaybeFailure find_rows(Steps& steps, Table::Statement statement);
   MaybeFailure send(Steps& steps, Steps& missed);
+  MaybeFailure run_at_once(Step& step, std::optional<Call>& call);
   std::optional<Call> call_of(Step& step);
   std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
   const std::string* given_expiry(const Write& write);
   MaybeFailure judge_uncounted(const Step& step, Call& call);
   bool is_stored(const Write& write, const Cells& row) const;
-  void note_defaults(const Steps& steps, const std::vector<Cells>& rows) const;
+  MaybeFailure find_defaults(Steps& steps);
+  bool has_round_trips() const { return settings_.kind != Kind::kSqlite; }
   bool is_own_save(const Write& write) const;
   MaybeFailure refuse(std::string cause);
 

@@ -270,7 +270,7 @@ class Postgres final : public Database {
     if (failure && failure->ends_session()) return failure;
     if (opening) failure = judge(*opening, failure);
     if (!failure || failure->ends_session()) return failure;
-    return roll_back() ? away(failure->text) : failure;
+    return roll_back().value_or(*failure);
   }
 
   MaybeFailure judge(const Opening& opening, MaybeFailure failure) {

@@ -67,7 +67,7 @@ Failure::Cause cause_of_sqlstate(Bytes sqlstate) {
   if (family == "40" || family == "53" || sqlstate == "55P03" || sqlstate == "57014") {
     return Failure::kLater;
   }
-  return sqlstate.empty() ? Failure::kAway : Failure::kFailed;
+  return Failure::kFailed;
 }
 
 std::string array_literal(std::span<const std::string* const> keys, bool are_bytes) {
@@ -262,7 +262,7 @@ MaybeFailure PostgresConnection::finish(int64_t deadline_ms) {
   for (;;) {
     if (auto failure = await_reply(deadline_ms)) {
       close();
-      return first && first->cause != Failure::kRefused ? away(first->text) : failure;
+      return first && first->ends_session() ? first : failure;
     }
     Reply reply(PQgetResult(get()), PQclear);
     if (!reply) continue;  // stands between two statements
@@ -285,7 +285,9 @@ Failure PostgresConnection::note_error(const PGresult* reply) {
   const char* sqlstate = PQresultErrorField(reply, PG_DIAG_SQLSTATE);
   const char* message = PQresultErrorField(reply, PG_DIAG_MESSAGE_PRIMARY);
   sqlstate_ = sqlstate ? sqlstate : "";
-  return {cause_of_sqlstate(sqlstate_), sqlstate && message
+  const char* severity = PQresultErrorField(reply, PG_DIAG_SEVERITY_NONLOCALIZED);
+  const bool ends_session = !severity || Bytes(severity) != "ERROR";  // a pooler's error has none
+  return {ends_session ? Failure::kAway : cause_of_sqlstate(sqlstate_), sqlstate && message
                                             ? message + (" (SQLSTATE " + sqlstate_ + ")")
                                             : PQresultErrorMessage(reply)};
 }

@@ -265,14 +265,15 @@ class Sqlite final : public Database {
       if (prepared_.size() == kKeptStatementsMax) prepared_.clear();
       entry = prepared_.emplace(call.sql->text, std::move(prepared)).first;
     }
-    // The total includes what the triggers of a view change.
+    // The user's statement may be on a view. Only the total includes what its triggers change.
     const int changes = sqlite3_total_changes(database_.get());
     MaybeFailure failure;
     if (!call.sql->takes_keys) failure = step(entry->second, call.parameters, call);
     for (size_t i = 0; call.sql->takes_keys && !failure && i < call.parameters.size(); i++) {
       failure = step(entry->second, {&call.parameters[i], 1}, call);
     }
-    call.has_changed = sqlite3_total_changes(database_.get()) != changes;
+    call.has_changed = call.sql->is_own ? sqlite3_total_changes(database_.get()) != changes
+                                        : sqlite3_changes(database_.get()) > 0;
     return failure;
   }
 

@@ -114,13 +114,12 @@ void add_saves(const Settings& settings, Table& table) {
 
   const std::string from = from_keys_of_batch(settings, table.key);
   const std::string find = select_key(table.key) + ", " + expiry_in_ms(settings, table) + from;
-  const char* lock = settings.kind == Kind::kSqlite ? "" : " FOR NO KEY UPDATE";
   std::string filled = select_key(table.key);
   for (const Column& column : table.values) {
     filled += ", CAST(" + sql_name(column.name) + " IS NOT NULL AS integer)";
   }
   statements[Table::kFind] = {"save", find, {table.key.type}, true};
-  statements[Table::kLock] = {"save", find + lock, {table.key.type}, true};
+  statements[Table::kLock] = {"save", find + " FOR NO KEY UPDATE", {table.key.type}, true};
   statements[Table::kFilled] = {"save", filled + from, {table.key.type}, true};
 }
 

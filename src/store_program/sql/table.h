@@ -65,7 +65,7 @@ struct Table {
     kSave,       // key, values..., expiry if there is such a column
     kDelete,     // key
     kFind,       // keys -> key, expiry in Unix ms
-    kLock,       // the same, and it locks the rows
+    kLock,       // the same, and it locks the rows. Only PostgreSQL needs it
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
     kStatements,
   };

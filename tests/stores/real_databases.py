@@ -1,0 +1,209 @@
+"""Databases as applications have them: behind PgBouncer, with rich tables, and with a schema that changes under load."""
+import concurrent.futures
+import itertools
+import random
+import threading
+from collections.abc import Callable
+
+from tests.harness import Client, until
+from tests.harness.pgbouncer import PgBouncer
+
+from .databases import AnyTable, PostgresTable
+from .stage import BEHIND, MAP, THROUGH, Stage, StoreNode, map_of, script, with_each
+
+ROWS = 40
+CHANGES = 4  # rounds of changes of the schema
+ACCOUNTS = {
+    "postgres": """
+        CREATE TABLE teams (id integer PRIMARY KEY);
+        CREATE TABLE accounts (
+            id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n integer NOT NULL DEFAULT 0, note text,
+            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours', team integer DEFAULT 1 REFERENCES teams,
+            seen double precision DEFAULT 1766831523.123456, born timestamptz DEFAULT '2020-02-01 12:00Z',
+            twice integer GENERATED ALWAYS AS (theirs * 2) STORED, serial bigint GENERATED ALWAYS AS IDENTITY);
+        CREATE TABLE births (id bigint);
+        CREATE FUNCTION note_birth() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            IF NEW.note = 'bad' THEN RAISE 'no bad notes'; END IF;
+            IF TG_OP = 'INSERT' THEN INSERT INTO births VALUES (NEW.id); END IF;
+            RETURN NEW; END $$;
+        CREATE TRIGGER births BEFORE INSERT OR UPDATE ON accounts FOR EACH ROW EXECUTE FUNCTION note_birth();
+        ALTER TABLE accounts ENABLE ROW LEVEL SECURITY;
+        CREATE POLICY tenants ON accounts USING (tenant = 'ours');
+        GRANT ALL ON ALL TABLES IN SCHEMA public TO app;
+        ALTER ROLE app SET DateStyle = 'SQL, DMY'; ALTER ROLE app SET extra_float_digits = -3;""",
+    "sqlite": """
+        CREATE TABLE teams (id integer PRIMARY KEY);
+        CREATE TABLE accounts (
+            id integer PRIMARY KEY, n integer NOT NULL DEFAULT 0, note text,
+            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours', team integer DEFAULT 1 REFERENCES teams,
+            seen real DEFAULT 1766831523.123456, born DEFAULT 42, twice integer GENERATED ALWAYS AS (theirs * 2) STORED);
+        CREATE TABLE births (id integer);
+        CREATE TRIGGER births BEFORE INSERT ON accounts BEGIN INSERT INTO births VALUES (NEW.id); END;
+        CREATE TRIGGER notes BEFORE UPDATE ON accounts WHEN NEW.note = 'bad' BEGIN SELECT RAISE(ABORT, 'no bad notes'); END;"""}
+
+
+def make_accounts(stage: Stage, database: AnyTable, mode: str = "") -> str:
+    """Returns the fields of a map that name the database. With a mode, PgBouncer is in between."""
+    if isinstance(database, PostgresTable):
+        server = database.server
+        database.sql(f"CREATE USER app PASSWORD '{server.password}';" + ACCOUNTS["postgres"])
+        entry = stage.endings.enter_context(PgBouncer(server, mode, users=("app",))) if mode else server
+        source = f'store postgres store-address "{entry.address(user="app")}" store-password-file {server.password_file}'
+        key = "OVERRIDING SYSTEM VALUE"
+    else:
+        database.connection.executescript(ACCOUNTS["sqlite"])
+        source, key = database.source, ""
+    rows = ", ".join(f"({number})" for number in range(ROWS))
+    database.sql(f"INSERT INTO teams VALUES (1); INSERT INTO accounts (id) {key} VALUES {rows}")
+    return source
+
+
+def rich_table(stage: Stage, database: AnyTable, mode: str = "") -> None:
+    source = make_accounts(stage, database, mode)
+    database.sql("UPDATE accounts SET tenant = 'other' WHERE id = 2")
+    _, client = stage.serve_maps(map_of(f"{source} table accounts columns id,*", THROUGH))
+    script(client, """
+        HGET m:1 seen -> 1766831523.123456
+        HSET m:100 note new -> 1
+        HGET m:100 tenant -> ours
+        HSET m:1 note bad -> *no bad notes*
+        HSET m:1 team 7 -> STORE *
+        HSET m:1 note good -> 1
+        HDEL m:1 team -> 1
+        DEL m:3 -> 0""")
+    if isinstance(database, PostgresTable):
+        script(client, """
+            HGET m:4 born -> 2020-02-01 *
+            EXISTS m:2 -> 0
+            HSET m:2 note stolen -> *row-level security*
+            HSET m:1 tenant other -> *row-level security*
+            HINCRBY m:1 n 1 -> 1""")
+    assert database.sql("SELECT id, note, tenant, team FROM accounts WHERE id IN (1, 2, 3, 100) ORDER BY id") == [
+        "1|good|ours|", "2||other|1", "100|new|ours|1"]
+    assert len(database.sql("SELECT id FROM births")) == ROWS + 1
+
+
+@with_each("sqlite", "postgres")
+def test_rich_table(stage: Stage, database: AnyTable) -> None:
+    """defaults, triggers, identity and generated columns, foreign keys and row-level security"""
+    rich_table(stage, database)
+
+
+def test_rich_table_pooled(stage: Stage) -> None:
+    """the same behind a transaction pooler"""
+    rich_table(stage, stage.database("postgres"), "transaction")
+
+
+def two_maps(stage: Stage, mode: str) -> None:
+    database = stage.database("postgres")
+    database.sql("CREATE TABLE others (LIKE texts INCLUDING ALL)")
+    pooler = stage.endings.enter_context(PgBouncer(database.server, mode, "server_round_robin = 1"))
+    database.source = f'store postgres store-address "{pooler.address()}" store-password-file {database.server.password_file}'
+    _, client = stage.serve_maps({**map_of(database.fields(), THROUGH),
+                                  "o:*": map_of(database.fields("others"), THROUGH)[MAP]})
+    for key in range(100):
+        client.ok(f"SET m:{key} text", f"SET o:{key} other")
+        assert client.call("MAP.EVICT", f"m:{key}", f"o:{key}") == 2
+        assert client.call("MGET", f"m:{key}", f"o:{key}") == [b"text", b"other"]
+        assert client.call("DEL", f"{'mo'[key % 2]}:{key}") == 1
+    assert database.rows() == {str(key): "text" for key in range(1, 100, 2)}
+    assert database.sql("SELECT count(*), sum(id::integer % 2), max(body), min(body) FROM others") == ["50|0|other|other"]
+    for _ in range(10):
+        assert pooler.sql("SELECT current_setting('statement_timeout'), count(*) FROM pg_prepared_statements") == ["0|0"]
+
+
+def test_two_maps_session_pooler(stage: Stage) -> None:
+    """two maps behind one PgBouncer keep to their tables, and leave nothing in its sessions"""
+    two_maps(stage, "session")
+
+
+def test_two_maps_transaction_pooler(stage: Stage) -> None:
+    """the same with a session for each transaction"""
+    two_maps(stage, "transaction")
+
+
+class Load:
+    """Clients that add to the field n of random rows, evict them and read them, and count what they were promised."""
+
+    def __init__(self) -> None:
+        self.end = threading.Event()
+        self.added: list[int] = []  # a row for each acknowledged HINCRBY
+
+    def run(self, client: Client, seed: int) -> None:
+        generator = random.Random(seed)
+        while not self.end.is_set():
+            row, other = generator.randrange(ROWS + 10), f"m:{generator.randrange(ROWS)}"
+            replies = client.call_all([["HINCRBY", f"m:{row}", "n", 1], ["MAP.EVICT", other], ["HGET", other, "n"]])
+            assert isinstance(replies[0], int) and isinstance(replies[2], bytes) and replies[2].isdigit(), replies
+            self.added.append(row)
+
+
+def changes_of_schema(database: AnyTable, turn: int) -> list[str]:
+    changes = [f"ALTER TABLE accounts ADD mail{turn} text", f"UPDATE accounts SET mail{turn} = 'mail' || id",
+               "ALTER TABLE accounts ADD scrap integer DEFAULT 5", "ALTER TABLE accounts RENAME scrap TO junk",
+               "ALTER TABLE accounts DROP COLUMN junk"]
+    if isinstance(database, PostgresTable):
+        changes += [f"ALTER TABLE accounts ALTER n TYPE {('bigint', 'integer')[turn % 2]}",
+                    """BEGIN; LOCK accounts; CREATE TABLE next (LIKE accounts INCLUDING ALL); GRANT ALL ON next TO app;
+                    DO $$ DECLARE names text := (SELECT string_agg(attname, ', ') FROM pg_attribute
+                        WHERE attrelid = 'next'::regclass AND attnum > 0 AND attgenerated = '');
+                    BEGIN EXECUTE format('INSERT INTO next (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM accounts', names, names);
+                    END $$; DROP TABLE accounts; ALTER TABLE next RENAME TO accounts; COMMIT"""][:1 + (turn == CHANGES - 1)]
+    return changes
+
+
+def under_load(stage: Stage, node: StoreNode, steps: list[str], sql: Callable[[str], object]) -> Load:
+    """After each step, the clients make progress and the store takes rows."""
+    load = Load()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        clients = [pool.submit(load.run, stage.connect(node), seed) for seed in range(2)]
+        try:
+            for step in steps:
+                sql(step)
+                goal = node.store()["rows-written"] + 5
+                until("rows arrive", lambda: node.store()["rows-written"] >= goal or any(each.done() for each in clients))
+        finally:
+            load.end.set()
+        for each in clients:
+            each.result()
+    return load
+
+
+def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "") -> None:
+    source = make_accounts(stage, database, mode)
+    untouched = f"SELECT id, note, tenant, team, seen, born FROM accounts WHERE id < {ROWS} ORDER BY id"
+    before = database.sql(untouched)
+    node, client = stage.serve_maps(map_of(f"{source} table accounts columns id,*", write))
+    changes = list(itertools.chain(*(changes_of_schema(database, turn) for turn in range(CHANGES))))
+    theirs = f"UPDATE accounts SET theirs = theirs + 1 WHERE id < {ROWS}"
+    # The other writer waits for the table, so that it cannot be the loser of a deadlock.
+    lock = "BEGIN; LOCK accounts IN SHARE ROW EXCLUSIVE MODE" if isinstance(database, PostgresTable) else "BEGIN IMMEDIATE"
+    steps = [f"{lock}; {step}; COMMIT" if step.startswith("UPDATE") else step for change in changes for step in (change, theirs)]
+    load = under_load(stage, node, steps, database.sql)
+    node.await_store(outbox_keys=0, set_aside=0, rows_refused=0, failures=0)
+
+    assert database.sql(untouched) == before
+    assert database.sql("SELECT id, n FROM accounts WHERE n > 0 ORDER BY id") == [
+        f"{row}|{load.added.count(row)}" for row in sorted(set(load.added))]
+    mails = ", ".join(f"mail{turn}" for turn in range(CHANGES))
+    assert database.sql(f"SELECT theirs, twice, {mails} FROM accounts WHERE id < {ROWS} ORDER BY id") == [
+        f"{len(changes)}|{2 * len(changes)}" + f"|mail{row}" * CHANGES for row in range(ROWS)]
+    assert database.sql("SELECT id FROM births GROUP BY id HAVING count(*) > 1") == []
+    client.call("MAP.EVICT", "m:1")
+    assert client.call("HMGET", "m:1", f"mail{CHANGES - 1}", "junk") == [b"mail1", None]
+
+
+@with_each("sqlite", "postgres")
+def test_schema_changes(stage: Stage, database: AnyTable) -> None:
+    """columns come, go and change under write-behind, beside another writer. No cell changes that no client has changed"""
+    schema_changes(stage, database, BEHIND)
+
+
+def test_schema_changes_session_pooler(stage: Stage) -> None:
+    """the same with write-through, behind a session pooler"""
+    schema_changes(stage, stage.database("postgres"), THROUGH, "session")
+
+
+def test_schema_changes_transaction_pooler(stage: Stage) -> None:
+    """the same with write-behind, behind a transaction pooler"""
+    schema_changes(stage, stage.database("postgres"), BEHIND, "transaction")
