@@ -36,6 +36,7 @@ Settings:
   --save SQL             $1 is the key; the values and the expiry follow
   --delete SQL           $1 is the key
   --read-only yes|no     refuse all writes (default: no)
+  --key-prefix TEXT      for --check: what all keys begin with
   --timeout-ms NUMBER    for connecting, a statement or a request (default: 10000)
   --settings-from-stdin  read a RESP array of names and values, and exit when stdin ends
 )";

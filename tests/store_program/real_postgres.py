@@ -136,6 +136,16 @@ def test_keepalives(stage: PostgresStage) -> None:
     assert int(timers()[0][3:], 16) <= 60 * 100
 
 
+def test_reset_connection(stage: PostgresStage) -> None:
+    """a load whose idle connection breaks at its first use is repeated on a new one"""
+    stage.sql("CREATE SEQUENCE loads; CREATE VIEW t AS SELECT 'k' AS id,"
+              " CASE nextval('loads') WHEN 2 THEN pg_terminate_backend(pg_backend_pid()) || pg_sleep(60)::text"
+              " ELSE 'v' END AS body")
+    client = stage.start(read_only="yes")
+    assert [client.call("GET", "k") for _ in range(2)] == [b"v", b"v"]
+    assert stage.sql("SELECT last_value FROM loads") == ["3"]
+
+
 def test_failures_of_keys(stage: PostgresStage) -> None:
     """a policy, an index and a view's check fail single keys, and the session goes on"""
     user = stage.name + "_tenant"

@@ -60,3 +60,16 @@ def test_fence_file(stage: SqliteStage) -> None:
         older.write(b"1766831523123456 77".ljust(48))
     fails(client.call("SET", "k", "late"), "FENCED")
     assert client.call("CLAIM", "users", "ann") == b"FREE"
+
+
+def test_seconds(stage: SqliteStage) -> None:
+    """the manual's SQL for Laravel's cache table"""
+    stage.sql("CREATE TABLE cache (key varchar PRIMARY KEY, value text NOT NULL, expiration integer NOT NULL)")
+    stage.settings |= {"table": "cache", "columns": "key, value, expiration",
+                       "load": "SELECT key, value, expiration * 1000 AS expiration FROM cache WHERE key = $1",
+                       "save": "REPLACE INTO cache VALUES ($1, $2, coalesce($3 / 1000, 9999999999))"}
+    client = stage.start()
+    client.ok("SET a 1 PXAT 4102444800123", "SET b 2")
+    assert stage.sql("SELECT expiration FROM cache ORDER BY key") == ["4102444800", "9999999999"]
+    assert client.question("a") == [(b"1", 4102444800000)]
+    stage.check(0)
