@@ -2,7 +2,7 @@
 import random
 from collections.abc import Sequence
 
-from .stage import FUTURE_MS, SqlStage, fails
+from .stage import FUTURE_MS, PostgresStage, SqlStage, fails
 
 PEOPLE = ("CREATE TABLE t (id integer PRIMARY KEY, name text, city text DEFAULT 'Oslo', n integer DEFAULT (3 + 4),"
           " ends bigint)")
@@ -14,7 +14,7 @@ def put(key: object, scope: str = "PATCH", expiry: object = "KEEP", removed: Seq
 
 
 def trigger(stage: SqlStage, name: str, when: str, body: str, result: str = "NEW") -> None:
-    """`when` is like "BEFORE INSERT ON t", and `body` is one statement. `result` is what PostgreSQL's trigger returns."""
+    """`when` is like "BEFORE INSERT ON t", and `body` is one statement. PostgreSQL's trigger returns `result`."""
     if stage.kind == "sqlite":
         stage.sql(f"CREATE TRIGGER {name} {when} BEGIN {body}; END; SELECT 1")
     else:
@@ -51,7 +51,8 @@ def test_scopes(stage: SqlStage) -> None:
 
 def test_other_columns(stage: SqlStage) -> None:
     """SET leaves the columns outside of the map alone, and runs only the triggers of what it does"""
-    stage.sql("CREATE TABLE t (id text PRIMARY KEY, body text, mail text NOT NULL, ends bigint); CREATE TABLE log (x text);"
+    stage.sql("CREATE TABLE t (id text PRIMARY KEY, body text, mail text NOT NULL, ends bigint);"
+              "CREATE TABLE log (x text);"
               "CREATE TABLE u (id text PRIMARY KEY, body text, since text NOT NULL DEFAULT 'today');"
               "INSERT INTO t VALUES ('k', 'old', 'k@example', NULL)")
     trigger(stage, "inserts", "BEFORE INSERT ON u", "INSERT INTO log VALUES ('insert ' || NEW.body)")
@@ -101,7 +102,8 @@ def test_new_columns(stage: SqlStage) -> None:
 def test_new_columns_own_sql(stage: SqlStage) -> None:
     """SQL of one's own goes on without a column that it does not know"""
     stage.sql("CREATE TABLE t (id integer PRIMARY KEY, a text)")
-    saver = stage.start(columns="id, *", save="INSERT INTO t (id, a) VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET a = $2")
+    saver = stage.start(columns="id, *",
+                        save="INSERT INTO t (id, a) VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET a = $2")
     loader = stage.start(columns="id, *", load=f"SELECT id, a FROM t WHERE id {stage.keys_are_asked}")
     for change, value in (("SELECT 1", b"x"), ("ALTER TABLE t ADD b text; UPDATE t SET b = 'b'", b"y")):
         stage.sql(change)
@@ -112,8 +114,8 @@ def test_new_columns_own_sql(stage: SqlStage) -> None:
 def test_exact_values(stage: SqlStage) -> None:
     """a load has all digits of a number, and the write of a field leaves them in the others"""
     stage.sql("CREATE TABLE t (id integer PRIMARY KEY, x double precision, n integer)")
-    if stage.kind == "postgres":
-        stage.sql("DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET extra_float_digits = -3', current_database()); END $$")
+    if isinstance(stage, PostgresStage):
+        stage.sql(f"ALTER DATABASE {stage.name} SET extra_float_digits = -3")
     client = stage.start(columns="id, *")
     generator = random.Random(1)
     numbers = [1766831523.123456, 0.1 + 0.2, *(generator.random() * 10.0 ** power for power in range(-300, 300))]
@@ -150,14 +152,16 @@ def test_idle_save(stage: SqlStage) -> None:
     client.ok("SET new v", "SET new v")
     fails(client.call("SET", "k", "lost"), "ERR", "changed no row")
     assert stage.sql("SELECT * FROM t ORDER BY id") == ["k|old", "new|v"]
-    trigger(stage, "instead", "INSTEAD OF INSERT ON v", "UPDATE t SET body = body || NEW.body WHERE id = NEW.id", "NULL")
+    trigger(stage, "instead", "INSTEAD OF INSERT ON v", "UPDATE t SET body = body || NEW.body WHERE id = NEW.id",
+            "NULL")
     stage.start(save="INSERT INTO v VALUES ($1, $2)").ok("SET k +1", "SET k +2")
     assert stage.sql("SELECT body FROM t WHERE id = 'k'") == ["old+1+2"]
 
 
 def test_check_rows(stage: SqlStage) -> None:
     """--check names the mistakes with which a store runs, but answers wrongly"""
-    stage.sql("CREATE TABLE t (id integer PRIMARY KEY, body text, ends bigint); CREATE TABLE loose (id text, body text);"
+    stage.sql("CREATE TABLE t (id integer PRIMARY KEY, body text, ends bigint);"
+              "CREATE TABLE loose (id text, body text);"
               "CREATE VIEW sums AS SELECT id, max(body) AS body FROM loose GROUP BY id;"
               "INSERT INTO loose VALUES ('a', '1'), ('b', '2'), ('b', '3')")
     stage.check(1, "all keys begin with 'user:'; set strip-prefix", key_prefix="user:")

@@ -38,7 +38,8 @@ def test_shared_session(stage: PostgresStage) -> None:
 
 def test_pooled_writers(stage: PostgresStage) -> None:
     """behind a pooler a writer keeps its session through failures, and its lock ends with it"""
-    stage.sql("CREATE TABLE t (id text PRIMARY KEY, body text CHECK (body <> 'bad') UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+    stage.sql("CREATE TABLE t (id text PRIMARY KEY,"
+              " body text CHECK (body <> 'bad') UNIQUE DEFERRABLE INITIALLY DEFERRED)")
     for mode in ("transaction", "session"):
         pooler = use_pooler(stage, mode, "server_round_robin = 1")
         old, new, loader = stage.start(), stage.client(), stage.client()
@@ -97,7 +98,8 @@ def test_older_holder(stage: PostgresStage) -> None:
         fails(client.call("CLAIM", "users", "ann"), "FENCED")
         assert len(sessions_that(stage, "application_name = 'psql' AND pid <> pg_backend_pid()")) >= 1
         client.ok("FENCE users ann")
-        assert stage.sql(f"SELECT pg_try_advisory_lock({high}, {low}), pg_try_advisory_lock({high << 32 | low})") == ["f|f"]
+        assert stage.sql(f"SELECT pg_try_advisory_lock({high}, {low}),"
+                         f" pg_try_advisory_lock({high << 32 | low})") == ["f|f"]
 
 
 def test_several_hosts(stage: PostgresStage) -> None:
@@ -108,7 +110,8 @@ def test_several_hosts(stage: PostgresStage) -> None:
     silent = stage.endings.enter_context(socket.create_server((HOST, 0))).getsockname()[1]
 
     def address(*ports: int) -> str:
-        return f"host={','.join([HOST] * len(ports))} port={','.join(map(str, ports))} dbname={stage.name} user=postgres"
+        hosts = ",".join([HOST] * len(ports))
+        return f"host={hosts} port={','.join(map(str, ports))} dbname={stage.name} user=postgres"
 
     stage.start(address=address(standby.port, stage.server.port)).ok("FENCE users", "SET k v")
     stage.start(address=address(silent, standby.port, stage.server.port), timeout_ms=6000).ok("SET k w")
@@ -152,7 +155,8 @@ def test_failures_of_keys(stage: PostgresStage) -> None:
     stage.sql(f"{STRINGS}; CREATE INDEX ON t (body); CREATE USER {user} PASSWORD '{stage.server.password}';"
               "CREATE VIEW v AS SELECT * FROM t WHERE body <> 'hidden' WITH CHECK OPTION;"
               f"GRANT ALL ON t TO {user}; ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
-              "CREATE POLICY reads ON t FOR SELECT USING (true); CREATE POLICY adds ON t FOR INSERT WITH CHECK (id <> 'no');"
+              "CREATE POLICY reads ON t FOR SELECT USING (true);"
+              "CREATE POLICY adds ON t FOR INSERT WITH CHECK (id <> 'no');"
               "CREATE POLICY changes ON t FOR UPDATE USING (id <> 'theirs'); INSERT INTO t VALUES ('theirs', 'kept')")
     tenant, viewer = stage.start(address=stage.server.address(stage.name, user)), stage.start(table="v")
     long = "".join(str(hash((number, 1))) for number in range(400))
@@ -168,8 +172,9 @@ def test_failures_of_keys(stage: PostgresStage) -> None:
 
 def test_bad_row(stage: PostgresStage) -> None:
     """a row that cannot be read fails only its own key, in a load and in a page"""
-    stage.sql("CREATE TABLE rows AS SELECT generate_series(0, 9) AS id; CREATE FUNCTION text_of(id integer) RETURNS text"
-              " STABLE LANGUAGE plpgsql AS $$ BEGIN IF id = 7 THEN RAISE 'unlucky'; END IF; RETURN 6 / (id - 2); END $$;"
+    stage.sql("CREATE TABLE rows AS SELECT generate_series(0, 9) AS id;"
+              "CREATE FUNCTION text_of(id integer) RETURNS text STABLE LANGUAGE plpgsql"
+              " AS $$ BEGIN IF id = 7 THEN RAISE 'unlucky'; END IF; RETURN 6 / (id - 2); END $$;"
               "CREATE VIEW t AS SELECT id, text_of(id) AS body FROM rows")
     client = stage.start(read_only="yes")
     client.ok("FENCE users")
@@ -236,9 +241,11 @@ def test_retyped(stage: PostgresStage) -> None:
 def test_key_types(stage: PostgresStage) -> None:
     """keys of char(n), citext and an identity column; dates are ISO"""
     stage.sql("CREATE EXTENSION citext; CREATE TABLE padded (id char(5) PRIMARY KEY, body text);"
-              "CREATE TABLE cased (id citext PRIMARY KEY, body text); CREATE TABLE uuids (id uuid PRIMARY KEY, body text);"
+              "CREATE TABLE cased (id citext PRIMARY KEY, body text);"
+              "CREATE TABLE uuids (id uuid PRIMARY KEY, body text);"
               "CREATE TABLE t (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, body timestamptz);"
-              f"ALTER DATABASE {stage.name} SET DateStyle = 'SQL, DMY'; ALTER DATABASE {stage.name} SET timezone = 'Asia/Kolkata'")
+              f"ALTER DATABASE {stage.name} SET DateStyle = 'SQL, DMY';"
+              f"ALTER DATABASE {stage.name} SET timezone = 'Asia/Kolkata'")
     for table, other, cause in (("padded", "Ann ", "a space at its end"), ("cased", "ann", "for another one")):
         client = stage.start(table=table)
         client.ok("SET Ann 1", "SET Ann 2", "SET Bruno 3")
@@ -255,7 +262,8 @@ def test_key_types(stage: PostgresStage) -> None:
 def test_routines(stage: PostgresStage) -> None:
     """a function and a procedure as own save, and a trigger that skips needless updates"""
     upsert = "LANGUAGE sql AS 'INSERT INTO t VALUES ($1, upper($2)) ON CONFLICT (id) DO UPDATE SET body = upper($2)'"
-    stage.sql(f"{STRINGS}; CREATE FUNCTION f(text, text) RETURNS void {upsert}; CREATE PROCEDURE p(text, text) {upsert};"
+    stage.sql(f"{STRINGS}; CREATE FUNCTION f(text, text) RETURNS void {upsert};"
+              f"CREATE PROCEDURE p(text, text) {upsert};"
               "CREATE TRIGGER z BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()")
     for key, save in (("f", "SELECT f($1, $2)"), ("p", "CALL p($1, $2)"), ("t", "")):
         stage.start(save=save).ok(f"SET {key} v", f"SET {key} v")
@@ -264,6 +272,7 @@ def test_routines(stage: PostgresStage) -> None:
 
 def test_unknown_parameter(stage: PostgresStage) -> None:
     """the error names it, unless it may be a part of the password"""
-    stage.check(1, "the parameter 'pgbouncer' in the address; remove it", address=f"postgresql://{HOST}/a?pgbouncer=true")
+    stage.check(1, "the parameter 'pgbouncer' in the address; remove it",
+                address=f"postgresql://{HOST}/a?pgbouncer=true")
     stage.check(1, "the parameter 'database'", address=f"host={HOST} database=app password=x")
     assert "secret" not in stage.check(1, "after the password", address=f"host={HOST} password=my secret=word")

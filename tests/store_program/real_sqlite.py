@@ -6,7 +6,8 @@ from .tables import STRINGS
 
 def test_loose_types(stage: SqliteStage) -> None:
     """other cells keep their types, and REPLACE knows each spelling of a default"""
-    stage.sql("CREATE TABLE t (id integer PRIMARY KEY, n integer, loose, raw blob); INSERT INTO t VALUES (1, 0, 42, 1.0);"
+    stage.sql("CREATE TABLE t (id integer PRIMARY KEY, n integer, loose, raw blob);"
+              "INSERT INTO t VALUES (1, 0, 42, 1.0);"
               """CREATE TABLE u (id integer PRIMARY KEY, n, a DEFAULT word, b DEFAULT "it's ""so"" ", c DEFAULT -1.5,"""
               " d DEFAULT (upper('x')), e DEFAULT TRUE, f DEFAULT x'41', g DEFAULT 'n', h DEFAULT [b c]);"
               "INSERT INTO u (id, n) VALUES (1, 'new')")

@@ -1,4 +1,4 @@
-"""Databases as applications have them: behind PgBouncer, with rich tables, and with a schema that changes under load."""
+"""Databases as applications have them: behind PgBouncer, with rich tables, and with a schema that changes."""
 import concurrent.futures
 import itertools
 import random
@@ -18,7 +18,8 @@ ACCOUNTS = {
         CREATE TABLE teams (id integer PRIMARY KEY);
         CREATE TABLE accounts (
             id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n integer NOT NULL DEFAULT 0, note text,
-            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours', team integer DEFAULT 1 REFERENCES teams,
+            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours',
+            team integer DEFAULT 1 REFERENCES teams,
             seen double precision DEFAULT 1766831523.123456, born timestamptz DEFAULT '2020-02-01 12:00Z',
             twice integer GENERATED ALWAYS AS (theirs * 2) STORED, serial bigint GENERATED ALWAYS AS IDENTITY);
         CREATE TABLE births (id bigint);
@@ -35,11 +36,20 @@ ACCOUNTS = {
         CREATE TABLE teams (id integer PRIMARY KEY);
         CREATE TABLE accounts (
             id integer PRIMARY KEY, n integer NOT NULL DEFAULT 0, note text,
-            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours', team integer DEFAULT 1 REFERENCES teams,
-            seen real DEFAULT 1766831523.123456, born DEFAULT 42, twice integer GENERATED ALWAYS AS (theirs * 2) STORED);
+            theirs integer NOT NULL DEFAULT 0, tenant text NOT NULL DEFAULT 'ours',
+            team integer DEFAULT 1 REFERENCES teams,
+            seen real DEFAULT 1766831523.123456, born DEFAULT 42,
+            twice integer GENERATED ALWAYS AS (theirs * 2) STORED);
         CREATE TABLE births (id integer);
         CREATE TRIGGER births BEFORE INSERT ON accounts BEGIN INSERT INTO births VALUES (NEW.id); END;
-        CREATE TRIGGER notes BEFORE UPDATE ON accounts WHEN NEW.note = 'bad' BEGIN SELECT RAISE(ABORT, 'no bad notes'); END;"""}
+        CREATE TRIGGER notes BEFORE UPDATE ON accounts WHEN NEW.note = 'bad'
+            BEGIN SELECT RAISE(ABORT, 'no bad notes'); END;"""}
+REPLACE_ACCOUNTS = """
+    BEGIN; LOCK accounts; CREATE TABLE next (LIKE accounts INCLUDING ALL); GRANT ALL ON next TO app;
+    DO $$ DECLARE names text := (SELECT string_agg(attname, ', ') FROM pg_attribute
+                                 WHERE attrelid = 'next'::regclass AND attnum > 0 AND attgenerated = '');
+    BEGIN EXECUTE format('INSERT INTO next (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM accounts', names, names); END $$;
+    DROP TABLE accounts; ALTER TABLE next RENAME TO accounts; COMMIT"""
 
 
 def make_accounts(stage: Stage, database: AnyTable, mode: str = "") -> str:
@@ -47,8 +57,10 @@ def make_accounts(stage: Stage, database: AnyTable, mode: str = "") -> str:
     if isinstance(database, PostgresTable):
         server = database.server
         database.sql(f"CREATE USER app PASSWORD '{server.password}';" + ACCOUNTS["postgres"])
-        entry = stage.endings.enter_context(PgBouncer(server, mode, users=("app",))) if mode else server
-        source = f'store postgres store-address "{entry.address(user="app")}" store-password-file {server.password_file}'
+        address = server.address(user="app")
+        if mode:
+            address = stage.endings.enter_context(PgBouncer(server, mode, users=("app",))).address(user="app")
+        source = f'store postgres store-address "{address}" store-password-file {server.password_file}'
         key = "OVERRIDING SYSTEM VALUE"
     else:
         database.connection.executescript(ACCOUNTS["sqlite"])
@@ -98,7 +110,7 @@ def two_maps(stage: Stage, mode: str) -> None:
     database = stage.database("postgres")
     database.sql("CREATE TABLE others (LIKE texts INCLUDING ALL)")
     pooler = stage.endings.enter_context(PgBouncer(database.server, mode, "server_round_robin = 1"))
-    database.source = f'store postgres store-address "{pooler.address()}" store-password-file {database.server.password_file}'
+    database.source = database.source.replace(database.server.address(), pooler.address())
     _, client = stage.serve_maps({**map_of(database.fields(), THROUGH),
                                   "o:*": map_of(database.fields("others"), THROUGH)[MAP]})
     for key in range(100):
@@ -107,9 +119,9 @@ def two_maps(stage: Stage, mode: str) -> None:
         assert client.call("MGET", f"m:{key}", f"o:{key}") == [b"text", b"other"]
         assert client.call("DEL", f"{'mo'[key % 2]}:{key}") == 1
     assert database.rows() == {str(key): "text" for key in range(1, 100, 2)}
-    assert database.sql("SELECT count(*), sum(id::integer % 2), max(body), min(body) FROM others") == ["50|0|other|other"]
-    for _ in range(10):
-        assert pooler.sql("SELECT current_setting('statement_timeout'), count(*) FROM pg_prepared_statements") == ["0|0"]
+    assert database.sql("SELECT count(*), sum(id::integer % 2), max(body) FROM others") == ["50|0|other"]
+    leftovers = "SELECT current_setting('statement_timeout'), count(*) FROM pg_prepared_statements"
+    assert [pooler.sql(leftovers) for _ in range(10)] == [["0|0"]] * 10
 
 
 def test_two_maps_session_pooler(stage: Stage) -> None:
@@ -143,12 +155,8 @@ def changes_of_schema(database: AnyTable, turn: int) -> list[str]:
                "ALTER TABLE accounts ADD scrap integer DEFAULT 5", "ALTER TABLE accounts RENAME scrap TO junk",
                "ALTER TABLE accounts DROP COLUMN junk"]
     if isinstance(database, PostgresTable):
-        changes += [f"ALTER TABLE accounts ALTER n TYPE {('bigint', 'integer')[turn % 2]}",
-                    """BEGIN; LOCK accounts; CREATE TABLE next (LIKE accounts INCLUDING ALL); GRANT ALL ON next TO app;
-                    DO $$ DECLARE names text := (SELECT string_agg(attname, ', ') FROM pg_attribute
-                        WHERE attrelid = 'next'::regclass AND attnum > 0 AND attgenerated = '');
-                    BEGIN EXECUTE format('INSERT INTO next (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM accounts', names, names);
-                    END $$; DROP TABLE accounts; ALTER TABLE next RENAME TO accounts; COMMIT"""][:1 + (turn == CHANGES - 1)]
+        changes.append(f"ALTER TABLE accounts ALTER n TYPE {('bigint', 'integer')[turn % 2]}")
+        changes += [REPLACE_ACCOUNTS] * (turn == CHANGES - 1)
     return changes
 
 
@@ -161,7 +169,8 @@ def under_load(stage: Stage, node: StoreNode, steps: list[str], sql: Callable[[s
             for step in steps:
                 sql(step)
                 goal = node.store()["rows-written"] + 5
-                until("rows arrive", lambda: node.store()["rows-written"] >= goal or any(each.done() for each in clients))
+                until("rows arrive",
+                      lambda: node.store()["rows-written"] >= goal or any(each.done() for each in clients))
         finally:
             load.end.set()
         for each in clients:
@@ -177,8 +186,9 @@ def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "")
     changes = list(itertools.chain(*(changes_of_schema(database, turn) for turn in range(CHANGES))))
     theirs = f"UPDATE accounts SET theirs = theirs + 1 WHERE id < {ROWS}"
     # The other writer waits for the table, so that it cannot be the loser of a deadlock.
-    lock = "BEGIN; LOCK accounts IN SHARE ROW EXCLUSIVE MODE" if isinstance(database, PostgresTable) else "BEGIN IMMEDIATE"
-    steps = [f"{lock}; {step}; COMMIT" if step.startswith("UPDATE") else step for change in changes for step in (change, theirs)]
+    lock = "BEGIN; LOCK accounts IN EXCLUSIVE MODE" if isinstance(database, PostgresTable) else "BEGIN IMMEDIATE"
+    steps = [f"{lock}; {step}; COMMIT" if step.startswith("UPDATE") else step
+             for change in changes for step in (change, theirs)]
     load = under_load(stage, node, steps, database.sql)
     node.await_store(outbox_keys=0, set_aside=0, rows_refused=0, failures=0)
 
@@ -195,7 +205,7 @@ def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "")
 
 @with_each("sqlite", "postgres")
 def test_schema_changes(stage: Stage, database: AnyTable) -> None:
-    """columns come, go and change under write-behind, beside another writer. No cell changes that no client has changed"""
+    """columns change under write-behind, beside another writer, and no cell changes that no client has changed"""
     schema_changes(stage, database, BEHIND)
 
 

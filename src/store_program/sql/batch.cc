@@ -122,18 +122,20 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
   }
   if (auto failure = database_.change(has_round_trips() ? calls : std::span<Call>()))
     return failure;
+  std::vector<std::pair<const Write*, Call*>> uncounted;
   for (size_t i = 0; i < sent.size(); i++) {
     Write& write = *sent[i].write;
     write.found = calls[i].has_changed;
     if (write.found || write.action != Write::kSave) continue;
     if (is_own_save(write)) {
-      if (auto failure = judge_uncounted(sent[i], calls[i])) return failure;
+      uncounted.emplace_back(&write, &calls[i]);
     } else if (!sent[i].inserts) {
       missed.push_back(sent[i]);
     } else if (table_.key.is_loose) {
       return refuse("the table takes the key " + in_quotes(write.key) + " for another one");
     }
   }
+  if (auto failure = judge_uncounted(uncounted)) return failure;
   return find_defaults(sent);
 }
 
@@ -200,17 +202,22 @@ const std::string* Batch::given_expiry(const Write& write) {
   return &expiries_.emplace_back(table_.expiry->time_text(*write.row.expires_ms, settings_.kind));
 }
 
-// The user's `save` has counted no row. That is right if the batch is sent for the second time, and
-// if a trigger does the work.
-MaybeFailure Batch::judge_uncounted(const Step& step, Call& call) {
-  if (auto failure = database_.find_uncounted_change(call)) return failure;
-  step.write->found = call.has_changed;
-  if (call.has_changed) return {};
-  Call load{&table_.statements[Table::kLoad], {&step.write->key}};
+// The user's `save` has counted no row for these. That is right if the batch is sent for the second
+// time, and if a trigger does the work.
+MaybeFailure Batch::judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves) {
+  if (saves.empty()) return {};
+  Call load{&table_.statements[Table::kLoad]};
+  for (const auto& save : saves) load.parameters.push_back(&save.first->key);
   if (auto failure = database_.change({&load, 1})) return failure;
-  const auto has_write = [&](const Cells& row) { return is_stored(*step.write, row); };
-  if (std::ranges::any_of(load.rows, has_write)) return {};
-  return refuse("save has changed no row for the key " + in_quotes(step.write->key));
+  const RowsByKey rows = by_key(load.rows);
+  for (const auto& [write, call] : saves) {
+    const auto row = rows.find(write->key);
+    if (row != rows.end() && is_stored(*write, *row->second)) continue;
+    if (auto failure = database_.find_uncounted_change(*call)) return failure;
+    if (!call->has_changed)
+      return refuse("save has changed no row for the key " + in_quotes(write->key));
+  }
+  return {};
 }
 
 bool Batch::is_stored(const Write& write, const Cells& row) const {
@@ -218,7 +225,7 @@ bool Batch::is_stored(const Write& write, const Cells& row) const {
     const std::string* value = given_value(write, table_.values[i]).value_or(nullptr);
     if (value ? row[2 + i] != *value : row[2 + i].has_value()) return false;
   }
-  return row[0] == write.key && (!table_.expiry || expiry_of(row[1]) == write.row.expires_ms);
+  return !table_.expiry || expiry_of(row[1]) == write.row.expires_ms;
 }
 
 // It reads the rows again, because a trigger may fill them after the statement.

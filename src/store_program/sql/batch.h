@@ -9,6 +9,7 @@
 #include <map>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "store_program/sql/database.h"
@@ -39,7 +40,7 @@ class Batch {
   std::optional<Call> call_of(Step& step);
   std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
   const std::string* given_expiry(const Write& write);
-  MaybeFailure judge_uncounted(const Step& step, Call& call);
+  MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves);
   bool is_stored(const Write& write, const Cells& row) const;
   MaybeFailure find_defaults(Steps& steps);
   bool has_round_trips() const { return settings_.kind != Kind::kSqlite; }

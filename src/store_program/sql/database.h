@@ -1,11 +1,12 @@
 // What the SQL driver needs from PostgreSQL or SQLite: one session, which runs statements in
 // transactions. One thread. The comments of this folder cite these rules:
 //
-// Q1. Each transaction first checks that the session still holds its name, if it has taken one.
-// Q2. Each transaction checks that the columns are those that describe() has seen. Otherwise it
-//     fails, and is_outdated() is true until the next describe().
-// Q3. After a failure no transaction is open. If the failure ends the session, the caller closes it.
-// Q4. A failure is kFailed only if the same statement works when it touches no row.
+//   Q1  Each transaction first checks that the session still holds its name, if it has taken one.
+//   Q2  Each transaction checks that the columns are those that describe() has seen. Otherwise it
+//       fails, and is_outdated() is true until the next describe().
+//   Q3  After a failure no transaction is open, or the failure ends the session. Then the caller
+//       closes it.
+//   Q4  A failure is kFailed only if the same statement works when it touches no row.
 #pragma once
 
 #include <cstdint>

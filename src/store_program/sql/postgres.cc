@@ -176,13 +176,15 @@ class Postgres final : public Database {
     if (!counts_no_rows_) {
       connection_.send_once("SAVEPOINT rehearsal");
       const size_t before = connection_.send_once(kChangedRowsSql);
-      connection_.send(call);
+      const size_t again = connection_.send(call);
       const size_t after = connection_.send_once(kChangedRowsSql);
       connection_.send_once("ROLLBACK TO rehearsal");
       connection_.send_once("RELEASE rehearsal");
       if (auto failure = finish()) return failure;
-      counts_no_rows_ = connection_.cell(before) != connection_.cell(after) ||
-                        connection_.cell(after, 0, 1) != "on";
+      // If it counts a row now, another session has made the difference.
+      counts_no_rows_ =
+          !has_counted_row(again) && (connection_.cell(before) != connection_.cell(after) ||
+                                      connection_.cell(after, 0, 1) != "on");
     }
     call.has_changed = counts_no_rows_;
     return {};
@@ -346,9 +348,13 @@ class Postgres final : public Database {
     column.is_unique = has(4);
   }
 
+  bool has_counted_row(size_t reply) const {
+    return Bytes(PQcmdTuples(connection_.reply(reply))) != "0";
+  }
+
   void take_result(size_t reply, Call& call) const {
-    PGresult* result = connection_.reply(reply);
-    call.has_changed = Bytes(PQcmdTuples(result)) != "0";
+    const PGresult* result = connection_.reply(reply);
+    call.has_changed = has_counted_row(reply);
     for (int row = 0; row < PQntuples(result); row++) {
       Cells& cells = call.rows.emplace_back(PQnfields(result));
       for (size_t i = 0; i < cells.size(); i++) cells[i] = connection_.cell(reply, row, i);

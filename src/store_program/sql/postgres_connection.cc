@@ -287,9 +287,9 @@ Failure PostgresConnection::note_error(const PGresult* reply) {
   sqlstate_ = sqlstate ? sqlstate : "";
   const char* severity = PQresultErrorField(reply, PG_DIAG_SEVERITY_NONLOCALIZED);
   const bool ends_session = !severity || Bytes(severity) != "ERROR";  // a pooler's error has none
-  return {ends_session ? Failure::kAway : cause_of_sqlstate(sqlstate_), sqlstate && message
-                                            ? message + (" (SQLSTATE " + sqlstate_ + ")")
-                                            : PQresultErrorMessage(reply)};
+  return {ends_session ? Failure::kAway : cause_of_sqlstate(sqlstate_),
+          sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
+                              : PQresultErrorMessage(reply)};
 }
 
 MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
