@@ -171,7 +171,7 @@ class Postgres final : public Database {
     return {};
   }
 
-  // A trigger that returns NULL hides its work from the count. The statistics of a rehearsal show it.
+  // A trigger that returns NULL hides its work from the count. A rehearsal's statistics show it.
   MaybeFailure find_uncounted_change(Call& call) override {
     if (!counts_no_rows_) {
       connection_.send_once("SAVEPOINT rehearsal");
@@ -233,7 +233,7 @@ class Postgres final : public Database {
   // The database's own timeouts should end all work before this time.
   int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
 
-  // A read needs a snapshot from after its wait for the table, which ALTER TABLE may have rewritten.
+  // A read needs a snapshot from after its wait for the table, which may have been rewritten.
   Opening send_set_up(Access access) {
     connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
                                                    : "BEGIN");

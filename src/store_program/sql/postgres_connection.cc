@@ -89,7 +89,7 @@ std::string array_literal(std::span<const std::string* const> keys, bool are_byt
 MaybeFailure PostgresConnection::open() {
   int hosts = 1;
   if (auto failure = count_hosts(settings_.address, hosts)) return failure;
-  // Loads of a map that writes need the primary too. A single host serves them while it is read-only.
+  // Loads of a map that writes need the primary too. A single host may be read-only for them.
   const bool chooses_host = hosts > 1 && !settings_.is_read_only;
   if (auto failure = log_in(chooses_host ? "read-write" : "", hosts)) return failure;
   PQsetNoticeProcessor(
