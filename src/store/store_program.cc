@@ -72,20 +72,15 @@ Result<int> listen_without_name(int socket) {
   return file >= 0 ? Result<int>(file) : error;
 }
 
-std::string settings_of(const StoreSource& source, int64_t timeout_ms) {
+std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix) {
   const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
   const std::string timeout = to_text(std::max(timeout_ms, kProgramTimeoutLeastMs));
-  const Bytes words[] = {"address",       source.address,
-                         "password-file", source.password_file,
-                         "ca-file",       source.ca_file,
-                         "headers",       source.headers,
-                         "table",         source.table,
-                         "columns",       source.columns,
-                         "load",          source.load_sql,
-                         "save",          source.save_sql,
-                         "delete",        source.delete_sql,
-                         "read-only",     read_only,
-                         "timeout-ms",    timeout};
+  const Bytes words[] = {"address",    source.address,    "password-file", source.password_file,
+                         "ca-file",    source.ca_file,    "headers",       source.headers,
+                         "table",      source.table,      "columns",       source.columns,
+                         "load",       source.load_sql,   "save",          source.save_sql,
+                         "delete",     source.delete_sql, "read-only",     read_only,
+                         "key-prefix", key_prefix,        "timeout-ms",    timeout};
   return encode_request(words);
 }
 
@@ -96,7 +91,8 @@ struct Child {
 
 // It has a process group of its own, so that Ctrl-C does not end it before the outbox is drained.
 // `told` becomes its stderr. Without a listener, which is -1, it checks the store and ends.
-Result<Child> spawn_program(const StoreSource& source, int64_t timeout_ms, int told, int listener) {
+Result<Child> spawn_program(const StoreSource& source, int64_t timeout_ms, int told, int listener,
+                            Bytes key_prefix = {}) {
   signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, waitpid never learns how a child has ended
   std::error_code ignored;
   const std::string path =
@@ -112,8 +108,8 @@ Result<Child> spawn_program(const StoreSource& source, int64_t timeout_ms, int t
   arguments.push_back(nullptr);
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
-  // These are at most 9 texts of 4 KiB, so the pipe has room.
-  const std::string settings = settings_of(source, timeout_ms);
+  // These are at most 10 texts of 4 KiB, so the pipe has room.
+  const std::string settings = settings_of(source, timeout_ms, key_prefix);
   int error = write(ends[1], settings.data(), settings.size()) < 0 ? errno : 0;
 
   posix_spawn_file_actions_t actions;
@@ -279,7 +275,8 @@ StoreCheck check_store(const MapDefinition& map) {
   }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
-  Result<Child> child = spawn_program(map.store, timeout_ms.load(), ends[1], -1);
+  const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
+  Result<Child> child = spawn_program(map.store, timeout_ms.load(), ends[1], -1, key_prefix);
   close(ends[1]);
   std::string cause;
   read_lines(ends[0],

@@ -111,7 +111,9 @@ def test_check_config(scene: Stage, database: AnyTable) -> None:
     good = database.fields()
     assert check(good)[0] == 0, check(good)
     wrong = [(database.fields("nothing"), "nothing"), (database.fields(columns="id,bodi"), "bodi"),
-             (database.fields(columns="id,body,until"), "until"), (database.source, "table")]
+             (database.fields(columns="id,body,until"), "until"), (database.source, "table"),
+             (database.fields("people", "id,name"), "strip-prefix")]
+    assert check(database.fields("people", "id,name") + " strip-prefix yes")[0] == 0
     if isinstance(database, PostgresTable):
         (secret := pathlib.Path(scene.folder, "secret")).write_text("not it\n", encoding="ascii")
         wrong += [(good.replace(str(database.server.password_file), str(secret)), "password"),
