@@ -133,7 +133,8 @@ void Effects::on_mutation(const Mutation& mutation) {
   has_map_ttl_ |= mutation.map_ttl != Mutation::MapTtl::kNone;
   if (!with_records_) return;
   if (mutation.made) made_ = mutation.key.position;
-  if (is_expired_or_evicted(mutation.event)) write_expired(mutation);
+  if (is_expired_or_evicted(mutation.event) && mutation.kind != Mutation::Kind::kNotice)
+    write_expired(mutation);
 }
 
 void Effects::note_read(uint64_t client, const Args& args) {

@@ -71,12 +71,14 @@ TEST_CASE("events, as Redis sends them") {
   CHECK_EQ(events_of("set k v keepttl"), "set:k");
   CHECK_EQ(events_of("set k v nx"), "");
   CHECK_EQ(events_of("setex k 100 v"), "set:k expire:k");
-  for (const char* request : {"set k v exat 1", "set k v xx get pxat 1", "msetex 1 k v exat 1"}) {
+  for (const char* request : {"set k v exat 1", "set k v xx get pxat 1"}) {
     CHECK_EQ(events_of(request), "del:k");
     CHECK_EQ(events_of(request), "");
     CHECK_EQ(server.run("exists k"), ":0");
     server.run("set k v");
   }
+  CHECK_EQ(events_of("msetex 1 k v exat 1"), "set:k expire:k expired:k");
+  server.run("set k v");
   CHECK_EQ(events_of("getset k 1"), "set:k");
   CHECK_EQ(events_of("incr k"), "incrby:k");
   CHECK_EQ(events_of("decr k"), "incrby:k");

@@ -83,4 +83,29 @@ TEST_CASE("messages: changes of keys are published") {
   play(kSteps);
 }
 
+// As Valkey 9.1 has them for MSETEX, and Redis 8.8 for INCREX.
+TEST_CASE("messages: the events of MSETEX and INCREX with a time in the past") {
+  constexpr PartyStep kSteps[] = {
+      {2, "MSET a 5 n 5 f 5", "2: +OK"},
+      {2, "SET kept 5 EX 100", "2: +OK"},
+      {2, "CONFIG SET notify-keyspace-events EAn", "2: +OK"},
+      {1, "PSUBSCRIBE __keyevent*", "1: *3 psubscribe __keyevent* :1"},
+      {2, "MSETEX 1 a 1 PXAT 1",
+       "1: *4 pmessage __keyevent* __keyevent@0__:set a *4 pmessage __keyevent* "
+       "__keyevent@0__:expire a *4 pmessage __keyevent* __keyevent@0__:expired a, 2: :1"},
+      {2, "MSETEX 1 a 1 EXAT 1 NX",
+       "1: *4 pmessage __keyevent* __keyevent@0__:new a *4 pmessage __keyevent* __keyevent@0__:set "
+       "a *4 pmessage __keyevent* __keyevent@0__:expire a *4 pmessage __keyevent* "
+       "__keyevent@0__:expired a, 2: :1"},
+      {2, "INCREX n PXAT 1", "1: *4 pmessage __keyevent* __keyevent@0__:del n, 2: *2 :6 :1"},
+      {2, "INCREX n PXAT 1", "2: *2 :1 :1"},
+      {2, "INCREX f BYFLOAT 1.5 EXAT 1",
+       "1: *4 pmessage __keyevent* __keyevent@0__:del f, 2: *2 6.5 1.5"},
+      {2, "INCREX kept PXAT 1 ENX",
+       "1: *4 pmessage __keyevent* __keyevent@0__:incrby kept, 2: *2 :6 :1"},
+      {2, "DBSIZE", "2: :1"},
+  };
+  play(kSteps);
+}
+
 }  // namespace cobnut::testing

@@ -253,9 +253,9 @@ Bounded add_within_bounds(Number value, const IncrexRequest<Number>& request, Nu
   return Counting<Number>::subtract(*sum, value, applied) ? Bounded::kApplied : Bounded::kError;
 }
 
-// The time to live of a counter that has just been written. False: no memory, the error is replied.
-bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int64_t expiry_ms,
-                      bool had_ttl) {
+// The time to live of a counter that has just been written; kNoExpiry: it gets no new one.
+// False: no memory, the error is replied.
+bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int64_t expiry_ms) {
   Keyspace& keyspace = cx.keys.at(key);
   const Found found = keyspace.peek(cx.keys.db(), key);
   const bool has_ttl = found->expiry_ms() != kNoExpiry;
@@ -263,11 +263,7 @@ bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int
     if (!has_ttl) return true;
     return written(cx, keyspace.set_expiry(cx.keys.db(), key, found, kNoExpiry, Event::kPersist));
   }
-  if (!words.expiry || (words.only_without_ttl && had_ttl)) return true;
-  if (expiry_ms <= cx.keys.now_ms()) {
-    keyspace.remove(cx.keys.db(), key, found, Event::kDel);
-    return true;
-  }
+  if (expiry_ms == kNoExpiry) return true;
   return written(cx, keyspace.set_expiry(cx.keys.db(), key, found, expiry_ms, Event::kExpire));
 }
 
@@ -286,8 +282,13 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
   if (bounded == Bounded::kError) return cx.reply.error(err::kAppliedOverflow);
   if (bounded == Bounded::kApplied) {
     const bool had_ttl = found && found->has_expiry();  // storing may apply the TTL of its map
-    if (!Counting<Number>::store(cx, key, found, sum)) return;
-    if (!apply_increx_ttl(cx, key, words, *expiry_ms, had_ttl)) return;
+    if (words.only_without_ttl && had_ttl) expiry_ms = kNoExpiry;
+    if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.now_ms()) {
+      if (found) cx.keys.remove(key, found, Event::kDel);  // as on Redis, the sum is never stored
+    } else if (!Counting<Number>::store(cx, key, found, sum) ||
+               !apply_increx_ttl(cx, key, words, *expiry_ms)) {
+      return;
+    }
   }
   cx.reply.array(2);
   Counting<Number>::reply(cx, sum);

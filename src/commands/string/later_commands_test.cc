@@ -143,8 +143,7 @@ TEST_CASE("INCREX") {
   server.run("increx c persist");
   server.run("increx c byfloat 1 ex 5");
   server.run("increx c byint 0 pxat 1");
-  CHECK_EQ(server.events(),
-           "set:c expire:c incrby:c persist:c incrbyfloat:c expire:c incrby:c del:c");
+  CHECK_EQ(server.events(), "set:c expire:c incrby:c persist:c incrbyfloat:c expire:c del:c");
 }
 
 }  // namespace

@@ -249,6 +249,20 @@ bool store_all(Context& cx, Args args, size_t first, int64_t expiry_ms) {
   return true;
 }
 
+// MSETEX with a time that has passed. Unlike with SET, Redis and Valkey store each value, and it
+// then expires. The command removes the keys itself, so that their records stay one transaction.
+bool store_all_expired(Context& cx, Args args) {
+  for (size_t i = 0; i < args.key_count(); ++i) {
+    const Key key = args.key(i);
+    if (!store(cx, args, key, cx.keys.edit(key), args[2 * i + 3], kNoExpiry)) return false;
+    announce(cx, key, Event::kExpire);
+    cx.keys.remove(key, cx.keys.peek(key), Event::kNone);
+    announce(cx, key, Event::kExpired);
+    cx.keys.at(key).stats().expired.add();
+  }
+  return true;
+}
+
 void cmd_mset(Context& cx, Args args) {
   if (args.size() % 2 == 0) return reply_wrong_arity(cx);
   if (store_all(cx, args, 1, kNoExpiry)) cx.reply.ok();
@@ -274,7 +288,9 @@ void cmd_msetex(Context& cx, Args args) {
   if (!expiry_ms) return;
   if (options.when == SetOptions::When::kNx && any_exists(cx, args)) return cx.reply.integer(0);
   if (options.when == SetOptions::When::kXx && !all_exist(cx, args)) return cx.reply.integer(0);
-  if (store_all(cx, args, 2, *expiry_ms)) cx.reply.integer(1);
+  const bool has_passed = *expiry_ms >= 0 && *expiry_ms <= cx.keys.now_ms();
+  if (has_passed ? store_all_expired(cx, args) : store_all(cx, args, 2, *expiry_ms))
+    cx.reply.integer(1);
 }
 
 constexpr CommandSpec kStringSetRows[] = {
