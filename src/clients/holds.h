@@ -17,6 +17,7 @@ enum class Hold : uint8_t {
   kClientPause,        // client_pause.h sets it
   kLogBehind,          // too many changes wait for the disk
   kReplicasBehind,     // too many changes wait for the thread that sends them to replicas
+  kSaverBehind,        // too many old values wait for the disk during BGSAVE or a full sync
   kFailover,           // a replica catches up before FAILOVER ends, or before this server stops
   kClusterFailover,    // a replica catches up before CLUSTER FAILOVER ends
   kEvictionBehind,     // clients write faster than eviction frees memory

@@ -97,6 +97,7 @@ struct MetricFacts {
   int64_t loading_began_s = 0;
   uint64_t loading_bytes = 0, loaded_bytes = 0, loading_used_memory = 0;
   uint64_t changes_since_save = 0, saves = 0;
+  uint64_t save_value_bytes = 0, save_name_bytes = 0;
   uint64_t last_load_keys = 0, last_load_expired = 0;
   int64_t last_save_s = 0, last_save_took_s = -1, save_takes_s = -1;
 

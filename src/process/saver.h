@@ -49,6 +49,13 @@ class Saver {
   virtual void before_change(const Key& key) = 0;
 };
 
+// The bytes that BGSAVE or a full sync keeps beside the keys (persist/dump/moment.h). Any thread.
+// It has a cache line of its own, because every writer adds to it.
+struct alignas(64) SaveBuffers {
+  std::atomic<uint64_t> values{0};  // old ones, which are put aside until they are written
+  std::atomic<uint64_t> names{0};   // of keys that have changed before the walk came to them
+};
+
 // What INFO and LASTSAVE tell of it. Any thread.
 struct Saving {
   Saver* saver = nullptr;  // fixed before the loops start; nullptr in tests
@@ -70,6 +77,7 @@ struct Saving {
   std::atomic<bool> last_ok{true};
   std::atomic<uint64_t> saves{0};
   std::atomic<uint64_t> changes_saved{0};  // KeyspaceStats::dirty of all shards, at the last save
+  SaveBuffers buffers;
 };
 
 }  // namespace cobnut

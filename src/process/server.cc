@@ -31,8 +31,8 @@ bool Server::leads(int64_t now_ms) const {
 
 bool Server::holds_writes(int64_t now_ms) {
   return pause.kind_at(now_ms) != ClientPause::Kind::kNone ||
-         holds.now().has_any_of(
-             {Hold::kLogBehind, Hold::kReplicasBehind, Hold::kFailover, Hold::kClusterFailover});
+         holds.now().has_any_of({Hold::kLogBehind, Hold::kReplicasBehind, Hold::kSaverBehind,
+                                 Hold::kFailover, Hold::kClusterFailover});
 }
 
 void Server::kill(ClientInfo& client) {

@@ -5,10 +5,10 @@ COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on a
 from tests.harness import Runner
 from tests.harness.runner import tests_in
 
-from . import gaps, long_replies, open_files
+from . import gaps, long_replies, open_files, saves
 
 
 def main() -> int:
-    runner = Runner(__doc__, tests_in(long_replies, open_files, gaps))
+    runner = Runner(__doc__, tests_in(long_replies, open_files, gaps, saves))
     runner.parse(takes_test_binary=False)
     return runner.run(runner.plays())

@@ -79,6 +79,8 @@ void gather_saving(const Saving& saving, MetricFacts& facts) {
   facts.last_save_took_s = saving.last_took_s.load();
   if (facts.saving) facts.save_takes_s = wall_clock_ms() / 1000 - saving.began_s.load();
   facts.saves = saving.saves.load();
+  facts.save_value_bytes = saving.buffers.values.load();
+  facts.save_name_bytes = saving.buffers.names.load();
   facts.changes_since_save = facts.changes - std::min(facts.changes, saving.changes_saved.load());
 }
 

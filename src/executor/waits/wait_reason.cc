@@ -73,6 +73,7 @@ constexpr WaitRule kWaitRules[] = {
     {Hold::kClientPause, is_paused, kFromInput},
     {Hold::kLogBehind, may_write, kFromInput},
     {Hold::kReplicasBehind, may_write, kFromInput},
+    {Hold::kSaverBehind, may_write, kFromInput},
     {Hold::kFailover, needs_master, kFromInput},
     {Hold::kClusterFailover, may_write, kFromInput},
     {Hold::kEvictionBehind, may_need_memory, kFromInput},

@@ -280,6 +280,7 @@ Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
   if (order.with_functions) walk_.write_side_data(writer);
   Status written = order.with_keys ? walk_.write_keys(writer, grow) : Ok{};
   if (!written.ok()) return written;
+  walk_.end();  // last_facts may wait, and nobody would write what is put aside meanwhile
   if (order.last_facts) {
     for (const auto& [name, text] : order.last_facts()) writer.add_fact(name, text);
   }

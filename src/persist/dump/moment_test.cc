@@ -92,7 +92,8 @@ TEST_CASE("moment: the walk gives what there was when it began") {
 
     MomentOfShard moment;
     const rdb::FileForm form;
-    moment.begin(t.keyspace, 1000, form);
+    SaveBuffers buffers;
+    moment.begin(t.keyspace, 1000, form, buffers);
     Content saved;
     rdb::KeyRecords records(form);
     int db = 0;
@@ -102,7 +103,31 @@ TEST_CASE("moment: the walk gives what there was when it began") {
       for (uint32_t i = random() % 300; i > 0; i--) write(&moment);
     }
     CHECK(saved == then);
+    CHECK(buffers.values + buffers.names == 0);
   }
+}
+
+TEST_CASE("moment: old values are counted until they are given in pieces, or dropped") {
+  constexpr size_t kValueBytes = 100 << 10;
+  KeyspaceInTest t;
+  const auto name = [](int i) { return "key:" + std::to_string(i); };
+  for (int i = 0; i < 30; i++) t.set(1, name(i), std::string(kValueBytes, 'x'));
+  MomentOfShard moment;
+  SaveBuffers buffers;
+  moment.begin(t.keyspace, 1000, {}, buffers);
+  for (int i = 0; i < 40; i++) CHECK(moment.before_change(Key(Bytes(name(i)))) == (i < 30));
+  CHECK(!moment.before_change(Key(Bytes(name(0)))));
+  CHECK(buffers.values / kValueBytes == 30);
+  CHECK(buffers.names > 0);
+
+  rdb::KeyRecords records({});
+  int db = 0;
+  REQUIRE(moment.take_put_aside(&db, &records));
+  CHECK(db == 1);
+  CHECK(records.keys() == 3);
+  CHECK(buffers.values / kValueBytes == 27);
+  moment.end();
+  CHECK(buffers.values + buffers.names == 0);
 }
 
 TEST_CASE("moment: what was flushed is freed when it ends") {
@@ -110,7 +135,8 @@ TEST_CASE("moment: what was flushed is freed when it ends") {
   const size_t before = t.keyspace.committed_bytes();
   for (int i = 0; i < 100; i++) t.set(0, "key:" + std::to_string(i), std::string(100 << 10, 'x'));
   MomentOfShard moment;
-  moment.begin(t.keyspace, 1000, {});
+  SaveBuffers buffers;
+  moment.begin(t.keyspace, 1000, {}, buffers);
   t.keyspace.flush(0);
   CHECK(t.keyspace.used_bytes() < 1 << 20);
   t.keyspace.background(1'000'000);

@@ -17,6 +17,12 @@ namespace {
 
 constexpr int64_t kSliceUs = 50;  // that a shard is held for the walk
 
+// Bytes of the values that are put aside, in all shards. From the first of these sizes on, they are
+// written before the walk goes on.
+constexpr uint64_t kPutAsideFirstBytes = 1 << 20;
+constexpr uint64_t kPutAsideBytesMax = 64 << 20;  // above this, writers wait
+constexpr uint64_t kPutAsideResumeBytes = kPutAsideBytesMax / 2;
+
 }  // namespace
 
 void MomentWalk::begin(const rdb::FileForm& form) {
@@ -27,7 +33,7 @@ void MomentWalk::begin(const rdb::FileForm& form) {
   const bool is_replica = server_.replication.is_replica.load();
   const int64_t now_ms = is_replica ? 0 : moment_at(monotonic_clock_ms()).unix_ms;
   for (size_t i = 0; i < moments_.size(); i++)
-    moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_);
+    moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers);
 }
 
 void MomentWalk::before_write(const Request& request, Keys& keys) {
@@ -47,7 +53,18 @@ void MomentWalk::before_write(const Request& request, Keys& keys) {
 void MomentWalk::before_change(const Key& key) {
   const size_t shard = server_.shards.index_of(key.position);
   DEBUG_ASSERT(server_.shards[shard]->lock.held_by_this_thread());
-  moments_[shard].before_change(key);
+  // The walk takes this value only after the shard is left, and then sees the hold.
+  if (moments_[shard].before_change(key) &&
+      server_.saving.buffers.values.load() > kPutAsideBytesMax)
+    server_.holds.begin(Hold::kSaverBehind);
+}
+
+void MomentWalk::resume_writers() {
+  if (!server_.holds.has(Hold::kSaverBehind) ||
+      server_.saving.buffers.values.load() > kPutAsideResumeBytes)
+    return;
+  server_.holds.end(Hold::kSaverBehind);
+  server_.resume_clients();
 }
 
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
@@ -69,22 +86,45 @@ Status MomentWalk::write_shard(size_t index, rdb::FileWriter& file,
   rdb::KeyRecords records(form_);
   for (bool more = true; more;) {
     if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    const uint64_t keys_before = file.keys();
+    if (Status written = write_put_aside(file, goes_on); !written.ok()) return written;
     int db = 0;
     with_shard(server_, index, [&] { more = moments_[index].walk(kSliceUs, &db, &records); });
     if (Status written = file.add(db, records); !written.ok()) return written;
-    if (Status wanted = delay(records.keys(), goes_on); !wanted.ok()) return wanted;
     records.clear();
+    resume_writers();
+    if (Status wanted = delay(keys_before, file, goes_on); !wanted.ok()) return wanted;
   }
   end_shard(index);
   return Ok{};
 }
 
-// Waits in short steps, since the walk may be cancelled and CONFIG SET may end the delay.
-Status MomentWalk::delay(uint64_t keys, const std::function<Status()>& goes_on) const {
+// This ends even if clients go on writing, since each key is put aside at most once.
+Status MomentWalk::write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+  while (server_.saving.buffers.values.load() >= kPutAsideFirstBytes) {
+    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    const size_t index = next_put_aside_;
+    rdb::KeyRecords records(form_);
+    int db = 0;
+    bool has_taken = false;
+    with_shard(server_, index, [&] { has_taken = moments_[index].take_put_aside(&db, &records); });
+    if (!has_taken) next_put_aside_ = (index + 1) % moments_.size();
+    if (Status written = file.add(db, records); !written.ok()) return written;
+    resume_writers();
+  }
+  return Ok{};
+}
+
+// Waits for each key that the file has got since `keys_before`. It does so in short steps, since
+// the walk may be cancelled and CONFIG SET may end the delay. Values that are put aside meanwhile
+// are written at once, so the delay makes no writer wait.
+Status MomentWalk::delay(uint64_t keys_before, rdb::FileWriter& file,
+                         const std::function<Status()>& goes_on) {
   constexpr int64_t kStepUs = 10'000;
-  const auto count = static_cast<int64_t>(keys);
   const int64_t began_us = monotonic_clock_us();
   while (const int64_t asked = delay_.load()) {
+    if (Status written = write_put_aside(file, goes_on); !written.ok()) return written;
+    const auto count = static_cast<int64_t>(file.keys() - keys_before);
     const int64_t all_us = asked > 0 ? count * asked : count / -asked;
     const int64_t left_us = began_us + all_us - monotonic_clock_us();
     if (left_us <= 0) break;
@@ -101,6 +141,7 @@ void MomentWalk::end_shard(size_t index) {
 
 void MomentWalk::end() {
   for (size_t i = 0; i < moments_.size(); i++) end_shard(i);  // those that were not walked
+  resume_writers();
   side_data_ = {};
 }
 

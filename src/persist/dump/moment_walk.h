@@ -1,6 +1,9 @@
 // Writes all keys as they were at one moment, while clients go on. A thread walks over the shards
 // in slices (moment.h), and writes to the file while it holds none.
 //
+// Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
+// for the disk, writers wait too (Hold::kSaverBehind).
+//
 // The keyspace can hold one moment at a time.
 #pragma once
 
@@ -36,11 +39,13 @@ class MomentWalk {
   void write_side_data(rdb::FileWriter& file);  // before all keys
   // Writes all keys. After each step it asks `goes_on`, whose error ends it.
   Status write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on);
-  void end();  // REQUIRES: once after begin(), also after an error
+  void end();  // REQUIRES: at least once after begin(), also after an error
 
  private:
   Status write_shard(size_t index, rdb::FileWriter& file, const std::function<Status()>& goes_on);
-  Status delay(uint64_t keys, const std::function<Status()>& goes_on) const;
+  Status write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  Status delay(uint64_t keys_before, rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  void resume_writers();
   void end_shard(size_t index);
 
   Server& server_;
@@ -48,6 +53,7 @@ class MomentWalk {
   rdb::FileForm form_;
   SideDataCopy side_data_;
   std::atomic<int64_t> delay_{0};
+  size_t next_put_aside_ = 0;  // the shard whose turn it is in write_put_aside()
 };
 
 }  // namespace cobnut
