@@ -6,7 +6,7 @@
 //
 // The test runs once more with maps on the server, which change meanwhile. Some twins have other
 // maps, and a fourth one gets only what the log gets. After every step, each map weighs as much as
-// its entries.
+// its entries. In a third run the server compresses every string, and its twins compress none.
 //
 // COBNUT_SEED=7 runs that seed, COBNUT_TWIN_STEPS=1000000 a longer test.
 #include <doctest/doctest.h>
@@ -22,7 +22,9 @@
 #include "commands/test_effects.h"
 #include "commands/test_requests.h"
 #include "commands/test_views.h"
+#include "compression/test_records.h"
 #include "executor/replay.h"
+#include "keyspace/compressor.h"
 #include "keyspace/test_maps.h"
 
 namespace cobnut::testing {
@@ -144,6 +146,18 @@ class TwinTest {
     twins_[1].define_other_maps();
   }
 
+  void compress_all_strings() {
+    constexpr uint32_t kSample = 8;
+    REQUIRE(server_.run({"config", "set", "compression", "yes", "compression-sample",
+                         std::to_string(kSample)}) == "+OK");
+    for (uint32_t i = 0; i < kSample; i++) ask({"set", "sample", record_of_shape(i)});
+    for (Shard* shard : server_.server.shards) shard->keyspace.compress_loaded();
+    Compressor::set_compresses_all(true);
+    ask({"set", "sample", "x"});
+    REQUIRE(found_in(server_, "sample")->is_compressed());
+  }
+  ~TwinTest() { Compressor::set_compresses_all(false); }
+
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {
       server_.client.db = asker_.one_in(4) ? static_cast<int>(asker_.below(3)) : 0;
@@ -166,6 +180,13 @@ class TwinTest {
     }
     compare_all();
     if (has_maps_) empty_maps();
+  }
+  void run_each(std::initializer_list<const char*> requests) {
+    for (const char* request : requests) {
+      ask(split_line(request));
+      replay();
+    }
+    compare_all();
   }
   const std::set<std::string_view>& wrote() const { return wrote_; }  // commands that changed a key
 
@@ -348,6 +369,10 @@ TEST_CASE("twin: the records of random commands make the same values elsewhere")
   for (const std::string_view name : {"eval", "fcall"}) CHECK_MESSAGE(wrote.contains(name), name);
 }
 
+TEST_CASE("twin: MSETEX and INCREX with a time in the past remove their keys elsewhere too") {
+  TwinTest(1).run_each({"mset a 1 b 2 c 3", "msetex 3 a 4 new 5 a 6 pxat 1", "increx b pxat 1"});
+}
+
 TEST_CASE("twin: the same with maps, whose weights stay exact") {
   const uint64_t first = number_from_environment("COBNUT_SEED", 1);
   for (uint64_t seed = first; seed < first + 2; seed++) {
@@ -355,6 +380,12 @@ TEST_CASE("twin: the same with maps, whose weights stay exact") {
     test.define_maps(seed % 2 == 0);
     test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));
   }
+}
+
+TEST_CASE("twin: the same with every string compressed") {
+  TwinTest test(number_from_environment("COBNUT_SEED", 1));
+  test.compress_all_strings();
+  test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));
 }
 
 }  // namespace cobnut::testing

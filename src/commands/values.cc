@@ -53,6 +53,9 @@ void reply_decoded(Context& cx, const Entry& entry) {
 bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }
 
 Bytes encoding_name(const Entry& entry) {
+  // Only DEBUG COMPRESS-ALL-STRINGS compresses such short strings.
+  if (entry.is_compressed() && entry.plain_size() <= kEmbstrMax)
+    return encoding_name(Encoding::kEmbstr);
   return encoding_name(entry.type() == Type::kList ? list_encoding(entry) : entry.encoding());
 }
 

@@ -89,7 +89,7 @@ Contexts& contexts_of_thread() {
 
 // `context` is made at its first use.
 Bytes compress_with(Zstd<ZSTD_CCtx>& context, const ZSTD_CDict* table, uint8_t id, Bytes text,
-                    char* to) {
+                    char* to, size_t room) {
   ASSERT(!text.empty());
   if (context == nullptr) {
     context.reset(ZSTD_createCCtx());
@@ -100,7 +100,7 @@ Bytes compress_with(Zstd<ZSTD_CCtx>& context, const ZSTD_CDict* table, uint8_t i
   if (table == nullptr || ZSTD_isError(ZSTD_CCtx_refCDict(context.get(), table))) return {};
   to[0] = static_cast<char>(id);
   const size_t frame_bytes =
-      ZSTD_compress2(context.get(), to + 1, text.size() - 1, text.data(), text.size());
+      ZSTD_compress2(context.get(), to + 1, room - 1, text.data(), text.size());
   return ZSTD_isError(frame_bytes) ? Bytes() : Bytes(to, 1 + frame_bytes);
 }
 
@@ -167,10 +167,12 @@ Dictionary::~Dictionary() {
   for (Contexts* contexts : all.contexts) contexts->clear();
 }
 
-Bytes Dictionary::compress(Bytes text, char* to) const {
+size_t Dictionary::room_for_any(size_t text_bytes) { return 1 + ZSTD_compressBound(text_bytes); }
+
+Bytes Dictionary::compress(Bytes text, char* to, size_t room) const {
   Contexts& contexts = contexts_of_thread();
   const Bytes compressed =
-      compress_with(contexts.compressing, tables_->compressing.get(), id_, text, to);
+      compress_with(contexts.compressing, tables_->compressing.get(), id_, text, to, room);
   contexts.recount();
   return compressed;
 }
@@ -219,7 +221,7 @@ Bytes Squeezer::compress(const Dictionary& dictionary, Bytes text, char* to) {
   const std::string& content = dictionary.tables_->content;
   if (table == nullptr)
     table.reset(ZSTD_createCDict(content.data(), content.size(), state_->level));
-  return compress_with(state_->context, table.get(), dictionary.id(), text, to);
+  return compress_with(state_->context, table.get(), dictionary.id(), text, to, text.size());
 }
 
 bool shrink_together(std::span<const std::string> values) {

@@ -44,9 +44,11 @@ class Dictionary : public std::enable_shared_from_this<Dictionary> {
   uint64_t serial() const { return serial_; }  // no other dictionary ever has it
   uint8_t map() const { return map_; }         // the number of the map that it was trained for
 
-  // Writes at most text.size() bytes to `to`, and returns them. Empty: the text does not shrink,
-  // or there is no memory.
-  Bytes compress(Bytes text, char* to) const;
+  // Writes at most `room` bytes to `to`, and returns them. Empty: they do not fit, or there is no
+  // memory.
+  Bytes compress(Bytes text, char* to, size_t room) const;
+  Bytes compress(Bytes text, char* to) const { return compress(text, to, text.size()); }
+  static size_t room_for_any(size_t text_bytes);  // is enough even if the text grows
 
  private:
   friend class Squeezer;

@@ -1,5 +1,7 @@
 #include "keyspace/compressed_values.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace cobnut {
@@ -21,7 +23,8 @@ void CompressedValues::remove(Bytes compressed) {
 }
 
 void CompressedValues::count(MapNumber map, Bytes compressed, uint64_t sign) {
-  const uint64_t saved = compression::plain_size(compressed) - compressed.size();
+  const size_t plain_bytes = compression::plain_size(compressed);
+  const uint64_t saved = plain_bytes - std::min(plain_bytes, compressed.size());
   for (Counts* counts : {&of_maps_[map], &total_}) {
     counts->values.add(sign);
     counts->stored_bytes.add(sign * compressed.size());

@@ -1,10 +1,16 @@
 #include "keyspace/compressor.h"
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <utility>
 
 namespace cobnut {
+namespace {
+
+std::atomic<bool> all_strings_compressed{false};
+
+}  // namespace
 
 void Compressor::follow(const MapTable& table) {
   maps_ = table.sets().compressed;
@@ -56,13 +62,19 @@ Compressor::Lane* Compressor::lane_for_try(MapNumber map) {
   return &lane;
 }
 
-void Compressor::compress(const Lane& lane, EntryContent& content, TextBuffer& buffer) const {
+// Its value is empty if it does not fit into `room` bytes.
+EntryContent Compressor::compressed_form(const Lane& lane, const EntryContent& content,
+                                         TextBuffer& buffer, size_t room) {
   EntryContent compressed = content;
   compressed.encoding = Encoding::kCompressed;
-  compressed.value =
-      lane.lesson.dictionary->compress(content.value, buffer.room_for(content.value.size()));
+  compressed.value = lane.lesson.dictionary->compress(content.value, buffer.room_for(room), room);
   compressed.value_bytes = compressed.value.size();
   compressed.block_bytes = 0;
+  return compressed;
+}
+
+void Compressor::compress(const Lane& lane, EntryContent& content, TextBuffer& buffer) const {
+  const EntryContent compressed = compressed_form(lane, content, buffer, content.value.size());
   if (!compressed.value.empty() &&
       entries_.bytes_for(compressed) * 8 <= entries_.bytes_for(content) * 7)
     content = compressed;
@@ -88,6 +100,23 @@ void Compressor::compress_old(MapNumber map, EntryContent& content, TextBuffer& 
   if (lane == nullptr) return;
   if (lane->lesson.dictionary == nullptr) return lane->learner->offer(content.value);
   compress(*lane, content, buffer);
+}
+
+// ---- for tests
+
+void Compressor::set_compresses_all(bool on) { all_strings_compressed.store(on); }
+
+bool Compressor::compresses_all() { return all_strings_compressed.load(std::memory_order_relaxed); }
+
+// The learner hears nothing of these values, or it would give the map up.
+void Compressor::compress_anyway(MapNumber map, EntryContent& content, TextBuffer& buffer) {
+  if (lane_of(map) == nullptr) return;
+  Lane& lane = lanes_[map];
+  learn(lane);
+  if (lane.lesson.dictionary == nullptr) return;
+  const size_t room = compression::Dictionary::room_for_any(content.value.size());
+  const EntryContent compressed = compressed_form(lane, content, buffer, room);
+  if (!compressed.value.empty()) content = compressed;
 }
 
 // ---- for the walk

@@ -42,6 +42,13 @@ class Compressor {
   void compress_new(MapNumber map, EntryContent& content, TextBuffer& buffer, uint64_t keys);
   void compress_old(MapNumber map, EntryContent& content, TextBuffer& buffer);
 
+  // -- for tests
+  // DEBUG COMPRESS-ALL-STRINGS, for the whole process: a map that has a dictionary also compresses
+  // new strings that are short, or that grow by it. Integers and empty strings stay as they are.
+  static void set_compresses_all(bool on);
+  static bool compresses_all();
+  void compress_anyway(MapNumber map, EntryContent& content, TextBuffer& buffer);
+
   // -- for the walk
   // Whether the entry is compressed by a dictionary that has retired, or is another map's.
   bool must_leave_dictionary(MapNumber map, const Entry& entry) const;
@@ -58,6 +65,8 @@ class Compressor {
   const Lane* lane_of(MapNumber map) const;
   Lane* lane_for_try(MapNumber map);
   void learn(Lane& lane);
+  static EntryContent compressed_form(const Lane& lane, const EntryContent& content,
+                                      TextBuffer& buffer, size_t room);
   void compress(const Lane& lane, EntryContent& content, TextBuffer& buffer) const;
 
   const EntryStore& entries_;

@@ -23,10 +23,15 @@ const CompressedValues& Keyspace::compressed_values() const {
 
 void Keyspace::compress_content(int db, const Entry* old, EntryContent& content,
                                 TextBuffer& buffer) {
-  if (content.encoding != Encoding::kRaw || !compression::has_fitting_size(content.value_bytes))
+  const bool is_forced = Compressor::compresses_all() && content.type == Type::kString &&
+                         content.encoding != Encoding::kInt && content.value_bytes > 0 &&
+                         content.value_bytes <= compression::kValueBytesMax;
+  if (!is_forced &&
+      (content.encoding != Encoding::kRaw || !compression::has_fitting_size(content.value_bytes)))
     return;
   MapNumber map = kNoMap;
   if (has_maps_) map = old ? parts_->maps.of(db, *old) : map_table().match(db, content.key);
+  if (is_forced) return parts_->compressor.compress_anyway(map, content, buffer);
   const uint64_t keys_here = map == kNoMap ? stats_.keys.get() : parts_->maps.weight(map).keys;
   parts_->compressor.compress_new(map, content, buffer, keys_here * (kSlots / slot_count_));
 }

@@ -7,15 +7,17 @@
 #include <memory>
 
 #include "base/numbers.h"
+#include "base/poison.h"
 
 namespace cobnut {
 
 class TextBuffer {
  public:
-  // Uninitialized bytes. What an earlier call has returned is void.
+  // Uninitialized bytes. What an earlier call has returned is void. Under AddressSanitizer each
+  // call frees it, so that a stale view is reported instead of showing the next string.
   char* room_for(size_t bytes) {
-    if (bytes <= sizeof digits_) return digits_;
-    if (bytes > capacity_) {
+    if (!kHasAddressSanitizer && bytes <= sizeof digits_) return digits_;
+    if (kHasAddressSanitizer || bytes > capacity_) {
       heap_ = std::make_unique_for_overwrite<char[]>(bytes);
       capacity_ = bytes;
     }

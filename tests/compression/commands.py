@@ -3,7 +3,7 @@ import random
 from collections.abc import Sequence
 
 from tests.harness import HOST, Client, Scene, Server, programs, until
-from tests.harness.compression import figure, record, turn_on
+from tests.harness.compression import figure, record, turn_on, turn_on_for_all
 
 from .stage import (ON, await_all_plain, await_compressed, check_values, digest, fields_of, is_compressed, records,
                     send, start, write)
@@ -51,6 +51,36 @@ def test_same_replies(scene: Scene) -> None:
         lcs = [("LCS", "a", "b")] if len(values[1]) < 1000 else []
         for words in [*(line.split() for line in REQUESTS.replace("\n", ";").split(";")), *compare, *lcs]:
             assert replies_to(ours, values, words) == replies_to(plain, values, words), (words[:2], values[0][:20])
+
+
+def test_sort_by_weights(scene: Scene) -> None:
+    """SORT orders by compressed weights: with long common prefixes, shared, equal, and beside plain or absent ones"""
+    server = start(scene)
+    turn_on(server)
+    common = record(0)
+    for weights in ([record(number) for number in range(40)],
+                    [common + record(number % 30) for number in range(40)] +
+                    [common[:size] for size in (5, 50, 64, 127, 128, 129, 500)] + [b"7", common + bytes(2**20)]):
+        weight_of = {b"%d" % number: weight for number, weight in enumerate(weights)}
+        elements = [*weight_of, b"absent", b"3", b"3"]
+        send(server, [("FLUSHALL",), ("RPUSH", "ids", *elements)])
+        write(server, {f"w{element.decode()}": weight for element, weight in weight_of.items()})
+        assert is_compressed(server, "w0")
+        wanted = [element for _, element in sorted((weight_of.get(element, b""), element) for element in elements)]
+        assert server.ask("SORT", "ids", "BY", "w*", "ALPHA") == wanted
+        assert server.ask("SORT_RO", "ids", "BY", "w*", "ALPHA", "DESC", "LIMIT", 2, 9) == wanted[::-1][2:11]
+
+
+def test_all_strings(scene: Scene) -> None:
+    """with DEBUG COMPRESS-ALL-STRINGS, strings that grow are compressed too, and look as before"""
+    server = start(scene)
+    turn_on_for_all(server)
+    values = {"short": b"x", "noise": random.Random(1).randbytes(2**20), "number": b"7", "empty": b""}
+    write(server, values)
+    assert [key for key in values if is_compressed(server, key)] == ["short", "noise"]
+    assert send(server, [("OBJECT", "ENCODING", key) for key in values]) == [b"embstr", b"raw", b"int", b"embstr"]
+    assert figure(server, "compression_saved_bytes") == 0
+    check_values(server, values)
 
 
 def test_what_is_compressed(scene: Scene) -> None:

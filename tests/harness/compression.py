@@ -35,3 +35,13 @@ def turn_on(server: Server) -> None:
     until("the sample is compressed", lambda: figure(server, "compressed_values") > 0)
     server.order("FLUSHALL")
     server.order("CONFIG", "RESETSTAT")
+
+
+def turn_on_for_all(server: Server) -> None:
+    """The same, but it also compresses strings that are short or do not shrink. The server must allow DEBUG."""
+    turn_on(server)
+    server.order("DEBUG", "COMPRESS-ALL-STRINGS", 1)
+    server.order("SET", "short", "x")
+    assert b"compressed-bytes" in server.ask("MAP.ENTRY", "short"), "the server does not compress every string"
+    server.order("FLUSHALL")
+    server.order("CONFIG", "RESETSTAT")

@@ -104,7 +104,8 @@ set_tests_properties(large_values PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Compressed values beside the other features, and the same random commands to valkey-server and to a server with them.
 # Sanitizers run the first of these. `make compression` runs the whole suite.
-set(sanitized_compression shapes retirement what_is_compressed between_maps slow_reader flush_during_save)
+set(sanitized_compression shapes retirement what_is_compressed between_maps slow_reader flush_during_save
+    sort_by_weights all_strings)
 add_test(NAME compressed_values COMMAND ${suite} compression ${sanitized_compression} --binary $<TARGET_FILE:cobnut>)
 add_test(NAME compressed_caches COMMAND ${suite} compression --except ${sanitized_compression}
          --binary $<TARGET_FILE:cobnut>)

@@ -104,13 +104,17 @@ struct Pattern {
   bool names_keys = false;
 };
 
-// Calls use(text) with what the pattern names for the element, if it is there; the text is valid
-// during the call.
-template <typename Use>
-bool look_up(Context& cx, const Pattern& pattern, Bytes element, const Use& use) {
-  if (!pattern.names_keys) return false;
+// The key that the pattern names for the element.
+Found find_named(Context& cx, const Pattern& pattern, Bytes element) {
+  if (!pattern.names_keys) return {};
   const std::string name = pattern.key_of(element);
-  const Found found = cx.keys.find(Key(Bytes(name)));
+  return cx.keys.find(Key(Bytes(name)));
+}
+
+// Calls use(text) with what the pattern names in that key, if it is there; the text is valid during
+// the call.
+template <typename Use>
+bool look_up(Context& cx, const Pattern& pattern, Found found, const Use& use) {
   if (!found || found->type() != (pattern.has_field ? Type::kHash : Type::kString)) return false;
   if (!pattern.has_field) {
     TextBuffer buffer;
@@ -124,9 +128,13 @@ bool look_up(Context& cx, const Pattern& pattern, Bytes element, const Use& use)
   return value.has_value();
 }
 
+// Of a compressed weight only so many bytes are kept, since a few bytes may stand for 1 MiB.
+constexpr size_t kWeightPrefixBytes = 128;
+
 struct SortElement {
   Bytes text;
-  Bytes weight;  // of BY with ALPHA
+  Bytes weight;                         // of BY with ALPHA
+  const Entry* whole_weight = nullptr;  // set if `weight` is only its prefix
   bool has_weight = false;
   double score = 0;
 };
@@ -151,6 +159,8 @@ class Sorting {
     return {copy, text.size()};
   }
   bool score_of(Bytes text, double* score);
+  void keep_weight(SortElement& element, Found found, Bytes weight);
+  int compare_weights(const SortElement& a, const SortElement& b);
 
   Context& cx_;
   const SortOptions& options_;
@@ -159,6 +169,7 @@ class Sorting {
   bool unsorted_ = false;
   std::vector<SortElement> elements_;
   Arena texts_;
+  TextBuffer weight_a_, weight_b_;
 };
 
 void Sorting::collect(const Key& key, Found found) {
@@ -200,22 +211,41 @@ bool Sorting::score_of(Bytes text, double* score) {
   return *end == '\0' && errno != ERANGE && !std::isnan(*score);
 }
 
+// Digits and decompressed strings lie in a buffer that ends with look_up(). Other weights stay in
+// their entries: a copy of each would multiply a long one that many elements share.
+void Sorting::keep_weight(SortElement& element, Found found, Bytes weight) {
+  const bool is_in_buffer = weight.size() <= kIntTextMax || found->is_compressed();
+  element.weight = is_in_buffer ? kept(weight.substr(0, kWeightPrefixBytes)) : weight;
+  if (element.weight.size() < weight.size()) element.whole_weight = found.entry;
+}
+
+// It decompresses the weights again only if their prefixes do not decide.
+int Sorting::compare_weights(const SortElement& a, const SortElement& b) {
+  if (!a.has_weight || !b.has_weight) return int{a.has_weight} - int{b.has_weight};
+  if (a.whole_weight == b.whole_weight) return a.weight.compare(b.weight);
+  const size_t common = std::min(a.weight.size(), b.weight.size());
+  if (const int order = a.weight.compare(0, common, b.weight, 0, common); order != 0) return order;
+  const auto whole = [](const SortElement& element, TextBuffer& buffer) {
+    return element.whole_weight != nullptr ? element.whole_weight->text(buffer) : element.weight;
+  };
+  return whole(a, weight_a_).compare(whole(b, weight_b_));
+}
+
 bool Sorting::weigh() {
   if (unsorted_ || (alpha_ && !by_key_)) return true;
   const Pattern pattern(options_.by);
   bool numbers = true;
   for (SortElement& element : elements_) {
+    const Found found = by_key_ ? find_named(cx_, pattern, element.text) : Found();
     const auto weigh_by = [&](Bytes weight) {
       element.has_weight = true;
-      // Only digits lie in a buffer. A copy of each weight would multiply a long one that many
-      // elements share.
       if (alpha_)
-        element.weight = weight.size() <= kIntTextMax ? kept(weight) : weight;
+        keep_weight(element, found, weight);
       else
         numbers &= score_of(weight, &element.score);
     };
     if (by_key_)
-      look_up(cx_, pattern, element.text, weigh_by);
+      look_up(cx_, pattern, found, weigh_by);
     else
       weigh_by(element.text);
   }
@@ -232,8 +262,7 @@ std::span<const SortElement> Sorting::sorted() {
     if (!alpha_)
       order = a.score < b.score ? -1 : a.score > b.score;
     else if (by_key_)
-      order = a.has_weight && b.has_weight ? a.weight.compare(b.weight)
-                                           : int{a.has_weight} - int{b.has_weight};
+      order = compare_weights(a, b);
     if (order == 0) order = a.text.compare(b.text);
     return options_.descending ? order > 0 : order < 0;
   };
@@ -257,7 +286,7 @@ void show_elements(Context& cx, const SortOptions& options, std::span<const Sort
     for (size_t i = 0; i < patterns.size(); ++i) {
       if (options.gets[i] == kElementItself)
         show(element.text);
-      else if (!look_up(cx, patterns[i], element.text, show))
+      else if (!look_up(cx, patterns[i], find_named(cx, patterns[i], element.text), show))
         show_none();
     }
   }

@@ -21,6 +21,7 @@
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
+#include "keyspace/compressor.h"
 #include "keyspace/nothing_due.h"
 #include "process/server.h"
 #include "rdb/codec.h"
@@ -126,6 +127,11 @@ void debug_packed_threshold(Context& cx, Args args) {
   const std::optional<uint64_t> bytes = parse_memory(args[2]);
   if (!bytes || *bytes > UINT32_MAX) return cx.reply.error(err::kPackedThreshold);
   List::set_packed_threshold(*bytes == 0 ? UINT32_MAX : static_cast<uint32_t>(*bytes));
+  cx.reply.ok();
+}
+
+void debug_compress_all_strings(Context& cx, Args args) {
+  Compressor::set_compresses_all(parse_int(args[2]).value_or(0) != 0);
   cx.reply.ok();
 }
 
@@ -320,6 +326,8 @@ void debug_help(Context& cx, Args) {
       "    Whether a message that the filter drops also closes its link.",
       "CLUSTERLINK KILL <TO|FROM|ALL> <node-id>",
       "    Closes links with another node.",
+      "COMPRESS-ALL-STRINGS <0|1>",
+      "    Whether a map with a dictionary also compresses new strings that do not shrink.",
       "DIGEST",
       "    A signature of all keys and values, equal for equal content.",
       "DIGEST-VALUE <key> [<key> ...]",
@@ -378,6 +386,7 @@ struct Subcommand {
 constexpr Subcommand kSubcommands[] = {
     {"close-cluster-link-on-packet-drop", 3, 3, debug_close_cluster_link_on_drop, Needs::kNothing},
     {"clusterlink", 5, 5, debug_clusterlink, Needs::kNothing},
+    {"compress-all-strings", 3, 3, debug_compress_all_strings, Needs::kNothing},
     {"digest", 2, 2, debug_digest, Needs::kShards},
     {"digest-value", 2, SIZE_MAX, debug_digest_value, Needs::kKeys},
     {"disable-cluster-random-ping", 3, 3, debug_disable_cluster_random_ping, Needs::kNothing},
