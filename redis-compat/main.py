@@ -4,9 +4,9 @@ usage: redis-compat/run [--binary build/cobnut] [--mode external|spawn|cluster] 
 
 The units are those of which the real server passes something (reference/valkey-8.1.1.txt), and the
 clients are the SCRIPTS of clients.py; --units names some of them. What counts is how many names of
-that list pass. The exit status is 1 when a test that RESULTS.md counts as passed is missing now;
---update writes RESULTS.md again (the rows of what ran). --binary valkey tests the reference server
-itself.
+that list pass. The exit status is 1 when a test that RESULTS.md counts as passed is missing now,
+or when a unit ends early in external mode; --update writes RESULTS.md again (the rows of what ran).
+--binary valkey tests the reference server itself.
 
 In spawn mode the suite starts the servers: the units of reference/spawn.txt need that, and
 RESULTS_SPAWN.md has their results. In cluster mode it starts clusters: reference/cluster.txt and
@@ -135,7 +135,12 @@ def arguments():
     parser.add_argument("--tls", action="store_true", help="compare each unit with TLS to the same without")
     parser.add_argument("--compression", action="store_true",
                         help="the servers of the suite compress their values, after a tiny sample")
+    parser.add_argument("--compress-all", action="store_true",
+                        help="with --mode external: the same for every string, even if it is short or grows")
     options = parser.parse_args()
+    if options.compress_all and options.mode != "external":
+        parser.error("--compress-all needs --mode external")
+    options.compression |= options.compress_all
     if options.compression and (options.tls or options.mixed_with or options.update):
         parser.error("--compression takes neither --tls nor --mixed-with, and has no results to update")
     if options.tls and (options.mode == "external" or options.update):
@@ -198,7 +203,7 @@ def main():
     server = fetched("server")
     binary = server if options.binary == "valkey" else options.binary
     tests = suite_of(options, binary, server, options.mode)
-    tests.compresses = options.compression
+    tests.compresses, tests.compresses_all = options.compression, options.compress_all
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
     # The clients need one plain server that we start.
     own = list(reference) + (list(clients.SCRIPTS) if options.mode == "external" and not options.cluster_mode else [])
@@ -220,8 +225,8 @@ def main():
     if options.cluster_mode:  # only those tests count that the real server passes so, too
         for unit, passed in zip(units, passed_of(suite_of(options, server, server, "reference"), options, units)):
             reference[unit] &= passed
-    rows = [table.row_of(unit, passed, reference[unit])
-            for unit, passed in zip(units, passed_of(tests, options, units))]
+    outcomes = outcomes_of(tests, options, units)
+    rows = [table.row_of(outcome.unit, outcome.passed, reference[outcome.unit]) for outcome in outcomes]
     rows += run_clients([name for name in clients.SCRIPTS if name in wanted], tests.program, server)
 
     print("\n" + table.closing_table(rows))
@@ -233,7 +238,12 @@ def main():
     if options.update:
         update_results(rows, known, order, options.mode)
         return 0
-    return 1 if lost else 0
+    # A hang, a crash or a sanitizer's report may come after the last test that counts.
+    must_end_well = options.mode == "external" and not options.cluster_mode
+    cut_short = [outcome for outcome in outcomes if outcome.ended_early and must_end_well]
+    for outcome in cut_short:
+        print(f"ended early: {outcome.unit}: {outcome.ended_early}")
+    return 1 if lost or cut_short else 0
 
 
 if __name__ == "__main__":

@@ -22,6 +22,8 @@ SKIPPED = [
     "Keyspace notification: expired event (Expiration time is already expired)",
     # It compares the order of the replication stream, fails, and leaves its client in another database.
     "SWAPDB wants to wake blocked client, but the key already expired",
+    # They wait for the answer to `:get pubsub`. valkey-cli 8.0.1 lacks that command, and does not flush its error.
+    "/^valkey-cli pubsub mode",
 ]
 # In spawn mode these wait in vain, or they take the tests after them along. README.md says why they can't pass.
 # A name that begins with a slash is a regular expression.
@@ -35,9 +37,8 @@ SKIPPED_IN_SPAWN = [
     "/^(All replicas share|Replica (could use|client-output)|Partial resynchronization is).* dualchannel yes$",
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
-    # Only `--tls` runs the units of these in spawn mode.
+    # Only `--tls` runs the unit of this one in spawn mode.
     "MULTI / EXEC with REPLICAOF",  # docs/REPLICAS.md, Limits
-    "/^valkey-cli pubsub mode",  # they need valkey-cli 8.1
 ]
 
 PASSED = re.compile(r"[.W]*\[ok\]: (.*) \(\d+ ms\)$")  # some tests print their progress first
@@ -100,6 +101,7 @@ class Suite:
         self.folder = folder
         self.certificates = ""  # their folder; empty: the units run without TLS
         self.compresses = False  # the servers do, after a tiny sample
+        self.compresses_all = False  # in external mode: also the strings that are short or do not shrink
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(os.path.join(folder, "src"))
         os.makedirs(os.path.join(folder, "logs"))
@@ -120,7 +122,9 @@ class Suite:
         outcome = Outcome(unit)
         try:
             with self.new_server() as server:
-                if self.compresses:
+                if self.compresses_all:
+                    compression.turn_on_for_all(server)
+                elif self.compresses:
                     compression.turn_on(server)
                 self.run(outcome, ["--host", "127.0.0.1", "--port", str(server.port)], progress)
                 status = server.process.poll()
