@@ -14,13 +14,39 @@
 namespace cobnut {
 namespace {
 
-// A long double holds every 64-bit integer exactly.
-std::partial_ordering compare_texts(Bytes a, Bytes b) {
-  const std::optional<int64_t> int_a = parse_int(a), int_b = parse_int(b);
-  if (int_a && int_b) return *int_a <=> *int_b;
-  const std::optional<long double> real_b = parse_long_double(b);
-  const std::optional<long double> real_a = real_b ? parse_long_double(a) : std::nullopt;
-  return real_a ? *real_a <=> *real_b : a <=> b;
+// A number like -12.50, of any length. Its digits lack leading and trailing zeros.
+struct Decimal {
+  bool is_negative;  // zero never is
+  Bytes whole, fraction;
+};
+
+std::optional<Decimal> read_decimal(Bytes text) {
+  const bool has_minus = text.starts_with('-');
+  if (has_minus || text.starts_with('+')) text.remove_prefix(1);
+  const size_t point = text.find('.');
+  Bytes whole = text.substr(0, point);
+  Bytes fraction = point == Bytes::npos ? Bytes() : text.substr(point + 1);
+  const auto has_only_digits = [](Bytes part) {
+    return part.find_first_not_of("0123456789") == Bytes::npos;
+  };
+  if ((whole.empty() && fraction.empty()) || !has_only_digits(whole) || !has_only_digits(fraction))
+    return std::nullopt;
+  while (whole.starts_with('0')) whole.remove_prefix(1);
+  while (fraction.ends_with('0')) fraction.remove_suffix(1);
+  return Decimal{has_minus && !(whole.empty() && fraction.empty()), whole, fraction};
+}
+
+std::strong_ordering compare_magnitudes(const Decimal& a, const Decimal& b) {
+  if (a.whole.size() != b.whole.size()) return a.whole.size() <=> b.whole.size();
+  return a.whole != b.whole ? a.whole <=> b.whole : a.fraction <=> b.fraction;
+}
+
+std::strong_ordering compare_texts(Bytes a, Bytes b) {
+  const std::optional<Decimal> left = read_decimal(a), right = read_decimal(b);
+  if (!left || !right) return a <=> b;
+  if (left->is_negative != right->is_negative)
+    return left->is_negative ? std::strong_ordering::less : std::strong_ordering::greater;
+  return left->is_negative ? compare_magnitudes(*right, *left) : compare_magnitudes(*left, *right);
 }
 
 std::optional<FieldCondition> read_condition(Bytes field, Bytes op, Bytes value) {
@@ -36,7 +62,7 @@ std::optional<FieldCondition> read_condition(Bytes field, Bytes op, Bytes value)
 }  // namespace
 
 bool FieldCondition::holds_for(Bytes text) const {
-  const std::partial_ordering order = compare_texts(text, value);
+  const std::strong_ordering order = compare_texts(text, value);
   return std::is_lt(order) ? if_less : std::is_gt(order) ? if_greater : if_equal;
 }
 

@@ -19,7 +19,7 @@ struct FieldCondition {
   Bytes value;
   bool if_less, if_equal, if_greater;  // it holds if the field compares so with the value
 
-  // Compares as numbers if both sides are numbers, else byte by byte.
+  // Compares exactly by value if both sides are decimals, such as -12.5, else byte by byte.
   bool holds_for(Bytes text) const;
 };
 

@@ -53,16 +53,19 @@ TEST_CASE("entry query: a malformed one gets an error that names the fault") {
   CHECK(error_of(many + " and f = 1") == "ERR WHERE has at most 64 conditions");
 }
 
-TEST_CASE("entry query: two numbers compare as numbers, all else as bytes") {
+TEST_CASE("entry query: two decimals compare exactly, all else as bytes") {
   struct Case {
     std::string field, value;
     int order;
   };
-  const Case cases[] = {{"9", "10", -1},   {"1.0", "1", 0},
-                        {"1e2", "99", 1},  {"-inf", "-5", -1},
-                        {"9", "10x", 1},   {"nan", "5", 1},
-                        {"nan", "nan", 0}, {"", "0", -1},
-                        {"\xff", "a", 1},  {"9223372036854775807", "9223372036854775806.0", 1}};
+  const Case cases[] = {{"9", "10", -1},    {"1.0", "1", 0},
+                        {"1e2", "99", -1},  {"-inf", "-5", 1},
+                        {"-0.0", "+0", 0},  {"-10", "-9.5", -1},
+                        {".5", "0.49", 1},  {"007", "7.", 0},
+                        {"0x10", "16", -1}, {"-", "0", -1},
+                        {"9", "10x", 1},    {"nan", "5", 1},
+                        {"nan", "nan", 0},  {"", "0", -1},
+                        {"\xff", "a", 1},   {"9223372036854775807", "9223372036854775806.0", 1}};
   for (const auto& [field, value, order] : cases) {
     const std::pair<const char*, bool> operators[] = {{"=", order == 0}, {"!=", order != 0},
                                                       {"<", order < 0},  {"<=", order <= 0},
