@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/header_lines.h"
+#include "base/numbers.h"
 #include "base/text.h"
 #include "config/map_fields.h"
 
@@ -54,6 +55,23 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
   return store_problem(map);
 }
 
+// The map with a store from which this one takes its keys; nullptr: there is none.
+const MapDefinition* store_around(const MapDefinition& map, std::span<const MapDefinition> maps) {
+  const MapDefinition* around = nullptr;
+  const Bytes prefix = prefix_of_map(map.name);
+  for (const MapDefinition& other : maps) {
+    const Bytes shorter = prefix_of_map(other.name);
+    if (database_of_map(other.name) || shorter == prefix || !prefix.starts_with(shorter)) continue;
+    if (around == nullptr || other.name.size() > around->name.size()) around = &other;
+  }
+  return around != nullptr && !around->store.kind.empty() ? around : nullptr;
+}
+
+std::string taken_from(const MapDefinition& around) {
+  return "its keys are neither loaded from nor written to the store of map '" +
+         printable(around.name) + "', since the longer prefix wins";
+}
+
 void add_doubts(const MapDefinition& map, const Options& options,
                 std::vector<std::string>& doubts) {
   const auto doubt = [&](const std::string& text) { doubts.push_back(about_map(map, text)); };
@@ -71,6 +89,9 @@ void add_doubts(const MapDefinition& map, const Options& options,
     doubt(
         "a crash loses the writes that its store lacks, unless a replica has them: set appendonly "
         "yes");
+  if (const MapDefinition* const around = store_around(map, options.maps);
+      around != nullptr && map.store.kind.empty())
+    doubt(taken_from(*around) + ": give it a store of its own if they need one");
   if (database_of_map(map.name) > 0 && options.cluster_enabled)
     doubt("it gets no keys, since a cluster has only database 0");
 }
@@ -105,6 +126,34 @@ std::vector<std::string> map_doubts(const Options& options) {
         "another: lower their max-size, or raise maxmemory");
   }
   return doubts;
+}
+
+std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before,
+                                           std::span<const MapDefinition> after) {
+  std::vector<std::string> doubts;
+  for (const MapDefinition& map : before) {
+    const auto now = std::ranges::find(after, map.name, &MapDefinition::name);
+    if (!map.store.kind.empty() && (now == after.end() || now->store.kind.empty())) {
+      doubts.push_back(
+          about_map(map, "its keys are no longer loaded from or written to the store that it had"));
+    }
+  }
+  for (const MapDefinition& map : after) {
+    const bool is_new = std::ranges::count(before, map.name, &MapDefinition::name) == 0;
+    const MapDefinition* const around = store_around(map, after);
+    if (is_new && around != nullptr && !map.store.kind.empty())
+      doubts.push_back(about_map(map, taken_from(*around)));
+  }
+  return doubts;
+}
+
+std::string map_field_doubt(Bytes map_name, Bytes field, Bytes text) {
+  const MapField* const row = find_map_field(field);
+  if (row == nullptr || !row->is_short_time || parse_uint(text).value_or(0) == 0) return {};
+  const std::string number(text);
+  return about_map({.name = std::string(map_name)}, std::string(row->name) + " " + number +
+                                                        " means " + number + " seconds: write " +
+                                                        number + "ms or " + number + "s");
 }
 
 }  // namespace cobnut

@@ -202,7 +202,8 @@ constexpr MapField store_time(Bytes name, Bytes doc) {
           .text = [](const Map& map) { return duration_text(map.store_tuning.*kField); },
           .allowed = kLeastMs > 0 ? "a duration from 1ms to 1h"
                                   : "a duration of at most 1h, such as 500ms, or none",
-          .doc = doc};
+          .doc = doc,
+          .is_short_time = true};
 }
 
 constexpr MapField kMapFields[] = {

@@ -19,8 +19,9 @@ struct MapField {
   std::string (*text)(const MapDefinition&);  // which read() takes back
   Bytes allowed;                              // completes "must be ..."
   Bytes doc;                                  // one line
-  bool guarded = false;  // MAP.SET changes it only where enable-protected-configs allows it
-  bool secret = false;   // it may hold a password, so no reply or message shows it
+  bool guarded = false;        // MAP.SET changes it only where enable-protected-configs allows it
+  bool secret = false;         // it may hold a password, so no reply or message shows it
+  bool is_short_time = false;  // usually below a second, so a plain number is probably a mistake
 
   bool is_bool() const { return text({}) == "yes" || text({}) == "no"; }
 };
@@ -45,5 +46,10 @@ Status check_map(const MapDefinition& map, const Options& options);
 Status check_maps(const Options& options);
 // What is allowed, but may not do what the operator expects. Each is a sentence for the log.
 std::vector<std::string> map_doubts(const Options& options);
+// The same for a change of the definitions, beside the doubts that `after` has by itself.
+std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before,
+                                           std::span<const MapDefinition> after);
+// The same for a text that set_map_field() has accepted; empty: there is none.
+std::string map_field_doubt(Bytes map_name, Bytes field, Bytes text);
 
 }  // namespace cobnut

@@ -126,6 +126,8 @@ bool ConfigReading::set_in_map(Bytes name, Bytes field, Bytes text, const Settin
     return false;
   }
   if (const std::string trap = trap_in(text); !trap.empty()) notes.push_back(written.message(trap));
+  if (std::string doubt = map_field_doubt(name, field, text); !doubt.empty())
+    notes.push_back(std::move(doubt));
   map_steps_.push_back({map, written});
   return true;
 }

@@ -116,6 +116,7 @@ void drop_keys_of_other_stores(Context& cx, const MapTable& before,
 bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefinition>&)>& edit) {
   Server& server = cx.server;
   const std::vector<std::string> known_doubts = map_doubts(server.options.current());
+  const std::vector<MapDefinition> maps_before = server.options.current().maps;
   const Status changed = server.options.update([&](Options& options) -> Status {
     if (Status edited = edit(options.maps); !edited.ok()) return edited;
     if (Status fits = check_maps(options); !fits.ok()) return fits;
@@ -129,6 +130,8 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
   for (const std::string& doubt : map_doubts(server.options.current())) {
     if (std::ranges::count(known_doubts, doubt) == 0) log::warning("config", "%s", doubt.c_str());
   }
+  for (const std::string& doubt : map_change_doubts(maps_before, server.options.current().maps))
+    log::warning("config", "%s", doubt.c_str());
   return true;
 }
 
@@ -148,7 +151,12 @@ void cmd_map_set(Context& cx, Args args) {
     }
     return Ok{};
   };
-  if (change_maps(cx, set_fields)) cx.reply.ok();
+  if (!change_maps(cx, set_fields)) return;
+  for (size_t i = 2; i < args.size(); i += 2) {
+    const std::string doubt = map_field_doubt(args[1], args[i], args[i + 1]);
+    if (!doubt.empty()) log::warning("config", "%s", doubt.c_str());
+  }
+  cx.reply.ok();
 }
 
 bool is_secret_value(Args args, size_t word) {
