@@ -59,6 +59,7 @@ void Effects::attach(Shard& shard) {
     const MapTable& maps = shard.keyspace.map_table();
     with_records_ = readers_->want_records();
     has_weaker_maps_ = maps.sets().weaker != 0;
+    restarts_ttls_ = maps.sets().ttl_on_write != 0;
     log_lacks_keys_ = maps.sets().unlogged != 0 || !maps.refilled().empty();
   }
   shard.keyspace.set_recorder(this);
@@ -92,7 +93,7 @@ void Effects::tell() {
 
 void Effects::clear() {
   nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
-  has_outbox_records_ = false;
+  has_outbox_records_ = restarts_ttls_ = logs_map_ttl_ = false;
   keyless_format_ = 0;
   outbox_puts_.clear();
   moved_in_.clear();
@@ -192,8 +193,9 @@ void Effects::write_removed() {
 // -- commands
 
 void Effects::end_command(Context& cx, Args args) {
-  if (has_map_ttl_) restart_ttls(cx.keys);
+  if (has_map_ttl_) restart_ttls(cx);
   if (with_records_ && first_change_ < changes_.size()) write_changed(cx, args);
+  if (has_map_ttl_) restart_unchanged(cx.keys);
   has_map_ttl_ = false;
   first_change_ = changes_.size();
   written_.clear();
@@ -284,7 +286,13 @@ void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, ui
   if (gone && words.size() > kWordsOfGoneMax) {
     write_gone(db, key, "DEL");
   } else {
-    append_words({.flags = flags, .key_word = key_word, .db = db, .words = words},
+    const bool has_map_ttl = found && (found->has_map_ttl() || repeats_map_ttl_) &&
+                             (whole_ == key.position || words[0] == "PEXPIREAT");
+    append_words({.flags = flags,
+                  .key_word = key_word,
+                  .db = db,
+                  .has_map_ttl = has_map_ttl,
+                  .words = words},
                  {&keys.at(key), found.entry});
   }
   written_.emplace(Place(db, keep(key).bytes), gone);
@@ -301,8 +309,9 @@ void Effects::write_value(Keys& keys, const Key& key, Found found) {
 
 void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found found) {
   whole_ = key.position;
-  append(record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry),
-         {&keyspace, found.entry});
+  Record record = record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry);
+  record.has_map_ttl |= repeats_map_ttl_;
+  append(record, {&keyspace, found.entry});
   if (!found->stays()) return;
   // For replicas, and for format 1 of the log. The key keeps its place, which has Record::kStays.
   const Bytes stick[] = {"STICK", key.bytes};
@@ -359,6 +368,7 @@ void Effects::append(Record record, Subject subject) {
     record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
     has_unlogged_ |= record.is_unlogged;
   }
+  logs_map_ttl_ |= record.has_map_ttl && !record.is_unlogged;
   record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;

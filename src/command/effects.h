@@ -21,7 +21,8 @@
 //
 // RENAME, RENAMENX and MOVE have a record of their own, with other rules (effects_renames.cc).
 //
-// Maps add to these. A key that has got the TTL of its map is recorded with its expiry time. The
+// Maps add to these. A key that has got the TTL of its map is recorded with its expiry time, and
+// each record that gives such a time says so (Record::has_map_ttl). The
 // records of a map without persistence are marked, and the log leaves them out. While the log may
 // lack a key (MapTable::refilled()), it gets the whole value instead of the words.
 //
@@ -126,6 +127,8 @@ class Effects final : public MutationListener {
   uint16_t keyless_format() const { return keyless_format_; }
   std::span<const Key> outbox_puts() const { return outbox_puts_; }  // keys with a new entry
   bool has_weaker_maps() const { return has_weaker_maps_; }          // MapTable::Sets::weaker
+  bool restarts_ttls() const { return restarts_ttls_; }              // MapTable::Sets::ttl_on_write
+  bool logs_map_ttl() const { return logs_map_ttl_; }  // the log gets a Record::has_map_ttl
 
   // -- for the thread that holds shards
   void begin(const ChangeListeners& readers);
@@ -153,6 +156,11 @@ class Effects final : public MutationListener {
   }
   // After the function of a command: writes the records of what it has changed.
   void end_command(Context& cx, Args args);
+  // The command writes to this key of a map with `ttl-on write`. So end_command() restarts its TTL,
+  // also if nothing has changed.
+  void note_written(int db, const Key& key);
+  // While this is set, commands repeat a record that has Record::has_map_ttl.
+  void set_repeats_map_ttl(bool repeats) { repeats_map_ttl_ = repeats; }
   // A client that tracking.h follows has read the keys of this request.
   void note_read(uint64_t client, const Args& args);
   // With has_weaker_maps(): a reply waits only for what the keys that were touched for it ask for.
@@ -233,7 +241,8 @@ class Effects final : public MutationListener {
   void append(Record record, Subject subject = {});
   void append_words(Record record, Subject subject = {});
   // -- effects_maps.cc
-  void restart_ttls(Keys& keys);
+  void restart_ttls(Context& cx);
+  void restart_unchanged(Keys& keys);
   void write_for_maps(Keyspace& home, const Change& change);
   bool log_may_lack(int db, const Key& key) const;
   // -- effects_renames.cc
@@ -256,6 +265,8 @@ class Effects final : public MutationListener {
   bool has_weaker_maps_ = false;
   bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
   bool has_unlogged_ = false;
+  bool restarts_ttls_ = false;
+  bool logs_map_ttl_ = false;
   bool has_outbox_records_ = false;
   uint16_t keyless_format_ = 0;
   std::vector<Key> outbox_puts_;
@@ -275,7 +286,10 @@ class Effects final : public MutationListener {
   bool joins_ = false;             // the next record belongs to the one before
   bool in_command_ = false;
   bool is_log_only_ = false;  // the next record is
-  bool has_map_ttl_ = false;  // some change of it has
+  bool has_map_ttl_ = false;  // some change of it has, or unchanged_ may have keys
+  bool repeats_map_ttl_ = false;
+  std::vector<std::pair<uint16_t, Key>>
+      unchanged_;  // the keys of note_written(), until their changes are known
   Awaits touched_ = kAwaitsNothing;
   std::vector<Bytes> words_;
 

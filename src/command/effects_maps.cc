@@ -9,25 +9,51 @@
 #include "shard/shard.h"
 
 namespace cobnut {
+namespace {
+
+bool is_of_expired_members(Event event) {
+  return event == Event::kHexpired || event == Event::kSexpired || event == Event::kZexpired;
+}
+
+}  // namespace
 
 const MapTable& Effects::maps() const { return attached_.front()->keyspace.map_table(); }
 
 // ---- TTLs
 
-// A key keeps the expiry that its command has set or removed.
-void Effects::restart_ttls(Keys& keys) {
-  const auto owes = [](const Change& change) { return change.map_ttl == Mutation::MapTtl::kOwed; };
-  if (std::ranges::none_of(changes_of_command(), owes)) return;
-  std::set<Place> settled;
+void Effects::note_written(int db, const Key& key) {
+  unchanged_.emplace_back(static_cast<uint16_t>(db), key);
+  has_map_ttl_ = true;
+}
+
+// A key keeps the expiry that its command has set or removed. PFCOUNT changes its key, but is a
+// read.
+void Effects::restart_ttls(Context& cx) {
+  if (!restarts_ttls_ || !(cx.spec.flags & kWrite)) return;
+  std::set<Place> changed, settled;
   std::vector<Change> owed;
   for (const Change& change : changes_of_command()) {
+    if (is_of_expired_members(change.event)) continue;
+    if (change.kind != Mutation::Kind::kNotice) changed.emplace(change.db, change.key.bytes);
     if (change.kind == Mutation::Kind::kExpiry) settled.emplace(change.db, change.key.bytes);
-    if (owes(change)) owed.push_back(change);
+    if (change.map_ttl == Mutation::MapTtl::kOwed) owed.push_back(change);
   }
+  std::erase_if(unchanged_, [&](const auto& each) {
+    return !changed.emplace(each.first, each.second.bytes).second;
+  });
   for (const Change& change : owed) {
     if (settled.emplace(change.db, change.key.bytes).second)
-      keys.at(change.key).restart_ttl(change.db, change.key);
+      cx.keys.at(change.key).restart_ttl(change.db, change.key);
   }
+}
+
+// After the records of the command, which has nothing to say about these keys.
+void Effects::restart_unchanged(Keys& keys) {
+  for (const auto& [db, key] : unchanged_) {
+    keys.at(key).restart_ttl(db, key);
+    if (with_records_) write_for_maps(keys.at(key), {.db = db, .key = key});
+  }
+  unchanged_.clear();
 }
 
 // ---- records
@@ -46,7 +72,8 @@ void Effects::write_for_maps(Keyspace& home, const Change& change) {
   if (!has_map_ttl_ || is_whole || !found->has_expiry()) return;
   const std::string expiry = to_text(found->expiry_ms());
   const Bytes words[] = {"PEXPIREAT", change.key.bytes, expiry};
-  append({.db = change.db, .words = words}, {&home, found.entry});
+  append({.db = change.db, .has_map_ttl = found->has_map_ttl(), .words = words},
+         {&home, found.entry});
 }
 
 // A large value is written whole only once.

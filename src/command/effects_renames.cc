@@ -56,7 +56,10 @@ void Effects::write_rename(Keys& keys, const RenameContent& rename) {
   if (!logs_target || !has_map_ttl_) return;
   const std::string expiry = to_text(found->expiry_ms());
   const Bytes words[] = {"PEXPIREAT", to.bytes, expiry};
-  append({.db = rename.to_db, .is_unlogged = true, .words = words});
+  append({.db = rename.to_db,
+          .is_unlogged = true,
+          .has_map_ttl = found->has_map_ttl(),
+          .words = words});
 }
 
 bool Effects::log_holds(int db, const Key& key) const {

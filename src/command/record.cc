@@ -13,14 +13,20 @@ namespace {
 constexpr size_t kUnit = 8;         // bytes: records are multiples of it
 constexpr size_t kHeaderBytes = 8;  // size, kind and flags, key word, database
 constexpr unsigned kFlagsShift = 4;
-// These two stand in the field of the database, whose number takes at most 12 bits.
+// These stand in the field of the database, whose number takes at most 12 bits.
 constexpr uint16_t kUnloggedBit = 1 << 15;
 constexpr uint16_t kLogOnlyBit = 1 << 14;
+constexpr uint16_t kMapTtlBit = 1 << 13;
 
 using record_bytes::append_fixed;
 using record_bytes::append_length;
 using record_bytes::append_text;
 using record_bytes::Rest;
+
+// The field of the database, as the log has it.
+uint16_t logged_database(const Record& record) {
+  return record.has_map_ttl ? record.db | kMapTtlBit : record.db;
+}
 
 bool read_words(Rest& rest, std::vector<Bytes>* words, Record* record) {
   const uint64_t count = rest.length();
@@ -77,8 +83,9 @@ size_t begin_record(std::string& to, const Record& record) {
                                  static_cast<unsigned>(record.flags) << kFlagsShift));
   const bool counted = record.last_use_s == Record::kNoLastUse;
   to.push_back(static_cast<char>(counted ? record.frequency : record.key_word));
-  append_fixed(to, static_cast<uint16_t>(record.db | (record.is_unlogged ? kUnloggedBit : 0) |
-                                         (record.is_log_only ? kLogOnlyBit : 0)));
+  append_fixed(
+      to, static_cast<uint16_t>(logged_database(record) | (record.is_unlogged ? kUnloggedBit : 0) |
+                                (record.is_log_only ? kLogOnlyBit : 0)));
   if (record.kind == Record::Kind::kWords) {
     append_length(to, record.words.size());
     for (const Bytes word : record.words) append_text(to, word);
@@ -117,7 +124,8 @@ void append_logged_records(std::string& to, Bytes records) {
     if (record.is_unlogged) continue;
     const size_t at = to.size();
     to += from.substr(0, from.size() - records.size());
-    memcpy(to.data() + at + kDatabaseAt, &record.db, sizeof record.db);  // without is_log_only
+    const uint16_t database = logged_database(record);
+    memcpy(to.data() + at + kDatabaseAt, &database, sizeof database);
     if (!std::exchange(has_begun, true))
       to[at + kFlagsAt] &= static_cast<char>(~(Record::kJoined << kFlagsShift));
   }
@@ -134,10 +142,11 @@ bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   record->flags = static_cast<uint8_t>(kind >> kFlagsShift);
   record->key_word = rest.fixed<uint8_t>();
   record->db = rest.fixed<uint16_t>();
-  if (record->db >= kLogOnlyBit && (record->has_key() || record->kind == Record::Kind::kRename)) {
+  if (record->db >= kMapTtlBit && (record->has_key() || record->kind == Record::Kind::kRename)) {
     record->is_unlogged = (record->db & kUnloggedBit) != 0;
     record->is_log_only = (record->db & kLogOnlyBit) != 0;
-    record->db &= kLogOnlyBit - 1;
+    record->has_map_ttl = (record->db & kMapTtlBit) != 0;
+    record->db &= kMapTtlBit - 1;
   }
   bytes->remove_prefix(size);
   if (record->kind == Record::Kind::kWords) return read_words(rest, words, record);

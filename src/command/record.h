@@ -5,7 +5,8 @@
 //   u8   kind (low 4 bits) and flags (high 4 bits)
 //   u8   kWords: which word is the key; 0: the record concerns whole databases
 //        kValue: how often the key is used, where no last use is given
-//   u16  database. In memory, its two highest bits are Record::is_unlogged and is_log_only
+//   u16  database. Bit 13 is Record::has_map_ttl. In memory, the two highest bits are is_unlogged
+//        and is_log_only
 //   kWords: their count, then each as text
 //   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
 //           rdb::value_body()
@@ -15,7 +16,7 @@
 //
 // Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
 // Format 1 of the data log knows kWords, kValue and kCycle with the flags kMade, kGone and kJoined,
-// and format 2 the rest except kRename, which needs format 3.
+// and format 2 the rest except kRename, which needs format 3. Record::has_map_ttl needs format 4.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +53,7 @@ struct Record {
   uint16_t db = 0;
   bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key(), or kRename
   bool is_log_only = false;      // replicas get a kRename instead. REQUIRES: has_key()
+  bool has_map_ttl = false;      // the expiry that it gives is a map's. REQUIRES: has_key()
   std::span<const Bytes> words;  // kWords: a request
   Bytes key;                     // kValue and kPart, as all that follow
   int64_t expiry_ms = -1;

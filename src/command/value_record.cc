@@ -12,6 +12,7 @@ Record record_of_key(const Keyspace& home, int64_t now_ms, int db, Bytes key, co
   return {.kind = Record::Kind::kValue,
           .flags = static_cast<uint8_t>(Record::kMade | (entry.stays() ? Record::kStays : 0)),
           .db = static_cast<uint16_t>(db),
+          .has_map_ttl = entry.has_map_ttl(),
           .key = key,
           .expiry_ms = entry.expiry_ms(),
           .last_use_s = counted ? Record::kNoLastUse

@@ -5,6 +5,7 @@
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/command_clock.h"
+#include "executor/map_writes.h"
 #include "executor/stores/store_changes.h"
 #include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
@@ -59,7 +60,11 @@ Outcome Call::perform_recorded(Function function) {
 Outcome Call::perform_saved() {
   if ((request_.spec->flags & kWrite) && server_.write_guards.has(WriteGuard::kSaver))
     server_.saving.saver->before_write(request_, keys);
-  return perform_recorded([this](Context& cx) { cx.spec.run(cx, request_.args); });
+  return perform_recorded([this](Context& cx) {
+    cx.spec.run(cx, request_.args);
+    if (keys.effects() != nullptr && keys.effects()->restarts_ttls())
+      note_map_writes(cx, request_.args);
+  });
 }
 
 [[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, StoreWait* wait) {

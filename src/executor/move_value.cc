@@ -17,6 +17,7 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
   // The target comes first: if it is due, its removal invalidates the entry of the source.
   const Found overwritten = to.home.peek(to.db, to.key);
   const Found found = from.home.peek(from.db, from.key);
+  const bool has_map_ttl = found->has_map_ttl();
   TextBuffer buffer;
   Value value = value_of(found, buffer);
   if (!found->is_compressed()) value.block_bytes = found->block_bytes();
@@ -27,6 +28,7 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
     if (value.collection != nullptr) value.collection->move_to(from.home.heap());
     return result;
   }
+  if (has_map_ttl) to.home.set_map_ttl(to.db, to.key, true);
   const bool has_block_moved = value.block_bytes > 0 && to.home.has_taken_block(to.db, to.key);
   const Found moved = from.home.peek(from.db, from.key);  // put() has invalidated the entry
   if (value.collection != nullptr || has_block_moved) from.home.forget_value(from.db, moved);

@@ -147,12 +147,14 @@ Status Replay::apply(const Record& record, int64_t now_ms) {
 Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64_t now_ms) {
   delay_load(server_);
   if (Status known = check_database(record.db, home.databases()); !known.ok()) return known;
-  if (record.kind == Record::Kind::kWords) return apply_words(record, key, home, now_ms);
-  home.set_time({home.clock_ms(), 0});  // a value may be due, and is there until it is removed
-  return store(record, key, home);
+  Status applied = record.kind == Record::Kind::kWords ? apply_words(record, key, home, now_ms)
+                                                       : store(record, key, home);
+  if (record.has_map_ttl && applied.ok()) home.set_map_ttl(record.db, key, true);
+  return applied;
 }
 
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
+  keyspace.set_time({keyspace.clock_ms(), 0});  // a due value is there until it is removed
   const WithoutMapTtl as_recorded(keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
@@ -262,6 +264,18 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   // At 0, a deadline that has passed is kept like any other: a later request may prolong it.
   const int64_t now_ms = stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : 0;
   return execute_here(*spec, args, db, now_ms, server_.shards.all(), effects);
+}
+
+Result<std::string> Replay::run_with_map_ttl(std::span<const Bytes> words, int db,
+                                             Effects* effects) {
+  if (effects != nullptr) effects->set_repeats_map_ttl(true);
+  Result<std::string> error = run_request(words, db, effects);
+  if (effects != nullptr) effects->set_repeats_map_ttl(false);
+  if (error.ok() && error->empty() && words.size() > 1) {
+    const Key key(words[1]);
+    home_of(key)->set_map_ttl(db, key, true);
+  }
+  return error;
 }
 
 Result<std::string> Replay::run_for_script(std::span<const Bytes> words, int db, Effects* effects,

@@ -50,6 +50,8 @@ class Replay {
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of all shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
   Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
+  // The same for a request that gives its only key an expiry, which is the TTL of a map.
+  Result<std::string> run_with_map_ttl(std::span<const Bytes> words, int db, Effects* effects);
   // The same for a request of a replayed script. Returns the whole reply, in this version of RESP.
   Result<std::string> run_for_script(std::span<const Bytes> words, int db, Effects* effects,
                                      int resp);

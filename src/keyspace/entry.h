@@ -47,6 +47,7 @@ constexpr MapSet map_bit(MapNumber map) { return MapSet{1} << map; }
 enum EntryFlag : uint16_t {
   kExpiry6 = 1 << 0,
   kExpiry8 = 1 << 1,
+  kMapExpiry = kExpiry6 | kExpiry8,  // both bits: 6 bytes, and the TTL is that of a map
   kWideKey = 1 << 2,
   kValueLength2 = 1 << 3,
   kLargeValue = 1 << 4,  // an EntryOutside stands for the value, whose length has 4 bytes
@@ -83,6 +84,9 @@ class Entry {
   bool has_key(Bytes bytes) const { return same_bytes(key(), bytes); }
   bool has_expiry() const { return (flags() & (kExpiry6 | kExpiry8)) != 0; }
   int64_t expiry_ms() const;  // Unix ms, or kNoExpiry
+  // Whether a map has given the expiry, and no client. That stays so if the key leaves the map.
+  bool has_map_ttl() const { return (flags() & kMapExpiry) == kMapExpiry; }
+  int64_t client_expiry_ms() const { return has_map_ttl() ? kNoExpiry : expiry_ms(); }
   // A key's deadline or its members'.
   bool has_deadline() const { return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire)) != 0; }
   // A key in a map may also idle too long. These two test for both at once, so that other keys pay
@@ -201,8 +205,7 @@ constexpr KeyOffsets key_offsets() {
     if (flags & kValueLength2) at += 1;
     if (flags & kLargeValue) at += 3;
     if (flags & kPlaced) at += sizeof(LogPlace);
-    if (flags & kExpiry6) at += 6;
-    if (flags & kExpiry8) at += 8;
+    if (flags & (kExpiry6 | kExpiry8)) at += flags & kExpiry6 ? 6 : 8;
     offsets.of[flags] = static_cast<uint8_t>(at);
   }
   return offsets;

@@ -19,9 +19,14 @@ struct EntryShape {
   size_t value_at() const { return key_at + key_stored; }
   size_t bytes() const { return value_at() + value_stored; }
 
-  static uint16_t expiry_flag(int64_t expiry_ms) {
+  static uint16_t expiry_flag(int64_t expiry_ms, bool is_map_ttl) {
     if (expiry_ms == kNoExpiry) return 0;
-    return expiry_ms >= 0 && expiry_ms < (int64_t{1} << 48) ? kExpiry6 : kExpiry8;
+    if (expiry_ms < 0 || expiry_ms >= (int64_t{1} << 48)) return kExpiry8;
+    return is_map_ttl ? kMapExpiry : kExpiry6;
+  }
+
+  [[gnu::always_inline]] static uint16_t expiry_flag(const EntryContent& content) {
+    return content.expiry_ms == kNoExpiry ? 0 : expiry_flag(content.expiry_ms, content.has_map_ttl);
   }
 
   static uint16_t value_flags(size_t value_bytes) {
@@ -188,7 +193,7 @@ void EntryStore::write(char* block, const EntryShape& shape, const EntryContent&
 Handle EntryStore::create(const EntryContent& content) {
   DEBUG_ASSERT(content.value.size() <= content.value_bytes);
   if (content.value_bytes > kValueBytesMax || content.key.size() > kValueBytesMax) return kNoHandle;
-  uint16_t flags = EntryShape::expiry_flag(content.expiry_ms) | place_flag_;
+  uint16_t flags = EntryShape::expiry_flag(content) | place_flag_;
   if (content.collection != nullptr) [[unlikely]] {
     flags |= kCollection;
     if (content.collection->next_expiry_ms() != INT64_MAX) flags |= kMembersExpire;
@@ -286,8 +291,8 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   // Only where nothing but the value's bytes and length changes: they may be a view into this very
   // block.
   if (content.collection != nullptr || content.block_bytes > 0 ||
-      (flags & kOfContent) != (EntryShape::value_flags(content.value_bytes) |
-                               EntryShape::expiry_flag(content.expiry_ms))) {
+      (flags & kOfContent) !=
+          (EntryShape::value_flags(content.value_bytes) | EntryShape::expiry_flag(content))) {
     return false;
   }
   const size_t value_at = entry->value_offset();
@@ -312,10 +317,10 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   return true;
 }
 
-Handle EntryStore::with_expiry(Handle handle, int64_t expiry_ms) {
+Handle EntryStore::with_expiry(Handle handle, int64_t expiry_ms, bool is_map_ttl) {
   const Entry* const entry = at(handle);
-  const auto flags =
-      static_cast<uint16_t>((entry->flags() & ~kExpiryFlags) | EntryShape::expiry_flag(expiry_ms));
+  const auto flags = static_cast<uint16_t>((entry->flags() & ~kExpiryFlags) |
+                                           EntryShape::expiry_flag(expiry_ms, is_map_ttl));
   if (flags != entry->flags()) return reshape(handle, flags, expiry_ms);
   set_expiry(pool_.at(handle), flags, entry->key_offset(), expiry_ms);
   return handle;
@@ -426,6 +431,7 @@ char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) 
                                .value = entry->bytes().substr(0, bytes),
                                .value_bytes = bytes,
                                .expiry_ms = entry->expiry_ms(),
+                               .has_map_ttl = entry->has_map_ttl(),
                                .will_grow = true};
     if (!overwrite(*handle, content)) {
       const Handle grown = create_successor(*handle, content);
@@ -460,6 +466,13 @@ void EntryStore::set_map(Entry* entry, MapNumber map) const {
   entry->set_flags(static_cast<uint16_t>((entry->flags() & ~kMapBits) | map << kMapBitsAt));
 }
 
+// An expiry of 8 bytes is later than any TTL of a map.
+void EntryStore::set_map_ttl(Entry* entry, bool is_map_ttl) const {
+  if (!(entry->flags() & kExpiry6)) return;
+  const uint16_t expiry = is_map_ttl ? kMapExpiry : kExpiry6;
+  entry->set_flags(static_cast<uint16_t>((entry->flags() & ~kExpiryFlags) | expiry));
+}
+
 void EntryStore::forget_value(Handle handle) {
   const Entry* entry = at(handle);
   ASSERT(!entry->is_compressed());
@@ -490,9 +503,13 @@ bool EntryStore::move_long_value(Handle handle) {
 
 size_t EntryStore::bytes_for(const EntryContent& content) const {
   const EntryShape shape = EntryShape::of(content.key.size(), content.value_bytes,
-                                          EntryShape::expiry_flag(content.expiry_ms) | place_flag_);
+                                          EntryShape::expiry_flag(content) | place_flag_);
+  const size_t capacity =
+      content.will_grow ? grown_capacity(content.value_bytes) : content.value_bytes;
+  if (!(shape.flags & kLargeValue)) return Pool::block_bytes(shape.bytes());
+  // A block that is mapped by itself is rounded less than to its class.
   return Pool::block_bytes(shape.bytes()) +
-         (shape.flags & kLargeValue ? block_class(content.value_bytes) : 0);
+         std::min(block_class(capacity), large_.held_bytes(nullptr, capacity));
 }
 
 size_t EntryStore::bytes_of(Handle handle) const {

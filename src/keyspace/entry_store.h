@@ -25,6 +25,7 @@ struct EntryContent {
   Bytes value;             // the first bytes of the value
   size_t value_bytes = 0;  // its length, at least value.size(); what is beyond is zero
   int64_t expiry_ms = kNoExpiry;
+  bool has_map_ttl = false;
   bool will_grow = false;            // a value outside gets room for the next APPEND
   Collection* collection = nullptr;  // instead of a value; the entry takes it over
   // If not 0, the value is not copied: it lies in a block of so many bytes of large_, which the
@@ -68,7 +69,7 @@ class EntryStore {
   bool overwrite(Handle handle, const EntryContent& content);
   // Gives the entry another expiry. Returns its handle, which changes if the entry needs another
   // block. kNoHandle: no memory, nothing changed.
-  Handle with_expiry(Handle handle, int64_t expiry_ms);
+  Handle with_expiry(Handle handle, int64_t expiry_ms, bool is_map_ttl = false);
   Handle with_room_for_place(Handle handle);  // the same for Entry::place()
   void make_room_for_places(bool makes) { place_flag_ = makes ? kPlaced : 0; }  // in new entries
   // Resizes the value to `bytes`, with room to grow, and returns where it is. The old content is
@@ -79,6 +80,7 @@ class EntryStore {
   void note_members_expire(Handle handle);
   void set_stays(Handle handle, bool stays);  // Entry::stays()
   void set_map(Entry* entry, MapNumber map) const;
+  void set_map_ttl(Entry* entry, bool is_map_ttl) const;  // Entry::has_map_ttl()
   // Another entry has taken over the Collection or the block of this one, which may only be
   // destroyed now.
   void forget_value(Handle handle);

@@ -14,7 +14,11 @@ namespace {
 
 [[gnu::always_inline]] inline EntryContent content_to_put(const Key& key, Found found,
                                                           const Value& value, int64_t expiry_ms) {
-  if (expiry_ms == Keyspace::kKeepExpiry) expiry_ms = found ? found->expiry_ms() : kNoExpiry;
+  bool has_map_ttl = false;
+  if (expiry_ms == Keyspace::kKeepExpiry) {
+    expiry_ms = found ? found->expiry_ms() : kNoExpiry;
+    has_map_ttl = found && found->has_map_ttl();
+  }
   const char* integer = reinterpret_cast<const char*>(&value.integer);
   const Bytes bytes =
       value.encoding == Encoding::kInt ? Bytes{integer, sizeof(value.integer)} : value.bytes;
@@ -24,6 +28,7 @@ namespace {
           .value = bytes,
           .value_bytes = bytes.size(),
           .expiry_ms = expiry_ms,
+          .has_map_ttl = has_map_ttl,
           .collection = value.collection,
           .block_bytes = value.block_bytes};
 }
@@ -317,8 +322,9 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
 [[gnu::noinline]] Written Keyspace::put_by_policy(int db, const Key& key, Found found,
                                                   const Value& value, int64_t expiry_ms,
                                                   Event event) {
-  if (has_maps_) expiry_ms = expiry_with_maps(db, found.entry, expiry_ms);
-  EntryContent content = content_to_put(key, found, value, expiry_ms);
+  const int64_t final_ms = has_maps_ ? expiry_with_maps(db, found.entry, expiry_ms) : expiry_ms;
+  EntryContent content = content_to_put(key, found, value, final_ms);
+  content.has_map_ttl |= final_ms != expiry_ms;
   TextBuffer compressed;
   if (compresses_) compress_content(db, found.entry, content, compressed);
   return store(db, key, found, content, event);
@@ -340,6 +346,7 @@ char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes
                                .value = found->text(text).substr(0, bytes),
                                .value_bytes = bytes,
                                .expiry_ms = found->expiry_ms(),
+                               .has_map_ttl = found->has_map_ttl(),
                                .will_grow = true};
     if (!entries.overwrite(old, content)) {
       const Handle now = entries.create_successor(old, content);
@@ -383,6 +390,7 @@ Written Keyspace::reform(int db, const Key& key, Found& found, const Value& valu
                              .value = value.bytes,
                              .value_bytes = value.bytes.size(),
                              .expiry_ms = found->expiry_ms(),
+                             .has_map_ttl = found->has_map_ttl(),
                              .collection = value.collection};
   const Handle now = parts_->entries.create_successor(old, content);
   if (now == kNoHandle) return Written::kNoMemory;
@@ -443,7 +451,8 @@ void Keyspace::announce(int db, const Key& key, Event event) {
   tell({kind, event, static_cast<uint16_t>(db), key});
 }
 
-Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event) {
+Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
+                             bool is_map_ttl) {
   ASSERT(found);
   Table& t = *table(db);
   if (expiry_ms != kNoExpiry && !t.arm(key.position, expiry_ms)) return Written::kNoMemory;
@@ -451,7 +460,7 @@ Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry
   const Handle old = t.handle_of(found);
   {
     const Reweigh reweigh(*this, t, found);
-    const Handle now = parts_->entries.with_expiry(old, expiry_ms);
+    const Handle now = parts_->entries.with_expiry(old, expiry_ms, is_map_ttl);
     if (now == kNoHandle) return Written::kNoMemory;
     if (now != old) t.replace(&found, now);
   }

@@ -208,8 +208,9 @@ class Keyspace {
   void committed(int db, const Key& key, Event event);
   // One more event for a change that was already told: SET with EX is "set", then "expire".
   void announce(int db, const Key& key, Event event);
-  Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms,
-                     Event event);  // kNoExpiry: persist
+  // kNoExpiry: persist.
+  Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
+                     bool is_map_ttl = false);
   void remove(int db, const Key& key, Found found, Event event);
   // Tells the listeners that an absent key may have a new row in its store.
   void tell_outdated(int db, const Key& key);
@@ -304,6 +305,12 @@ class Keyspace {
   bool set_applies_map_ttl(bool applies) { return std::exchange(applies_map_ttl_, applies); }
   // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
   void restart_ttl(int db, const Key& key);
+  // Sets Entry::has_map_ttl() of a key that has just got its expiry from another key, a file or
+  // another server. No listener is told, and the entry does not move. The key may be absent.
+  void set_map_ttl(int db, const Key& key, bool is_map_ttl);
+  // What a key with a string or blob of so many bytes would add to its map. `will_grow`: as after
+  // resize_string() of an existing key.
+  size_t weight_for(const Key& key, size_t value_bytes, bool will_grow = false) const;
 
   // -- compression (compression/README.md)
   const CompressedValues& compressed_values() const;

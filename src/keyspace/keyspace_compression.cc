@@ -12,7 +12,8 @@ EntryContent content_with_text(const Entry& entry, Bytes text) {
   return {.key = entry.key(),
           .value = text,
           .value_bytes = text.size(),
-          .expiry_ms = entry.expiry_ms()};
+          .expiry_ms = entry.expiry_ms(),
+          .has_map_ttl = entry.has_map_ttl()};
 }
 
 }  // namespace

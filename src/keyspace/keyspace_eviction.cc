@@ -100,8 +100,24 @@ Keyspace::Evicted Keyspace::evict_from_maps(MapSet maps, std::span<const Positio
 // Three victims share the cost of one search. A small map gives no more than it has to.
 // After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
 // key may go, and the next call would not know of these.
+// A key that alone is above the limit goes first, since evicting the others could not save it.
 Keyspace::Evicted Keyspace::evict_from_map(MapNumber map, std::span<const Position> spared) {
   constexpr uint64_t kLargeMapKeys = 1024;  // in one shard
+  if (auto& noted = parts_->oversized[map]; noted != nullptr && table(noted->db) != nullptr) {
+    Table& t = *table(noted->db);
+    const Key key(Bytes(noted->key));
+    const Found found = t.find(key);
+    const MapPolicy& policy = map_table()[map];
+    const bool goes = found && parts_->maps.of(t.db(), *found.entry) == map && !found->stays() &&
+                      (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
+                      weight_of(found).bytes > policy.max_bytes;
+    if (!goes) {
+      noted.reset();
+    } else if (!std::ranges::binary_search(spared, key.position)) {
+      take_out(t, key, found, Event::kEvicted);
+      return Evicted::kYes;
+    }
+  }
   const uint64_t candidates = parts_->maps.stats(map).candidates.get();
   const size_t wanted = candidates >= kLargeMapKeys ? 3 : 1;
   MapHand::Sample sample;

@@ -63,13 +63,16 @@ Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryCo
   const int64_t ttl_ms = map_table()[map].ttl_ms;
   const bool gets_ttl = ttl_ms > 0 && applies_map_ttl_ && content.expiry_ms == kNoExpiry;
   if (gets_ttl) content.expiry_ms = now_ms_ + ttl_ms;
+  content.has_map_ttl |= gets_ttl;
   const Written written = insert_entry(db, key, found, content, map);
   if (written != Written::kOk || map == kNoMap) return written;
   if (gets_ttl) map_ttl_ = Mutation::MapTtl::kApplied;
   if (map_table().sets().own_hand & map_bit(map))
     parts_->hands[map].note_use(Spot::of(found->slot));
   table(db)->note_map(key.position, map);
-  add_weight(*table(db), map, weight_of(*found));
+  const MapWeight weight = weight_of(*found);
+  add_weight(*table(db), map, weight);
+  parts_->note_weight(db, *found->entry, weight.bytes);
   return written;
 }
 
@@ -82,6 +85,7 @@ void Keyspace::commit_with_maps(int db, const Key& key, bool is_write) {
     const uint64_t before = collection->counted_bytes();
     collection->count_bytes();
     add_weight(*table(db), found->map(), {.bytes = collection->counted_bytes() - before});
+    parts_->note_weight(db, *found.entry, weight_of(found).bytes);
   }
   const MapSet restarting = map_table().sets().ttl_on_write;
   if (is_write && restarting != 0 && applies_map_ttl_ && map_ttl_ == Mutation::MapTtl::kNone &&
@@ -95,11 +99,21 @@ void Keyspace::restart_ttl(int db, const Key& key) {
   const int64_t ttl_ms = map_table()[parts_->maps.of(db, *found.entry)].ttl_ms;
   map_ttl_ = Mutation::MapTtl::kApplied;
   // Without memory for the expiry, the key keeps the one that it has.
-  if (set_expiry(db, key, found, now_ms_ + ttl_ms, Event::kNone) != Written::kOk)
+  if (set_expiry(db, key, found, now_ms_ + ttl_ms, Event::kNone, true) != Written::kOk)
     map_ttl_ = Mutation::MapTtl::kNone;
 }
 
+void Keyspace::set_map_ttl(int db, const Key& key, bool is_map_ttl) {
+  const Found found = table(db) == nullptr ? Found() : table(db)->find(key);
+  if (found) parts_->entries.set_map_ttl(found.entry, is_map_ttl);
+}
+
 // ---- weights
+
+size_t Keyspace::weight_for(const Key& key, size_t value_bytes, bool will_grow) const {
+  return kPlaceBytes + parts_->entries.bytes_for(
+                           {.key = key.bytes, .value_bytes = value_bytes, .will_grow = will_grow});
+}
 
 // A Collection that RENAME brings along keeps its counted size until the old entry has let go of
 // it.
@@ -124,7 +138,9 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
 void Keyspace::begin_reweighing(const Found& found) { parts_->before_change = weight_of(found); }
 
 void Keyspace::end_reweighing(Table& t, const Found& found) {
-  add_weight(t, found->map(), weight_of(found) - parts_->before_change);
+  const MapWeight weight = weight_of(found);
+  add_weight(t, found->map(), weight - parts_->before_change);
+  parts_->note_weight(t.db(), *found.entry, weight.bytes);
 }
 
 void Keyspace::count_removal(Table& t, const Found& found, Event event) {

@@ -30,6 +30,12 @@ struct Keyspace::Parts {
     Position from = 0;
   } sorting;
   MapWeight before_change;  // of the entry that a Reweigh watches
+  // For each map, the last key that alone has outweighed its limit. It may have changed since.
+  struct Oversized {
+    int db = 0;
+    std::string key;
+  };
+  std::array<std::unique_ptr<Oversized>, kMapNumbers> oversized;
   Compressor compressor{entries};
   struct Repacking {         // the walk of repack_slice()
     bool is_wanted = false;  // another one, from the beginning
@@ -43,6 +49,12 @@ struct Keyspace::Parts {
 
   Parts(PagePool& pages, LargeAllocator& large, int64_t origin_ms)
       : entries(pages, large), segments(pages), wheel(origin_ms) {}
+
+  void note_weight(int db, const Entry& entry, uint64_t bytes) {
+    const uint64_t max_bytes = maps.table()[entry.map()].max_bytes;
+    if (max_bytes > 0 && bytes > max_bytes)
+      oversized[entry.map()] = std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
+  }
 };
 
 // Keeps the weight of a key's map right (M2) while its scope changes or replaces the entry.

@@ -54,6 +54,8 @@ void ChangeFeed::hear(const Effects& effects) {
     stream_.need_format(effects.keyless_format());
   if (!effects.moved_in().empty()) [[unlikely]]
     stream_.need_format(kRenameFormat);
+  if (effects.logs_map_ttl()) [[unlikely]]
+    stream_.need_format(kMapTtlFormat);
   const bool changes = records.size() != bookmark.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        effects.keyless_format() == 0 &&

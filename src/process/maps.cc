@@ -4,7 +4,9 @@
 #include <bit>
 #include <utility>
 
+#include "base/log.h"
 #include "base/sha1.h"
+#include "base/text.h"
 #include "compression/learner.h"
 #include "config/map_fields.h"
 #include "keyspace/shard_maps.h"
@@ -140,6 +142,7 @@ void Maps::follow(const Options& options) {
   server_.stores.follow(options);
   for_maps(after->sets().all & ~before->sets().all,
            [&](MapNumber map) { refusals_[map].store(0); });
+  warned_of_ttl_.fetch_and(after->sets().all);
   {
     const MutexLock lock(mutex_);
     table_ = after;
@@ -173,6 +176,20 @@ void Maps::install(const MapTablePointer& after) {
   // Effects restarts these TTLs when a command ends.
   if (sets.ttl_on_write != 0) server_.change_listeners.listen();
   if (before->sets().ttl_on_write != 0) server_.change_listeners.stop_listening();
+}
+
+// A loop writes the line, since this thread holds a shard (I2).
+void Maps::warn_of_unstored_ttl(Bytes key) {
+  const MapNumber map = in_force().match(0, key);
+  const MapSet bit = map_bit(map);
+  if ((warned_of_ttl_.load() & bit) || (warned_of_ttl_.fetch_or(bit) & bit)) return;
+  if (server_.loops.empty()) return;
+  server_.loops[0]->post_call([name = printable(in_force()[map].name)] {
+    log::warning("store",
+                 "map '%s': a client has given a key a TTL, but the store has no expiry column, so "
+                 "the key is loaded again after it expires: name a third column in columns",
+                 name.c_str());
+  });
 }
 
 // ---- any thread

@@ -40,6 +40,9 @@ class Maps {
 
   // -- REQUIRES: a shard is held
   const MapTable& in_force() const { return *in_force_; }
+  // A client has given this key of database 0 a TTL, which its store cannot keep. The log gets one
+  // warning for each map.
+  void warn_of_unstored_ttl(Bytes key);
 
   // -- any thread
   MapTablePointer table() const;
@@ -64,6 +67,7 @@ class Maps {
   std::atomic<bool> any_limit_{false}, any_evicts_{false}, only_expiring_{false};
   std::atomic<EvictionOrder> order_of_server_{EvictionOrder::kNone};
   std::array<std::atomic<uint64_t>, kMapNumbers> refusals_{};
+  std::atomic<MapSet> warned_of_ttl_{0};
   mutable Mutex mutex_;
   MapTablePointer table_ GUARDED_BY(mutex_) = in_force_;
   std::vector<MapNumber> order_ GUARDED_BY(mutex_);  // of the definitions

@@ -33,9 +33,10 @@ Loaded::~Loaded() {
   if (value.collection != nullptr) keyspace.heap().discard(value.collection);
 }
 
-std::optional<std::string> dump(const Entry& entry, int64_t now_ms) {
+std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer) {
   Writer out;
   if (!codec_of(entry.type()).save(out, entry, now_ms)) return std::nullopt;
+  out.raw(trailer);
   return out.finish();
 }
 
@@ -67,8 +68,9 @@ std::optional<Bytes> checked_payload(Bytes payload, bool may_lack_sum) {
 bool load(Bytes body, const Options& options, Loaded& loaded) {
   Reader in(body);
   const uint8_t type = in.byte();
-  // Bytes after the value are passed over, as Redis does.
-  return !in.failed() && load(in, type, options, loaded);
+  if (in.failed() || !load(in, type, options, loaded)) return false;
+  loaded.trailer = body.substr(body.size() - in.left());  // Redis passes over it
+  return true;
 }
 
 bool load(Reader& in, uint8_t type, const Options& options, Loaded& loaded) {

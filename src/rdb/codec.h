@@ -37,6 +37,7 @@ class Loaded {
   Value value;
   std::string bytes;  // of a string or a blob: value.bytes is a view of it, or of the payload
   bool empty = false;
+  Bytes trailer;  // of a payload: what follows the value
 };
 
 // The functions are references, so that a codec without one of them does not compile.
@@ -66,8 +67,9 @@ constexpr uint64_t reads(std::initializer_list<ValueType> types) {
 }
 
 const Codec& codec_of(Type type);
-// The payload of DUMP; nothing: all members are due.
-std::optional<std::string> dump(const Entry& entry, int64_t now_ms);
+// The payload of DUMP; nothing: all members are due. `trailer` follows the value, and every server
+// passes over it.
+std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer = {});
 // The value type and the value, uncompressed, with the members that are due. load() reads it.
 void append_value_body(std::string& to, const Entry& entry);
 std::string value_body(const Entry& entry);

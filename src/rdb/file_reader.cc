@@ -241,6 +241,8 @@ class FileParser {
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
     if (name == kNoEvictFact) {
       next_.stays = true;
+    } else if (name == kMapTtlFact) {
+      next_.has_map_ttl = true;
     } else if (name.starts_with(kSideFactPrefix) && name != kActiveTimesFact) {
       facts_.side_facts[std::string(name.substr(kSideFactPrefix.size()))] += value;
     }

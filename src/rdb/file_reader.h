@@ -35,7 +35,8 @@ struct FileKey {
   uint8_t type = 0;        // of the value
   int64_t expiry_ms = -1;  // -1: none
   PastUse use;
-  bool stays = false;       // eviction spares it
+  bool stays = false;  // eviction spares it
+  bool has_map_ttl = false;
   bool has_origin = false;  // the file has named one before this key
 };
 

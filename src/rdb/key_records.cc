@@ -12,6 +12,11 @@ void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_
     out_.text(kNoEvictFact);
     out_.text("yes");
   }
+  if (entry.has_map_ttl()) {
+    out_.fixed(Opcode::kAuxiliary);
+    out_.text(kMapTtlFact);
+    out_.text("yes");
+  }
   if (entry.has_expiry()) {
     out_.fixed(Opcode::kExpiryMs);
     out_.fixed(entry.expiry_ms());

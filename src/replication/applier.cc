@@ -42,7 +42,7 @@ Applier::Applier(Server& server, LoopPort& home, Done done)
 void Applier::begin(int64_t offset, int db) {
   offset_.store(offset);
   db_ = db;
-  in_transaction_ = false;
+  in_transaction_ = gives_map_ttl_ = false;
 }
 
 void Applier::apply(StreamPart part, uint64_t epoch) {
@@ -152,6 +152,7 @@ void Applier::run_slice(Effects* effects) {
 
 void Applier::take(std::span<const Bytes> words, Effects* effects) {
   const Bytes name = words[0];
+  const bool gives_map_ttl = std::exchange(gives_map_ttl_, Converter::announces_map_ttl(words));
   if (is(name, "ping") || is(name, "replconf")) return;
   if (is(name, "multi")) {
     in_transaction_ = true;
@@ -177,7 +178,7 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
       run_wrapped(words[1].substr(kMark.size()), effects);
   } else if (purge_ = SlotPurge::of(words); !purge_) {
     const auto others = in_known_words(server_, db_, words);
-    if (!others) return repeat(words, effects);
+    if (!others) return repeat(words, effects, gives_map_ttl);
     for (const std::vector<std::string>& other : *others)
       repeat(std::vector<Bytes>(other.begin(), other.end()), effects);
   }
@@ -200,8 +201,9 @@ void Applier::run_wrapped(Bytes text, Effects* effects) {
     repeat(parser.words(), effects);
 }
 
-void Applier::repeat(std::span<const Bytes> words, Effects* effects) {
-  Result<std::string> ran = replay_.run_request(words, db_, effects);
+void Applier::repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl) {
+  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, db_, effects)
+                                          : replay_.run_request(words, db_, effects);
   if (!ran.ok()) return failed(words, "-ERR " + ran.error());
   if (!ran->empty()) failed(words, *ran);
 }

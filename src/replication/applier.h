@@ -86,7 +86,7 @@ class Applier final : private MultiShardJob {
   void take(std::span<const Bytes> words, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
   void run_wrapped(Bytes text, Effects* effects);
-  void repeat(std::span<const Bytes> words, Effects* effects);
+  void repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl = false);
   void failed(std::span<const Bytes> words, Bytes reply);
   void count(std::span<const Bytes> words, uint64_t ns);
 
@@ -102,6 +102,7 @@ class Applier final : private MultiShardJob {
   size_t next_ = 0;  // request of part_
   int db_ = 0;       // that the master has selected
   bool in_transaction_ = false;
+  bool gives_map_ttl_ = false;      // the next request does
   std::optional<SlotPurge> purge_;  // of the request next_, which has begun
   uint64_t epoch_ = 0;
   uint64_t errors_ = 0;     // that no loop has counted yet

@@ -79,6 +79,10 @@ bool Converter::is_field_ttl_command(Bytes name) {
   return equal_ignore_case(name, "hpexpireat") || equal_ignore_case(name, "hpersist");
 }
 
+bool Converter::announces_map_ttl(std::span<const Bytes> words) {
+  return words.size() == 2 && words[1] == rdb::kMapTtlFact && equal_ignore_case(words[0], "ping");
+}
+
 // -- records
 
 // The next record that says something to replicas. False: there is none.
@@ -108,11 +112,12 @@ void Converter::convert(Bytes records) {
 void Converter::convert(const Record& record, bool more) {
   const bool is_value = record.kind == Record::Kind::kValue;
   const bool has_deadlines = is_value && rdb::has_deadlines(record.value);
-  if ((more || has_deadlines) && !in_transaction_) {
+  if ((more || has_deadlines || record.has_map_ttl) && !in_transaction_) {
     command({"MULTI"});
     in_transaction_ = true;
   }
   if (!ignores_database(record) || db_ == kNone) select(record.db);
+  if (record.has_map_ttl) command({"PING", rdb::kMapTtlFact});
   if (has_deadlines) {
     write_timed_value(record);
   } else if (record.kind == Record::Kind::kRename) {

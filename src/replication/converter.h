@@ -11,6 +11,9 @@
 //   what only Cobnut knows     ECHO, whose word is kHiddenMark and the command in RESP. Cobnut runs
 //                              that, and other servers ignore it. They would drop a whole
 //                              transaction for one command that they do not know.
+//   the TTL of a map           PING cobnut-map-ttl before the command that gives it, inside MULTI.
+//                              Earlier versions fail at a hidden command that they do not know,
+//                              but pass over any PING, also in a slot migration.
 //   field TTLs                 hidden in the same way. translator.h takes them out for the replicas
 //                              that know them.
 //   a renamed command          its original name, after as many empty lines as the new name is
@@ -46,6 +49,8 @@ class Converter {
   static constexpr Bytes kHiddenMark{"\0cobnut", 7};
 
   static bool is_field_ttl_command(Bytes name);
+  // Whether the request says that the next one gives the TTL of a map.
+  static bool announces_map_ttl(std::span<const Bytes> words);
 
   // `side_data`: the kinds whose records it hides; nullptr: it gets no such records.
   explicit Converter(ByteSink& to, Renames renames = {}, const SideDataList* side_data = nullptr)

@@ -15,6 +15,7 @@
 #include "executor/remove_key.h"
 #include "process/cluster_errors.h"
 #include "rdb/codec.h"
+#include "rdb/format.h"
 
 namespace cobnut {
 namespace {
@@ -30,6 +31,8 @@ struct Copy {
   std::string valkey_payload;  // for a target that refuses `payload`; empty: there is no other form
 };
 
+Bytes trailer_of(const Entry& entry) { return entry.has_map_ttl() ? rdb::kMapTtlFact : Bytes(); }
+
 // Redis and Valkey each have a form of their own for a hash whose fields have deadlines.
 std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
   constexpr uint16_t kValkeyVersion = 80;
@@ -37,6 +40,7 @@ std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
   rdb::Writer out(rdb::LongTexts::kCompressed, rdb::Deadlines::kValkeyFields);
   out.needs_version(kValkeyVersion);
   rdb::kHashCodec.save(out, entry, now_ms);
+  out.raw(trailer_of(entry));
   return out.finish();
 }
 
@@ -163,7 +167,8 @@ class Transfer {
            !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
            left = left.subspan(1)) {
         const Found found = keyspace.peek(order_.db, left.front());
-        std::optional<std::string> payload = found ? rdb::dump(*found.entry, now_ms) : std::nullopt;
+        std::optional<std::string> payload =
+            found ? rdb::dump(*found.entry, now_ms, trailer_of(*found.entry)) : std::nullopt;
         if (!payload) continue;
         const int64_t expiry_ms = found->expiry_ms();
         const int64_t ttl_ms =

@@ -104,6 +104,8 @@ void IncomingKeys::add_library(Bytes code) {
 Status IncomingKeys::apply(std::span<const Bytes> words) {
   constexpr Bytes kMark = replication::Converter::kHiddenMark;
   const auto is = [&](Bytes name) { return equal_ignore_case(words[0], name); };
+  const bool gives_map_ttl =
+      std::exchange(gives_map_ttl_, replication::Converter::announces_map_ttl(words));
   if (is("multi") || is("exec")) {
     is_in_transaction_ = is("multi");
   } else if (is("select") && words.size() == 2) {
@@ -117,12 +119,12 @@ Status IncomingKeys::apply(std::span<const Bytes> words) {
       return Error{"The source has sent a malformed command"};
     return run(parser.words());
   } else if (!is("ping") && !is("spublish")) {
-    return run(words);
+    return run(words, gives_map_ttl);
   }
   return Ok{};
 }
 
-Status IncomingKeys::run(std::span<const Bytes> words) {
+Status IncomingKeys::run(std::span<const Bytes> words, bool gives_map_ttl) {
   const auto failure = [&](const std::string& why) {
     return Error{"The command " + printable(words[0], kShownBytes) + " of the source " + why};
   };
@@ -139,7 +141,8 @@ Status IncomingKeys::run(std::span<const Bytes> words) {
       return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
   }
   if (!may_run(*spec, words)) return Ok{};
-  Result<std::string> ran = replay_.run_request(words, 0, host_.effects());
+  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, 0, host_.effects())
+                                          : replay_.run_request(words, 0, host_.effects());
   if (!ran.ok()) return failure("cannot run here");
   return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
 }

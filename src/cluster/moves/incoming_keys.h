@@ -41,7 +41,7 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
 
   void hear(const Effects& effects) override;
   bool wants_records() const override { return false; }
-  Status run(std::span<const Bytes> words);
+  Status run(std::span<const Bytes> words, bool gives_map_ttl = false);
   bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
 
   const ServerHost& host_;
@@ -49,7 +49,8 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   const SlotSet slots_;
   Replay replay_;
   bool is_in_transaction_ = false, is_in_other_database_ = false;
-  std::vector<Key> keys_;  // of the request that runs
+  bool gives_map_ttl_ = false;  // the next request does
+  std::vector<Key> keys_;       // of the request that runs
   std::set<std::string, std::less<>> stale_;
   // While the keys take far more than maxmemory: the least that they have taken, and when.
   size_t least_used_ = SIZE_MAX;

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
+#include "commands/map_room.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -20,10 +21,11 @@ inline std::optional<uint64_t> bit_offset_argument(Context& cx, std::optional<in
 }
 
 // The bytes of a string that bits are about to be written to, at least `bytes` long, raw from now
-// on as on Redis; *grew: it is longer than it was. nullptr: no memory, which is replied.
+// on as on Redis; *grew: it is longer than it was. nullptr: no room, which is replied.
 inline char* string_for_bits(Context& cx, const Key& key, Found found, size_t bytes, bool* grew) {
   const size_t before = found ? found->text_size() : 0;
   *grew = !found || bytes > before;
+  if (!string_fits_map(cx, key, found, bytes)) return nullptr;
   char* data = cx.keys.at(key).resize_string(cx.keys.db(), key, found, std::max(before, bytes));
   if (data == nullptr) cx.reply.error(err::kOutOfMemory);
   return data;

@@ -168,10 +168,11 @@ const NamedOperation* operation_argument(Context& cx, Bytes word, size_t sources
 }
 
 // The target becomes what `combine` writes, or goes when that is nothing. A long result is made in
-// the block that it stays in. False: no memory, the error is replied.
+// the block that it stays in. False: no room, the error is replied.
 template <typename Combine>
 bool store_result(Context& cx, const Key& target, size_t bytes, const Combine& combine) {
   Keyspace& keyspace = cx.keys.at(target);
+  if (bytes > 0 && !string_fits_map(cx, target, {}, bytes)) return false;
   std::string small;
   Value value{.encoding = Encoding::kRaw, .block_bytes = bytes > kInlineValueMax ? bytes : 0};
   if (value.block_bytes > 0) {

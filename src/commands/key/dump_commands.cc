@@ -7,10 +7,12 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
+#include "commands/map_room.h"
 #include "keyspace/collection.h"
 #include "keyspace/without_map_ttl.h"
 #include "process/server.h"
 #include "rdb/codec.h"
+#include "rdb/format.h"
 
 namespace cobnut {
 namespace {
@@ -77,10 +79,12 @@ void cmd_restore(Context& cx, Args args) {
     if (old) cx.keys.remove(key, old, Event::kDel);
     return cx.reply.ok();
   }
+  if (!value_fits_map(cx, cx.keys.db(), key, loaded.value)) return;
   std::optional<WithoutMapTtl> as_migrated;
   if (cx.spec.flags & kAsking) as_migrated.emplace(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;
   loaded.stored();
+  if (loaded.trailer == rdb::kMapTtlFact) keyspace.set_map_ttl(cx.keys.db(), key, true);
   if (old) begin_use_anew(keyspace, cx.keys.db(), key);
   if (options.past.idle_seconds >= 0 || options.past.frequency >= 0)
     keyspace.set_past_use(cx.keys.peek(key), options.past);

@@ -68,7 +68,10 @@ void expire(Context& cx, Args args, int64_t scale, bool relative) {
   if (!expiry_ms) return;
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
-  if (!found || !flags_allow(*flags, found->expiry_ms(), *expiry_ms)) return cx.reply.integer(0);
+  if (!found) return cx.reply.integer(0);
+  // The TTL of a map counts as none. But Redis, as a master, has judged by any TTL.
+  const int64_t current_ms = cx.client.replays ? found->expiry_ms() : found->client_expiry_ms();
+  if (!flags_allow(*flags, current_ms, *expiry_ms)) return cx.reply.integer(0);
   if (*expiry_ms <= cx.keys.now_ms()) {
     cx.keys.remove(key, found, Event::kDel);
     cx.keys.at(key).stats().expired.add();

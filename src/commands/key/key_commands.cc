@@ -7,6 +7,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
+#include "commands/map_room.h"
 #include "commands/values.h"
 #include "executor/move_value.h"
 #include "keyspace/collection.h"
@@ -61,28 +62,34 @@ void touch(Context& cx, const Place& place) {
   static_cast<void>(cx.keys.at(place.key).edit(place.db, place.key));
 }
 
-// REQUIRES: `from` was found. False: no memory, the error is replied.
+// REQUIRES: `from` was found. False: no room, the error is replied.
 bool copy_value(Context& cx, Found from, const Place& to, Found overwritten, Event event) {
   Keyspace& keyspace = cx.keys.at(to.key);
   TextBuffer buffer;
   Value value = value_of(from, buffer);
+  if (!value_fits_map(cx, to.db, to.key, value)) return false;
+  const bool has_map_ttl = from->has_map_ttl();
   if (value.collection != nullptr) value.collection = value.collection->copy(keyspace.heap());
   const Written result = keyspace.put(to.db, to.key, overwritten, value, from->expiry_ms(), event);
   if (result != Written::kOk && value.collection != nullptr) {
     keyspace.heap().discard(value.collection);
   }
+  if (has_map_ttl && result == Written::kOk) keyspace.set_map_ttl(to.db, to.key, true);
   if (overwritten && result == Written::kOk) begin_use_anew(keyspace, to.db, to.key);
   return written(cx, result);
 }
 
 using Renaming = RenameContent::Command;
 
-// Both keys are announced when all is done, the old one first, as on Redis. False: no memory, the
+// Both keys are announced when all is done, the old one first, as on Redis. False: no room, the
 // error is replied.
 bool rename_value(Context& cx, Renaming command, const Place& from, const Place& to,
                   bool overwrites) {
   const bool is_move = command == Renaming::kMove;
   Keyspace& target = cx.keys.at(to.key);
+  if (enters_limited_map(cx, from.db, from.key, to.db, to.key) &&
+      !fits_map(cx, to.db, to.key, cx.keys.at(from.key).memory_of(from.db, peek(cx, from))))
+    return false;
   const Written result =
       move_value({cx.keys.at(from.key), from.db, from.key}, {target, to.db, to.key},
                  is_move ? Event::kMoveFrom : Event::kRenameFrom);

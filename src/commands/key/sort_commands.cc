@@ -16,6 +16,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "commands/map_room.h"
 #include "executor/admission/access_check.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
@@ -304,6 +305,7 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
   const size_t count = list.size();
   const Found old = cx.keys.edit(key);
   if (count > 0) {
+    if (!fits_map(cx, cx.keys.db(), key, keyspace.weight_for(key, 0) + list.bytes())) return;
     if (!written(cx, list.put(keyspace, cx.keys.db(), key, old, Event::kSortstore))) return;
   } else if (old) {
     cx.keys.remove(key, old, Event::kDel);

@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "command/well_formed.h"
 #include "commands/list/list_support.h"
+#include "commands/map_room.h"
 
 namespace cobnut {
 
@@ -20,6 +21,10 @@ void move_element(Context& cx, Args args, ListEnd from, ListEnd to) {
   char digits[kIntTextMax];
   const std::string moved(list_value(cx, source_key, source_found).end(from).value().text(digits));
   const Bytes element = moved;
+  const int db = cx.keys.db();
+  if (enters_limited_map(cx, db, source_key, db, target_key) &&
+      !value_fits_map(cx, db, target_key, {.bytes = element}))
+    return;
   const bool same = source_key.bytes == target_key.bytes;
   ListValue target = list_value(cx, target_key, target_found);
   if (!(same ? target.rotate(from, to, element) : target.push(to, {&element, 1})))

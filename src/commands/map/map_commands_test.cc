@@ -223,7 +223,7 @@ TEST_CASE("maps: ttl-on create restarts only for a new value, ttl-on write unles
               "restore sdiffstore set sinterstore sort sunionstore zdiffstore zinterstore "
               "zrangestore zunionstore");
   check_among(commands_by_ttl("write", false),
-              "copy increx msetex psetex rename renamenx restore restore-asking set setex");
+              "copy increx msetex pfcount psetex rename renamenx restore restore-asking set setex");
 }
 
 TEST_CASE("maps: a client's RESTORE applies the TTL of the map, that of a migration does not") {

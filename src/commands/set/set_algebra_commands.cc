@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "command/well_formed.h"
+#include "commands/map_room.h"
 #include "commands/set/set_support.h"
 
 namespace cobnut {
@@ -90,6 +91,7 @@ void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
     if (found) cx.keys.remove(key, found, Event::kDel);
     return cx.reply.integer(0);
   }
+  if (!value_fits_map(cx, cx.keys.db(), key, result.value())) return;
   if (!written(cx, result.put(cx.keys.at(key), cx.keys.db(), key, found, event))) return;
   cx.reply.integer(static_cast<int64_t>(size));
 }

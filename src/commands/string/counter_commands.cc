@@ -281,7 +281,8 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
   const Bounded bounded = add_within_bounds(*value, request, &sum, &applied);
   if (bounded == Bounded::kError) return cx.reply.error(err::kAppliedOverflow);
   if (bounded == Bounded::kApplied) {
-    const bool had_ttl = found && found->has_expiry();  // storing may apply the TTL of its map
+    // Before the write, which may replace the TTL by that of the map.
+    const bool had_ttl = found && found->client_expiry_ms() != kNoExpiry;
     if (words.only_without_ttl && had_ttl) expiry_ms = kNoExpiry;
     if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.now_ms()) {
       if (found) cx.keys.remove(key, found, Event::kDel);  // as on Redis, the sum is never stored

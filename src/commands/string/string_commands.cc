@@ -7,6 +7,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
+#include "commands/map_room.h"
 #include "commands/values.h"
 #include "process/server.h"
 #include "types/string/lcs.h"
@@ -83,6 +84,7 @@ bool size_allowed(Context& cx, int64_t offset, size_t bytes) {
 // now on, as on Redis.
 bool write_bytes(Context& cx, const Key& key, Found found, size_t offset, Bytes bytes, size_t size,
                  Event event) {
+  if (!string_fits_map(cx, key, found, size)) return false;
   Keyspace& keyspace = cx.keys.at(key);
   char* data = keyspace.resize_string(cx.keys.db(), key, found, size);
   if (data == nullptr) {

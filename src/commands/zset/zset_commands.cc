@@ -11,6 +11,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
+#include "commands/map_room.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -83,9 +84,23 @@ void erase_ranks_by_name(Context& cx, Zset& zset, size_t first, size_t count, Ev
   record_removed(cx, zset.key(), "ZREM", members);
 }
 
+namespace {
+
+bool zset_fits_map(Context& cx, const Key& key, SortedSet* set) {
+  if (!cx.server.maps.any_limit()) return true;
+  std::string pack;
+  const bool is_small = small_form(*set, zset_limits(cx), &pack);
+  return value_fits_map(cx, cx.keys.db(), key,
+                        is_small ? Value{.bytes = pack} : Value{.collection = set});
+}
+
+}  // namespace
+
 void reply_stored(Context& cx, const Key& destination, SortedSet* result, Event event) {
   const auto elements = static_cast<int64_t>(result->elements());
   Keyspace& keyspace = cx.keys.at(destination);
+  if (elements > 0 && !zset_fits_map(cx, destination, result))
+    return keyspace.heap().discard(result);
   const Found found = cx.keys.edit(destination);
   if (!store_zset(keyspace, cx.keys.db(), destination, found, result, zset_limits(cx), event))
     return cx.reply.error(err::kOutOfMemory);

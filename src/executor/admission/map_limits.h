@@ -1,6 +1,6 @@
 // Keeps each map within its max-size. Before a command writes to a full map, that map evicts its
 // own keys, but none that the request names. If it may evict none, the command is refused. Other
-// maps notice nothing, and commands that only free memory always run.
+// maps notice nothing, and commands that add nothing to the map always run.
 //
 // A map exceeds its limit by what admitted commands write. That may be much after the first write
 // of a transaction or script, since no key is evicted between two of its commands. A command is
@@ -17,6 +17,9 @@ namespace cobnut {
 
 // The error for a write that finds a map full; empty: it may run. REQUIRES: question.keys.
 std::string map_refusal(const AdmissionRequest& question);
+
+// Counts a refusal by this map, and returns its error. REQUIRES: a shard is held.
+std::string refuse_by_map(Server& server, MapNumber map);
 
 // Before a script starts, or an EXEC with scripts: makes room for their KEYS, and in every map that
 // is above its limit.

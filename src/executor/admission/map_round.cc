@@ -69,18 +69,23 @@ void MapRound::evict_from(Shard& shard) {
 }
 
 bool MapRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
+  constexpr uint64_t kAboveLimit = UINT64_MAX;  // in place of a shard's candidates
   std::vector<std::pair<uint64_t, Shard*>> by_keys;
   while (!done()) {
     by_keys.clear();
     for (Shard* shard : server_.shards) {
-      if (const uint64_t keys = stats_in(*shard, map_).candidates.get(); keys > 0)
-        by_keys.emplace_back(keys, shard);
+      const MapStats& stats = stats_in(*shard, map_);
+      // A shard that alone is above the limit must give anyway, and one large key may be enough.
+      const bool is_over = table_[map_].max_bytes > 0 && stats.bytes.get() > table_[map_].max_bytes;
+      if (const uint64_t keys = stats.candidates.get(); keys > 0)
+        by_keys.emplace_back(is_over ? kAboveLimit : keys, shard);
     }
     std::ranges::sort(by_keys, std::greater());
     const uint64_t searches = searches_;
     bool met_busy = false;
     for (const auto& [keys, shard] : by_keys) {
       if (searches_ == searches) met_busy |= !visit(*shard);
+      if (met_busy && keys == kAboveLimit && demand_.bytes == 0) break;  // no request waits
     }
     if (searches_ == searches) return met_busy || is_paused_;
   }

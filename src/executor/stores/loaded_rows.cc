@@ -24,9 +24,16 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
   const int64_t ttl_ms = keyspace.map_table().policy_of(0, key.bytes).ttl_ms;
   const bool expires_first =
       expiry_ms != kNoExpiry && (ttl_ms == 0 || expiry_ms < keyspace.now_ms() + ttl_ms);
+  // An unsent change that keeps the expiry of its row has that of its key, which may be the map's.
+  const OutboxEntry* const unsent = server.shards.of(key.position).outbox.find(key.bytes);
+  const bool may_be_of_map = ttl_ms > 0 && unsent != nullptr && unsent->change != nullptr &&
+                             unsent->change->keeps_expiry &&
+                             unsent->change->row.expiry_ms == expiry_ms;
   const auto put = [&](const Value& value) {
-    return keyspace.put(0, key, {}, value, expires_first ? expiry_ms : kNoExpiry, Event::kLoaded) ==
-           Written::kOk;
+    const Written done =
+        keyspace.put(0, key, {}, value, expires_first ? expiry_ms : kNoExpiry, Event::kLoaded);
+    if (may_be_of_map) keyspace.set_map_ttl(0, key, true);
+    return done == Written::kOk;
   };
   if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
   const Options& options = server.options.current();

@@ -81,13 +81,16 @@ std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& k
                                    const ChangedKey& changed, const RowChange* unsent) {
   const Found found = cx.keys.at(key).peek(0, key);
   if (!found) return removal_of(cx, store, unsent);
+  const bool gives_ttl =
+      changed.expiry == ChangedKey::Expiry::kGiven && found->client_expiry_ms() != kNoExpiry;
+  if (gives_ttl && !store.source.has_expiry()) cx.server.maps.warn_of_unstored_ttl(key.bytes);
   // A key of another type was there before the store, and no write to it is admitted.
   const Type type = store.source.has_hashes() ? Type::kHash : Type::kString;
   if (found->type() != type || (!changed.value_changed && !store.source.has_expiry()))
     return std::nullopt;
   RowChange change{.row = row_of(*found.entry, cx.keys.now_ms())};
   if (!store.source.has_expiry() || !found->has_expiry()) return change;
-  if (changed.expiry == ChangedKey::Expiry::kGiven) change.row.expiry_ms = found->expiry_ms();
+  if (gives_ttl) change.row.expiry_ms = found->expiry_ms();
   if (changed.expiry == ChangedKey::Expiry::kKept) keep_expiry(change, unsent, found->expiry_ms());
   return change;
 }

@@ -86,6 +86,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   loaded.stored();
   keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
   if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
+  if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
   keyspace.compress_loaded();
   return true;
 }

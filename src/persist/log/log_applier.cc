@@ -243,6 +243,7 @@ void LogApplier::note_use(const Item& item) {
     else
       used_ms = int64_t{record.last_use_s} * 1000;
   }
+  if (record.kind == Record::Kind::kPart) home.set_map_ttl(record.db, item.key, record.has_map_ttl);
   if (used_ms != 0) {
     const int64_t now_ms = moment_at(monotonic_clock_ms()).unix_ms;
     home.set_past_use(found, {.idle_seconds = std::max<int64_t>(now_ms - used_ms, 0) / 1000});

@@ -31,7 +31,8 @@
 // Format 2 has more kinds of records (record.h), the files N.kept, and marks. A log is written in
 // format 1 until it needs one of these. So whoever uses none of the features behind them can go
 // back to a server that knows format 1 alone. Format 3 adds the records of the outbox
-// (executor/stores/outbox_records.h), and Record::Kind::kRename.
+// (executor/stores/outbox_records.h), and Record::Kind::kRename. Format 4 adds Record::has_map_ttl.
+// A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
 #pragma once
 
 #include <compare>
@@ -48,7 +49,8 @@ constexpr uint16_t kFirstFormat = 1;
 constexpr uint16_t kSecondFormat = 2;
 constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
-constexpr uint16_t kFormat = 3;  // the newest that this server knows
+constexpr uint16_t kMapTtlFormat = 4;
+constexpr uint16_t kFormat = 4;  // the newest that this server knows
 constexpr size_t kUnit = 8;      // bytes
 
 struct FileHeader {

@@ -76,6 +76,7 @@ std::string line_of(const Record& record) {
   if (record.flags & Record::kMade) line += "new ";
   if (record.flags & Record::kGone) line += "gone ";
   if (record.flags & Record::kStays) line += "spared ";
+  if (record.has_map_ttl) line += "map-ttl ";
   if (!record.has_key() && record.kind != Record::Kind::kWords) return line + other_line_of(record);
   if (record.kind == Record::Kind::kPart) line += "part of the ";
   if (record.kind != Record::Kind::kWords) {

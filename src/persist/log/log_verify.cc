@@ -123,6 +123,7 @@ class PlaceCheck {
     const Found made = scratch.peek(0, key);
     const bool is_same =
         made && made->expiry_ms() == entry.expiry_ms() &&
+        made->has_map_ttl() == entry.has_map_ttl() &&
         entry.stays() == ((record.flags & Record::kStays) != 0) &&
         rdb::value_digest(*made.entry, 0).hex() == rdb::value_digest(entry, 0).hex();
     if (made) scratch.remove(0, key, made, Event::kNone);

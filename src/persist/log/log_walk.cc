@@ -255,6 +255,7 @@ void LogWalk::copy(int db, Found found, Area to) {
   std::string& records = kept == nullptr ? records_ : kept->records;
   const uint16_t named =
       kept == nullptr ? static_cast<uint16_t>(db) : at_from_[static_cast<size_t>(db)];
+  if (kept == nullptr && found->has_map_ttl()) stream_.need_format(kMapTtlFormat);
   const size_t before = records.size();
   append_value_record(records, record_of_key(home(), now_ms_, named, found->key(), *found.entry),
                       *found.entry);
@@ -291,7 +292,7 @@ void LogWalk::copy_part() {
   }
   if (!goes_in_parts(*found.entry)) return copy(db, found, Area::kStream), cutting_.reset();
   const bool is_changed = !is_first && found->place().is_changed();
-  stream_.need_format(kSecondFormat);
+  stream_.need_format(found->has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   const size_t before = records_.size();
   const std::optional<uint64_t> next =
       append_next_part(records_, home(), now_ms_, db, key, *found.entry, cut.next_hash);

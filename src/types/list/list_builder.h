@@ -21,6 +21,7 @@ class ListBuilder {
   // All elements of a valid pack. False: it is to be added element by element.
   [[nodiscard]] bool add_pack(listpack::View pack);
   size_t size() const { return list_ == nullptr ? 0 : list_->elements(); }
+  size_t bytes() const { return list_ == nullptr ? 0 : list_->bytes(); }  // in memory
 
   // All below REQUIRE: not empty; it is empty then.
   // The list as Keyspace::put() takes it: one small node is copied into `bytes`, else the List is

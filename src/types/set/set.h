@@ -198,10 +198,10 @@ class SetBuilder {
   // The set as Keyspace::put() takes it: a pack is copied into `bytes`, a table is the caller's.
   // The builder is empty then. REQUIRES: not empty.
   Value take(std::string* bytes);
+  Value value() const;  // the same as a view, which stays the builder's
 
  private:
   SetContent content() const { return {form_, started_ ? buffer_.data() : nullptr, table_}; }
-  Value value() const;
   bool start(const SetText& member);
   void grow(const SetText& member);
   void clear();
