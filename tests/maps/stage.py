@@ -140,9 +140,10 @@ class Stage(Cluster):
 
     node_type = MapNode
 
-    def __init__(self, binary: str, folder: str, libraries: str) -> None:
+    def __init__(self, binary: str, folder: str, libraries: str, old: str = "") -> None:
         super().__init__([binary], folder)
         self.libraries = libraries
+        self.old = old  # an earlier release; empty: there is none
         self.environment: dict[str, str] = {}  # of the servers that start from now on
 
     def disk(self) -> Dial:

@@ -8,12 +8,12 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import (application, clusters, library_changes, lifetimes, options, replicas, restarts, rights, switches,
-               waiting, walks, ways)
+from . import (application, clusters, library_changes, lifetimes, options, replicas, restarts, rights, room, switches,
+               ttl_origin, waiting, walks, ways, where)
 from .stage import Stage
 
 SCENARIOS = tests_in(ways, waiting, rights, lifetimes, restarts, switches, replicas, clusters, options, walks,
-                     application, library_changes) | named([switches.random_switches])
+                     application, library_changes, ttl_origin, room, where) | named([switches.random_switches])
 
 
 def main() -> int:
@@ -22,7 +22,8 @@ def main() -> int:
     runner.add_argument("--seed", type=int, default=1, help="of its first round; default: %(default)s")
     runner.add_argument("--libraries", metavar="FOLDER",
                         help="has libdisk_faults.so and libclock_shift.so; default: that of the binary")
+    runner.add_argument("--old", metavar="PROGRAM", default="", help="an earlier release, as one more replica")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
-    plays = runner.plays(functools.partial(Stage, libraries=libraries))
+    plays = runner.plays(functools.partial(Stage, libraries=libraries, old=given.old))
     return runner.run(with_seeds(plays, switches.random_switches, range(given.seed, given.seed + given.rounds)))

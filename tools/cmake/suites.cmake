@@ -66,7 +66,12 @@ set(long_maps atomic_at_replica atomic_migration backups_need_persistence clear_
 add_test(NAME maps COMMAND ${suite} maps --except exec_without_keys ${long_maps}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults> --rounds 2)
 add_test(NAME map_races COMMAND ${suite} maps exec_without_keys --binary $<TARGET_FILE:cobnut>)
-set_tests_properties(maps map_races PROPERTIES TIMEOUT 600 LABELS integration)
+add_test(NAME map_rules COMMAND ${suite} maps ttl_conditions origin_in_log origin_in_dump origin_at_replicas
+         origin_by_keys origin_in_atomic_migration writes_restart_ttl too_large_values values_that_fit full_queue_drains
+         oversized_key_goes_first failed_conditions_need_no_room exact_comparison --binary $<TARGET_FILE:cobnut>)
+add_test(NAME map_rules_with_stores COMMAND ${suite} stores map_ttl_stays_out_of_rows map_ttl_of_unsent_change warnings
+         warnings_at_start --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(maps map_races map_rules map_rules_with_stores PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same rounds of faults in a cluster with maps.
 add_test(NAME backups_with_maps COMMAND ${suite} backups crash --binary $<TARGET_FILE:cobnut> --maps all
