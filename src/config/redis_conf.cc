@@ -8,6 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/lookalikes.h"
 #include "config/map_lines.h"
 #include "config/user_lines.h"
 
@@ -57,6 +58,9 @@ std::string known_before_sign(Bytes name) {
 }
 
 std::string unknown_option(const std::string& name, Setting::Syntax syntax) {
+  for (size_t at = 0; at < name.size() && syntax != Setting::Syntax::kFlag; at++) {
+    if (const Lookalike* found = lookalike_at(Bytes(name).substr(at))) return advice_for(*found);
+  }
   if (const std::string known = known_before_sign(name); !known.empty())
     return known + "...: write " + known + ", a blank and the value";
   const bool flag = syntax == Setting::Syntax::kFlag;

@@ -202,7 +202,11 @@ TEST_CASE("text of the file cannot command the terminal") {
   CHECK(problems("port 6379\xc2\xa0\n") ==
         "r.conf:1: port 6379\\u00a0: must be a whole number from 0 to 65535");
   CHECK(problems("port\xc2\xa0"
-                 "6379\n") == "r.conf:1: port...: write port, a blank and the value");
+                 "6379\n") ==
+        "r.conf:1: the line has a no-break space (U+00A0): type a plain space instead");
+  CHECK(problems("\u200bport 6379\nmaxmemory\u2011policy noeviction\n") ==
+        "r.conf:1: the line has a zero-width space (U+200B): delete that character\n"
+        "r.conf:2: the line has a no-break hyphen (U+2011): type - instead");
   std::string many;
   for (int i = 0; i < 150; i++) many += "zzzzzzzzz 1\n";
   CHECK(problems(many).ends_with(

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/lookalikes.h"
 #include "config/map_fields.h"
 #include "config/map_lines.h"
 #include "config/option_table.h"
@@ -284,6 +285,22 @@ std::optional<Fault> fault_of(Bytes text, std::optional<toml::parse_result>& par
                why.find("cannot redefine") != std::string_view::npos};
 }
 
+// The text with plain characters in place of their lookalikes, except in strings and comments.
+// Each line that had one is told once.
+std::string without_lookalikes(Bytes text, Reader& reader) {
+  std::string plain;
+  uint32_t line = 1, told = 0;
+  for (size_t at = foreign_letter(text); at != Bytes::npos; at = foreign_letter(text)) {
+    line += static_cast<uint32_t>(std::ranges::count(text.substr(0, at), '\n'));
+    const Lookalike* const found = lookalike_at(text.substr(at));
+    plain.append(text.substr(0, at)).append(found != nullptr ? found->plain : text.substr(at, 1));
+    text.remove_prefix(at + (found != nullptr ? found->text.size() : 1));
+    if (found != nullptr && std::exchange(told, line) != line)
+      reader.no_toml.emplace_back(line, advice_for(*found));
+  }
+  return plain.append(text);
+}
+
 // Tells what is no TOML. A line whose meaning is clear is corrected and the text read on, so that
 // all problems are told at once. False: the text cannot be read.
 bool parse_corrected(std::string text, Reader& reader, std::optional<toml::parse_result>& parsed) {
@@ -309,7 +326,7 @@ bool parse_corrected(std::string text, Reader& reader, std::optional<toml::parse
 void read_toml(Bytes text, const std::string& path, ConfigReading& reading) {
   Reader reader{path, reading, {}};
   std::optional<toml::parse_result> parsed;
-  const bool is_read = parse_corrected(std::string(text), reader, parsed);
+  const bool is_read = parse_corrected(without_lookalikes(text, reader), reader, parsed);
   std::ranges::stable_sort(reader.no_toml);
   for (const Entry& entry : is_read ? entries_of(parsed->table()) : std::vector<Entry>()) {
     reader.tell_before(entry.at.line);

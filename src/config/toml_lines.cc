@@ -26,10 +26,8 @@ Bytes without_comment(Bytes text) {
   return trimmed(text);
 }
 
-// Without the blanks and quotes that a word processor has made.
+// Without the quotes that a word processor has made.
 std::string plain_value(Bytes text) {
-  while (text.starts_with(kUnbrokenBlank)) text.remove_prefix(kUnbrokenBlank.size());
-  while (text.ends_with(kUnbrokenBlank)) text.remove_suffix(kUnbrokenBlank.size());
   for (const Bytes quote : kTypographicQuotes) {
     if (text.starts_with(quote)) text.remove_prefix(quote.size());
     if (text.ends_with(quote)) text.remove_suffix(quote.size());

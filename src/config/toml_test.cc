@@ -195,12 +195,26 @@ TEST_CASE("values that are nearly TOML are told with what to write, all at once"
   CHECK(toml_error("```toml\n[network]\nport =\xc2\xa0"
                    "7000\n```\n") ==
         "c.toml:1: ``` belongs to the text around the file: delete the line\n"
-        "c.toml:3: port = \\u00a07000: write port = 7000\n"
+        "c.toml:3: the line has a no-break space (U+00A0): type a plain space instead\n"
         "c.toml:4: ``` belongs to the text around the file: delete the line");
   CHECK(toml_error("[log]\nsyslog-ident = \"Gr\xf6\"\n") ==
         "c.toml:2: not TOML: the line is not UTF-8: save the file as UTF-8");
   CHECK(toml_error("\xc3\xa9 = 1\n") ==
         "c.toml:1: not TOML: a letter that is not ASCII needs quotes around it");
+}
+
+TEST_CASE("a character that looks like a space, a hyphen or nothing is named") {
+  const std::string space = "the line has a no-break space (U+00A0): type a plain space instead";
+  for (const std::string line : {"port\u00a0=\u00a07000", "\u00a0\u00a0port = 7000", "\u00a0",
+                                 "bind = [\"::1\",\u00a0\"*\"]", "[log]\u00a0# it's mine"})
+    CHECK(toml_error("[network]\n" + line + "\n") == "c.toml:2: " + space);
+  CHECK(
+      toml_error("\u200b[memory]\nmaxmemory\u2013policy = 'noeviction'\nmaxmemory\u00a0= 1gb\n") ==
+      "c.toml:1: the line has a zero-width space (U+200B): delete that character\n"
+      "c.toml:2: the line has an en dash (U+2013): type - instead\n"
+      "c.toml:3: maxmemory = 1gb: write maxmemory = \"1gb\"\nc.toml:3: " +
+          space);
+  CHECK(toml_error("# a\u00a0b\n[log]\nsyslog-ident = \"a\u00a0b\"\n").empty());
 }
 
 TEST_CASE("commands are renamed in a table of their own") {
