@@ -43,4 +43,9 @@ int64_t room_for_clients(const Options& options, size_t threads) {
   return static_cast<int64_t>(std::min(wanted, room - std::min(others, room / 4)));
 }
 
+Error too_few_descriptors(size_t threads) {
+  return Error{"the limit of open files is too low for " + std::to_string(threads) +
+               " threads: raise it with ulimit -n, or set fewer threads"};
+}
+
 }  // namespace cobnut

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/result.h"
 #include "config/options.h"
 
 namespace cobnut {
@@ -15,5 +16,8 @@ namespace cobnut {
 // Raises the process's soft limit as far as needed and allowed. Returns for how many clients there
 // is room, at most maxclients; 0: not even for the server's own descriptors and one client.
 int64_t room_for_clients(const Options& options, size_t threads);
+
+// Why a server does not start that has no room for any client.
+Error too_few_descriptors(size_t threads);
 
 }  // namespace cobnut

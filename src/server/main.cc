@@ -7,7 +7,6 @@
 #include "command/table.h"
 #include "commands/families.h"
 #include "commands/server/command_reference.h"
-#include "config/config_command.h"
 #include "config/flags.h"
 #include "config/manual.h"
 #include "config/option_table.h"
@@ -15,6 +14,7 @@
 #include "persist/log/log_report.h"
 #include "process/user_sources.h"
 #include "server/server.h"
+#include "server/start_obstacles.h"
 #include "server/try_cluster.h"
 #include "store/store_program.h"
 
@@ -53,10 +53,12 @@ void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
 
 // A store that is away does not stop the server, so that is only a note.
 int check_configuration(CommandLine& line) {
+  const StartObstacles obstacles = find_start_obstacles(line.options);
+  if (!obstacles.certain.empty()) return refuse_configuration(join(obstacles.certain, "\n"));
+  for (const std::string& obstacle : obstacles.of_this_user)
+    line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
   for (const MapDefinition& map : line.options.maps) {
     if (map.store.kind.empty()) continue;
-    if (!line.options.dir.empty() && !enter_folder(line.options).ok())  // for relative paths
-      line.notes.emplace_back("dir cannot be entered, so stores are checked from here");
     const store::StoreCheck check = store::check_store(map);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {

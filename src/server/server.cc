@@ -70,7 +70,6 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kThreadsMax = 256;
 constexpr size_t kShardsMax = 4096;
 constexpr size_t kShardsPerThread = 8;  // so that two threads seldom want the same one
 
@@ -99,9 +98,7 @@ struct Services {
 Status fit_descriptors(Options& options, size_t threads) {
   const int64_t room = room_for_clients(options, threads);
   if (room >= options.maxclients) return Ok{};
-  if (room == 0)
-    return Error{"the limit of open files is too low for " + std::to_string(threads) +
-                 " threads: raise it with ulimit -n, or set fewer threads"};
+  if (room == 0) return too_few_descriptors(threads);
   log::warning("server",
                "maxclients %lld needs more file descriptors than the limit allows: maxclients is "
                "now %lld; raise it with ulimit -n",
@@ -155,10 +152,6 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   const Bytes port = after.port != before.port ? "port" : "tls-port";
   return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
                     : config_set_failed("bind", "Failed to bind to specified addresses.");
-}
-
-size_t thread_count(const Options& options, size_t cpus) {
-  return std::min(options.threads > 0 ? static_cast<size_t>(options.threads) : cpus, kThreadsMax);
 }
 
 size_t shard_count(const Options& options, size_t threads) {
@@ -428,7 +421,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   Background background(options);
   if (!prepare_process(line, options, background)) return 1;
   const size_t cpus = available_cpus();
-  const size_t threads = thread_count(options, cpus);
+  const size_t threads = loop_count(options.threads, cpus);
   if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
     return fail_start(options, fitted.error());
   warn_of_threads(threads, cpus);

@@ -44,6 +44,11 @@ double cgroup_cpus(const std::string& root) {
   return least;
 }
 
+size_t loop_count(int64_t threads, size_t cpus) {
+  constexpr size_t kThreadsMax = 256;
+  return std::min(threads > 0 ? static_cast<size_t>(threads) : cpus, kThreadsMax);
+}
+
 size_t available_cpus() {
   cpu_set_t set;
   double cpus = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;

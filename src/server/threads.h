@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace cobnut {
@@ -11,6 +12,9 @@ namespace cobnut {
 // The smaller of the CPUs that this process may run on and the limit of its cgroups, rounded up; at
 // least 1.
 size_t available_cpus();
+
+// How many loops the option `threads` asks for; 0 asks for one on each CPU.
+size_t loop_count(int64_t threads, size_t cpus);
 
 // How many CPUs the process's cgroup and those above it allow; INFINITY: they set no limit. `root`
 // goes before /proc and /sys, for tests.

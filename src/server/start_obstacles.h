@@ -1,0 +1,22 @@
+// For --check-config: what would stop a start although the options are valid. It looks at files,
+// addresses and limits of this machine. It creates no file and takes none of the server's ports, so
+// the server may be running. It does not read the keys, which --check-log does.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "config/options.h"
+
+namespace cobnut {
+
+struct StartObstacles {
+  std::vector<std::string> certain;
+  // Rights that this user lacks while `dir` belongs to another, who is likely to run the server.
+  std::vector<std::string> of_this_user;
+};
+
+// Enters `dir`, as a start does.
+StartObstacles find_start_obstacles(Options options);
+
+}  // namespace cobnut
