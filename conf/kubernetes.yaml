@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 454fa81589325dbb
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: ec78dd785c9ca788
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -109,7 +109,7 @@ spec:
       terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       containers:
         - name: cobnut
-          image: "cobnut:0.1.0"
+          image: "cobnut:0.2.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

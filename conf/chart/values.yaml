@@ -1,5 +1,6 @@
 # docs/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
 # `helm upgrade --reuse-values` leaves out the values that an older chart lacked, so the templates work without them.
+# The values in comments have no default here. An upgrade must name them to switch them off, so it loses none by mistake.
 
 # For a parent chart. Of `global`, this chart reads imageRegistry, imagePullSecrets, storageClass and defaultStorageClass.
 enabled: true  # for the `condition` of the dependency
@@ -24,7 +25,7 @@ config:
     maxmemory-policy: noeviction  # allkeys-lru makes a cache
   # map:
   #   "page:*": {max-size: 40%, eviction: lru, ttl: 5m}
-checkConfig: true  # a Job runs `cobnut --check-config` before each upgrade
+checkConfig: true  # a Job runs `cobnut --check-config` before each installation, upgrade and rollback
 
 # A volume for each pod, with the data log. The log takes up to five times the size of the data.
 persistence:
@@ -38,17 +39,18 @@ password:
   secret: cobnut-password
   key: password
 users:
-  secret: ""  # its key holds an ACL file; empty: no further users
+  # secret: ""  # its key holds an ACL file; empty: no further users
   key: users.acl
-tls:
-  secret: ""  # has tls.crt, tls.key and ca.crt; empty: no TLS
-  clientCertificates: false  # whether clients must show a certificate
-stores:
-  secret: ""  # each of its keys is a file in /run/secrets/stores, for store-password-file and store-ca-file
+tls: {}
+  # secret: ""  # has tls.crt, tls.key and ca.crt; empty: no TLS
+  # clientCertificates: false  # whether clients must show a certificate
+stores: {}
+  # secret: ""  # each of its keys is a file in /run/secrets/stores, for store-password-file and store-ca-file
 
 # Replicas of one server, behind a Service for reads. They do not take over by themselves.
 standby:
-  replicas: 0
+  # replicas: 0
+  waitSeconds: 120  # how long a master that is told to stop goes on while its standbys are replaced; 0: not at all
 
 # A cluster has masters * (1 + backupCount + asyncBackupCount) pods.
 cluster:
@@ -86,7 +88,7 @@ serviceAccount:
 
 # As in the spec of a pod. The volumes `data`, `config` and `secrets` are there already.
 initContainers: []
-sidecars: []
+sidecars: []  # they end after the server, on Kubernetes 1.29 and later
 extraVolumes: []
 extraVolumeMounts: []  # of the server
 

@@ -18,7 +18,7 @@ from tests.harness import HOST, Scene, programs, waiting
 from .manifests import ROOT, Manifest
 
 PREFIX = ROOT / ".cache/kubernetes"
-CONTROLLERS = "statefulset,job,resourcequota,serviceaccount,garbagecollector,persistentvolume-binder"
+CONTROLLERS = "statefulset,job,resourcequota,serviceaccount,garbagecollector,persistentvolume-binder,pvc-protection"
 
 
 def install() -> bool:

@@ -1,4 +1,5 @@
 """Real Helm and a real control plane. Only the kubelets and DNS are played: a pod is a process, as pod.py says."""
+import base64
 import datetime
 import json
 import pathlib
@@ -16,7 +17,7 @@ CORE = f"/api/v1/namespaces/{NAMESPACE}"
 APPS = f"/apis/apps/v1/namespaces/{NAMESPACE}"
 ZONE = "topology.kubernetes.io/zone"
 MACHINES = 9  # in three zones
-VOLUMES = 12
+VOLUMES = 16
 LOOK_SECONDS = 0.3
 
 
@@ -25,7 +26,8 @@ class RealKubernetes(Kubernetes):
 
     def __init__(self, binary: str, directory: str, old_binary: str) -> None:
         super().__init__(binary, directory, pace=1)
-        self.add_image("cobnut:old", old_binary or binary)
+        for image in ("cobnut:old", "cobnut:0.1.0"):
+            self.add_image(image, old_binary or binary)
         self.all_pods: dict[str, Pod] = {}
         self.before_stop: Callable[[Pod], None] = lambda _: None
         self.before_start: Callable[[str], None] = lambda _: None  # gets the name of the pod
@@ -52,8 +54,18 @@ class RealKubernetes(Kubernetes):
 
     def helm(self, action: str, *flags: str, chart: pathlib.Path = CHART, values: Values | None = None,
              release: str = "cobnut") -> subprocess.CompletedProcess[str]:
-        return manifests.helm(action, release, chart, "--kubeconfig", self.api.kubeconfig, "--namespace", NAMESPACE,
+        self.publish_secrets()
+        charts = [chart] if action in ("install", "upgrade") else []
+        return manifests.helm(action, release, *charts, "--kubeconfig", self.api.kubeconfig, "--namespace", NAMESPACE,
                               "--timeout", "15m", *flags, values=values)
+
+    def publish_secrets(self) -> None:
+        """The API server gets the Secrets of the scene."""
+        for name, files in list(self.around.secrets.items()):
+            data = {key: base64.b64encode(content).decode() for key, content in files.items()}
+            secret = {"metadata": {"name": name}, "data": data}
+            if self.api.exchange("POST", f"{CORE}/secrets", secret)[0] >= 300:
+                self.api.call("PUT", f"{CORE}/secrets/{name}", secret)
 
     def deploy(self, action: str, *flags: str, chart: pathlib.Path = CHART, values: Values | None = None,
                release: str = "cobnut") -> str:
@@ -80,23 +92,38 @@ class RealKubernetes(Kubernetes):
                 if "deletionTimestamp" in item["metadata"]:
                     self.end_pod(name, uid)
                     continue
-                if uid not in reported:
-                    self.begin_pod(item)
+                if uid not in reported and not self.begin_pod(item):
+                    continue
                 status = status_of(self.all_pods[name])
                 if reported.get(uid) != status:
                     reported[uid] = status
                     self.report(name, status)
 
-    def begin_pod(self, item: Manifest) -> None:
+    def read_files(self) -> None:
+        """Pods get the ConfigMaps and Secrets that the API server has now."""
+        self.around.config_maps.clear()
         for found in self.api.call("GET", f"{CORE}/configmaps")["items"]:
             self.around.config_maps[found["metadata"]["name"]] = self.on_free_ports(json.dumps(found["data"]))[0]
+        for found in self.api.call("GET", f"{CORE}/secrets?fieldSelector=type=Opaque")["items"]:
+            self.around.secrets.setdefault(found["metadata"]["name"],
+                                           {key: base64.b64decode(text) for key, text in found["data"].items()})
+
+    def folder_of_claim(self, name: str) -> pathlib.Path:
+        return self.around.folder / self.api.call("GET", f"{CORE}/persistentvolumeclaims/{name}")["spec"]["volumeName"]
+
+    def begin_pod(self, item: Manifest) -> bool:
+        """False: the pod waits for a ConfigMap or a Secret."""
+        self.read_files()
+        if not all(map(self.around.has_files_of, item["spec"]["volumes"])):
+            return False
         template = self.on_free_ports(json.dumps({"metadata": {"labels": item["metadata"]["labels"]},
                                                   "spec": item["spec"]}))[0]
-        claims = {volume["name"]: self.around.folder / volume["persistentVolumeClaim"]["claimName"]
+        claims = {volume["name"]: self.folder_of_claim(volume["persistentVolumeClaim"]["claimName"])
                   for volume in item["spec"]["volumes"] if "persistentVolumeClaim" in volume}
         name = item["metadata"]["name"]
         self.before_start(name)
         self.set_pods(self.all_pods | {name: self.start_pod(name, template, claims)})
+        return True
 
     def end_pod(self, name: str, uid: str) -> None:
         if pod := self.all_pods.get(name):

@@ -42,5 +42,12 @@ def of_kind(manifests: list[Manifest], kind: str) -> list[Manifest]:
     return [manifest for manifest in manifests if manifest["kind"] == kind]
 
 
+def configuration_in(manifests: list[Manifest]) -> str:
+    """The cobnut.toml that the servers mount."""
+    name = of_kind(manifests, "StatefulSet")[0]["spec"]["template"]["spec"]["volumes"][0]["configMap"]["name"]
+    (found,) = [one for one in of_kind(manifests, "ConfigMap") if one["metadata"]["name"] == name]
+    return found["data"]["cobnut.toml"]
+
+
 def selects(selector: dict[str, str], labels: dict[str, str]) -> bool:
     return selector.items() <= labels.items()

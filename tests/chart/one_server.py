@@ -99,17 +99,6 @@ def upgraded(kube: Kubernetes) -> None:
     check_keys(kube)
 
 
-def misspelt(kube: Kubernetes) -> None:
-    """the Job before an upgrade fails for a misspelt option, but not for a SQLite file that it cannot see"""
-    table = {"store": "sqlite", "store-address": "/var/lib/cobnut/users.db", "table": "users", "columns": "id, body"}
-    for config, succeeds in [({"memory": {"maxmemroy": "1gb"}}, False), ({"map": {"user:*": table}}, True)]:
-        rendered = kube.on_free_ports(manifests.render({"config": config}))
-        kube.create_config_maps(rendered)
-        assert "users.db" in kube.around.config_maps["cobnut"]["cobnut.toml"] or not succeeds
-        assert kube.job_succeeds(*manifests.of_kind(rendered, "Job")) == succeeds, config
-    assert not manifests.of_kind(manifests.parse(manifests.render({"checkConfig": False})), "Job")
-
-
 def open_cache(kube: Kubernetes) -> None:
     """without a password and a volume the server needs no Secret, and a new pod is empty"""
     kube.around.secrets.clear()

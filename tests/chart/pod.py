@@ -14,6 +14,7 @@ import signal
 import subprocess
 import threading
 import time
+from collections.abc import Callable
 from typing import NamedTuple
 
 from tests.harness import programs
@@ -33,6 +34,15 @@ class Surroundings(NamedTuple):
     environment: dict[str, str]
     images: dict[str, pathlib.Path]  # the folder with the program of each
     pace: float  # periods of probes and pauses are multiplied by it; timeouts are not
+
+    def has_files_of(self, volume: Manifest) -> bool:
+        """Whether its ConfigMap or its Secrets exist."""
+        if "configMap" in volume:
+            return volume["configMap"]["name"] in self.config_maps
+        if "secret" in volume:
+            return volume["secret"]["secretName"] in self.secrets
+        return all(source["secret"]["name"] in self.secrets
+                   for source in volume.get("projected", {}).get("sources", []))
 
 
 class Probe:
@@ -82,9 +92,11 @@ class Pod(threading.Thread):
         self.process: subprocess.Popen[bytes] | None = None
         self.ready_since: float | None = None
         self.starts = 0
+        self.is_held = False  # a container that has ended stays down meanwhile
         self.ended_by_probes = 0
         self.answers: collections.Counter[tuple[str, bool]] = collections.Counter()  # by probe and outcome
         self.deleted = threading.Event()
+        self.before_sigterm: Callable[[], None] = lambda: None
         self.lay_out_volumes()
 
     def localized(self, text: str) -> str:
@@ -123,20 +135,36 @@ class Pod(threading.Thread):
             return self.template["metadata"]["labels"].get(label[1], "")
         return {"status.podIP": self.address, "metadata.name": self.name}[path]
 
-    def start_container(self) -> subprocess.Popen[bytes]:
-        variables = {row["name"]: value for row in self.container.get("env", [])
-                     if (value := self.value_of(row)) is not None}
+    def variables(self) -> dict[str, str]:
+        return {row["name"]: value for row in self.container.get("env", [])
+                if (value := self.value_of(row)) is not None}
+
+    def spawn(self, words: list[str]) -> subprocess.Popen[bytes]:
         image = self.around.images.get(self.container["image"], self.around.images[""])
+        return programs.spawn([self.localized(word) for word in words], str(self.log), str(self.around.folder),
+                              self.around.environment | self.variables() | {"PATH": f"{image}:/usr/bin:/bin"})
+
+    def start_container(self) -> subprocess.Popen[bytes]:
+        variables = self.variables()
 
         def expanded(word: str) -> str:  # as Kubernetes does: $$ is a dollar, and an unknown $(NAME) stays
             return re.sub(r"\$\$|\$\(([^)]*)\)", lambda found: "$" if found[1] is None else
                           variables.get(found[1], found[0]), word)
 
-        words = [self.localized(expanded(word)) for word in self.container["command"] + self.container["args"]]
+        words = [expanded(word) for word in self.container["command"] + self.container["args"]]
         if self.ports:
             words.append(f"--bind-source-addr={self.address}")
-        return programs.spawn(words, str(self.log), str(self.around.folder),
-                              self.around.environment | variables | {"PATH": f"{image}:/usr/bin:/bin"})
+        return self.spawn(words)
+
+    def run_pre_stop(self, process: subprocess.Popen[bytes]) -> None:
+        """The hook ends with the container."""
+        if "lifecycle" not in self.container or process.poll() is not None:
+            return
+        hook = self.spawn(self.container["lifecycle"]["preStop"]["exec"]["command"])
+        while hook.poll() is None and process.poll() is None:
+            time.sleep(0.02)
+        hook.kill()
+        hook.wait()
 
     def watch(self, process: subprocess.Popen[bytes]) -> None:
         """Returns when the container has ended, or has to."""
@@ -163,7 +191,9 @@ class Pod(threading.Thread):
             self.process = process = self.start_container()
             self.starts += 1
             self.watch(process)
+            self.run_pre_stop(process)
             self.ready_since = None
+            self.before_sigterm()
             process.terminate()
             try:
                 process.wait(self.spec.get("terminationGracePeriodSeconds", 30))
@@ -171,7 +201,8 @@ class Pod(threading.Thread):
                 self.kill()
             if self.spec.get("restartPolicy") in (("OnFailure", "Never") if process.wait() == 0 else ("Never",)):
                 return
-            self.deleted.wait(BACK_OFF_SECONDS * self.around.pace)
+            while not self.deleted.wait(BACK_OFF_SECONDS * self.around.pace) and self.is_held:
+                pass
 
     def is_ready(self, for_seconds: float = 0) -> bool:
         since = self.ready_since

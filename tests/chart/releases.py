@@ -18,7 +18,8 @@ from .kubernetes import DOMAIN, PASSWORD, until
 from .manifests import CHART, ROOT, Values
 from .pod import Pod
 
-OLD_COMMIT = "07acadd"  # the first release of the chart
+FIRST_CHART = "07acadd"  # commits
+CHART_0_1_0 = "d1321b4"
 OLD_IMAGE: Values = {"image": {"tag": "old"}}
 SPREAD_KEYS = [f"pulse:{number}" for number in range(16)]
 SYNC_SECONDS = 18  # longer than a start, minReadySeconds and shutdown-timeout together
@@ -26,21 +27,20 @@ CLUSTER: Values = {"cluster": {"enabled": True}, "config": {"redis": {
     "cluster-node-timeout": clusters.NODE_TIMEOUT_MS, "repl-backlog-size": "16kb", "shutdown-timeout": 1}}}
 
 
-def old_chart(kube: RealKubernetes) -> pathlib.Path:
-    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{OLD_COMMIT}:conf/chart"], capture_output=True,
-                             check=False)
+def old_chart(kube: RealKubernetes, commit: str = FIRST_CHART) -> pathlib.Path:
+    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{commit}:conf/chart"], capture_output=True, check=False)
     if archive.returncode != 0:
-        raise SkipTest(f"it needs the commit {OLD_COMMIT}")
+        raise SkipTest(f"it needs the commit {commit}")
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
         files.extractall(kube.around.folder / "old")
     return kube.around.folder / "old"
 
 
 def check_refused(kube: RealKubernetes, reason: str, *flags: str, chart: pathlib.Path = CHART,
-                  release: str = "cobnut") -> None:
-    """The upgrade fails, and changes nothing."""
+                  release: str = "cobnut", action: str = "upgrade", values: Values | None = None) -> None:
+    """The action fails, and changes nothing."""
     before = kube.objects()
-    run = kube.helm("upgrade", *flags, chart=chart, release=release)
+    run = kube.helm(action, *flags, chart=chart, release=release, values=values)
     assert run.returncode != 0 and reason in run.stderr, f"{flags}: {run.stdout}{run.stderr}"
     assert kube.objects() == before, f"{flags} has changed the release"
 
@@ -57,7 +57,6 @@ def helm_one_server(kube: RealKubernetes) -> None:
     kube.start()
     kube.deploy("install", chart=chart, values=OLD_IMAGE | {"persistence": {"size": "1.5Gi"}})
     one_server.fill(kube)
-    first = kube.pods[0]
     check_refused(kube, "persistence.size=1536Mi", "--set", "image.tag=next")
     for change, reason in [("persistence.enabled=false", "persistence.enabled=true"),
                            ("persistence.storageClass=fast", 'persistence.storageClass=""'),
@@ -67,7 +66,7 @@ def helm_one_server(kube: RealKubernetes) -> None:
         check_refused(kube, reason, "--reuse-values", "--set", change)
     assert any("maxmemroy" in log.read_text() for log in kube.around.folder.glob("cobnut-check-*.log"))
     kube.deploy("upgrade", "--reuse-values", "--set", "global.storageClass=fast")
-    assert kube.pods[0] is first, "the new chart alone has restarted the server"
+    first = kube.pods[0]
     kube.deploy("upgrade", "--reuse-values", "--set", "image.tag=")
     assert kube.pods[0] is not first
     kube.api.call("DELETE", f"{APPS}/statefulsets/cobnut", {"propagationPolicy": "Orphan"})
@@ -93,9 +92,9 @@ def helm_subchart(kube: RealKubernetes) -> None:
     kube.deploy("install", chart=parent_chart(kube, chart, ["pages"]), release="old")
     parent = parent_chart(kube, CHART, ["pages"])
     check_refused(kube, "nameOverride=cobnut", chart=parent, release="old")
-    first = kube.all_pods["old-cobnut-0"]
+    volume = kube.all_pods["old-cobnut-0"].mounts["/var/lib/cobnut"]
     kube.deploy("upgrade", "--set", "pages.nameOverride=cobnut", chart=parent, release="old")
-    assert kube.all_pods["old-cobnut-0"] is first
+    assert kube.all_pods["old-cobnut-0"].mounts["/var/lib/cobnut"] == volume
 
     set_quota(kube)
     names = {"plural": "securitycontextconstraints", "kind": "SecurityContextConstraints"}
@@ -145,7 +144,8 @@ def helm_standbys(kube: RealKubernetes) -> None:
                                              "limits": {"cpu": "1", "memory": "1Gi"}}
     assert (master.spec["serviceAccountName"], master.spec["securityContext"]) == ("own", users)
     containers = master.spec["initContainers"] + master.spec["containers"]
-    assert [one["name"] for one in containers] == ["before", "cobnut", "beside"]
+    assert [(one["name"], one.get("restartPolicy")) for one in containers] == [
+        ("before", None), ("beside", "Always"), ("cobnut", None)]
     assert "/more" in master.mounts and master.template["metadata"]["labels"]["team"] == "shop"
     one_server.fill(kube)
 
@@ -245,6 +245,67 @@ def helm_old_cluster(kube: RealKubernetes) -> str:
     kube.deploy("install", chart=chart, values=CLUSTER | OLD_IMAGE)
     check_refused(kube, "cluster.enabled=true", "--set", "image.tag=next")
     return upgrade_under_writes(kube, "--set", "image.tag=")
+
+
+def helm_cluster_0_1_0(kube: RealKubernetes) -> str:
+    """a cluster of chart 0.1.0 upgrades under writes; a second upgrade meanwhile leaves each pod its ConfigMap"""
+    chart = old_chart(kube, CHART_0_1_0)
+    kube.start()
+    kube.deploy("install", chart=chart, values=CLUSTER)
+    clusters.await_backups(kube, 3)
+    with clusters.writing(kube) as writer:
+        for clients in (1000, 2000):
+            run = kube.helm("upgrade", "--reuse-values", "--no-hooks", "--set", f"config.network.maxclients={clients}")
+            assert run.returncode == 0, run.stderr
+            check_config_maps(kube)
+        kube.deploy("upgrade", "--reuse-values")
+        clusters.await_backups(kube, 3)
+        assert all(kube.ask(number, "CONFIG", "GET", "maxclients") == [b"maxclients", b"2000"] for number in kube.pods)
+        return writer.check()
+
+
+def configurations(kube: RealKubernetes) -> set[str]:
+    """The names of the ConfigMaps that have one, except for hooks."""
+    return {one["metadata"]["name"] for one in kube.api.call("GET", f"{CORE}/configmaps")["items"]
+            if "cobnut.toml" in one["data"] and "helm.sh/hook" not in one["metadata"].get("annotations", {})}
+
+
+def check_config_maps(kube: RealKubernetes) -> None:
+    """Each server would find its configuration after a restart of its machine."""
+    mounted = {volume["configMap"]["name"] for pod in kube.pods.values() for volume in pod.spec["volumes"]
+               if "configMap" in volume}
+    assert mounted <= configurations(kube), mounted
+
+
+def replace_master(kube: RealKubernetes) -> None:
+    """Deletes the pod cobnut-0, and waits until the next one is ready or has failed."""
+    old = kube.pods[0]
+    kube.api.call("DELETE", f"{CORE}/pods/cobnut-0")
+    until("the pod is back", lambda: (pod := kube.pods.get(0, old)) is not old and (pod.is_ready() or pod.starts > 1))
+    assert kube.pods[0].starts == 1, "the server cannot start"
+
+
+def helm_standbys_first(kube: RealKubernetes) -> None:
+    """in an upgrade and in a rollback the master stops only when its standbys are replaced and ready"""
+    kube.start()
+    kube.create_certificate("certificate")
+    kube.deploy("install", values={"tls": {"secret": "certificate"}, "standby": {"replicas": 1}})
+    one_server.fill(kube)
+
+    def standbys() -> set[Pod]:
+        return {pod for name, pod in kube.all_pods.items() if name.startswith("cobnut-standby-")}
+
+    def check_order(count: int, action: str, *flags: str) -> None:
+        old, at_stop = standbys(), list[Pod]()
+        kube.pods[0].before_sigterm = lambda: at_stop.extend(pod for pod in standbys() - old if pod.is_ready())
+        kube.deploy(action, *flags)
+        assert len(at_stop) == count, f"the master has stopped with {len(at_stop)} of {count} standbys replaced"
+
+    check_order(1, "upgrade", "--reuse-values", "--set", "image.tag=next")
+    kube.deploy("upgrade", "--reuse-values", "--set", "standby.replicas=2")
+    check_order(2, "upgrade", "--reuse-values", "--set", "config.network.maxclients=1000")
+    check_order(2, "rollback")
+    one_server.check_keys(kube)
 
 
 def check_zones(kube: RealKubernetes) -> None:

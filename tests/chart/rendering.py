@@ -6,7 +6,8 @@ import subprocess
 import tomllib
 
 from .kubernetes import Kubernetes
-from .manifests import CHART, ROOT, Manifest, Values, helm, of_kind, parse, render, selects, without_helm
+from .manifests import (CHART, ROOT, Manifest, Values, configuration_in, helm, of_kind, parse, render, selects,
+                        without_helm)
 
 EVERYTHING: Values = {
     "image": {"repository": "registry.example:5000/shop/cobnut", "tag": "1", "pullSecrets": ["registry"]},
@@ -80,7 +81,7 @@ def tables(_: Kubernetes) -> None:
     name = "cluster-preferred-endpoint-type"
     for table in ("cluster", "redis"):
         manifests = parse(render({**EVERYTHING, "config": {table: {name: "ip"}}}))
-        read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])
+        read = tomllib.loads(configuration_in(manifests))
         assert {title: options[name] for title, options in read.items() if name in options} == {table: "ip"}, read
 
 
@@ -102,12 +103,12 @@ def literals(_: Kubernetes) -> None:
                               "commonLabels": texts, "sidecars": [texts | {"name": "beside"}], "securityContext": texts,
                               "serviceMonitor": {"enabled": True, "labels": texts}}))
     assert len(manifests) == 7
-    read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])["trial"]
+    read = tomllib.loads(configuration_in(manifests))["trial"]
     assert json.dumps(read, sort_keys=True) == json.dumps(table, sort_keys=True), read
     pod = of_kind(manifests, "StatefulSet")[0]["spec"]["template"]
     for found in (pod["metadata"]["annotations"], pod["metadata"]["labels"], pod["spec"]["nodeSelector"],
                   pod["spec"]["tolerations"][0], of_kind(manifests, "Service")[0]["metadata"]["annotations"],
-                  pod["spec"]["containers"][0]["securityContext"], pod["spec"]["containers"][1],
+                  pod["spec"]["containers"][0]["securityContext"], pod["spec"]["initContainers"][0],
                   of_kind(manifests, "Job")[0]["metadata"]["labels"],
                   of_kind(manifests, "ServiceMonitor")[0]["metadata"]["labels"]):
         assert selects(texts, found), found
@@ -118,8 +119,30 @@ def maps(_: Kubernetes) -> None:
     fields = {"max-size": 1000000, "ttl": "5m", "persistence": False, "backup-count": 0}
     wanted: Values = {f"{text}*": fields for text in TEXTS} | {"db:3": {}}
     manifests = parse(render({"config": {"map": wanted}}))
-    read = tomllib.loads(of_kind(manifests, "ConfigMap")[0]["data"]["cobnut.toml"])["map"]
+    read = tomllib.loads(configuration_in(manifests))["map"]
     assert json.dumps(read, sort_keys=True) == json.dumps(wanted, sort_keys=True), read
+
+
+def nulls(_: Kubernetes) -> None:
+    """a map, a field, an option or a Secret that is null is left out"""
+    values = {"config": {"map": {"a:*": None, "b:*": {"ttl": None}}, "log": {"loglevel": None}},
+              "tls": {"secret": None}, "standby": {"replicas": None}}
+    read = tomllib.loads(configuration_in(parse(render(values))))
+    assert read["map"] == {"b:*": {}} and not read.get("log") and read["network"]["port"] == 6379, read
+
+
+def sidecars(_: Kubernetes) -> None:
+    """a sidecar is native, so it outlasts the server, unless Kubernetes is too old or its start may need the server"""
+    probe = {"startupProbe": {"tcpSocket": {"port": 1}}}
+    values = {"initContainers": [{"name": "before"}], "sidecars": [
+        {"name": "proxy"}, {"name": "probed"} | probe, {"name": "chosen", "restartPolicy": "Always"} | probe]}
+    for version, native, ordinary in [("1.29.0-gke.1", ["proxy", "chosen"], ["probed"]),
+                                      ("1.28.9", ["chosen"], ["proxy", "probed"])]:
+        run = helm("template", "cobnut", CHART, "--kube-version", version, values=values)
+        pod = of_kind(parse(run.stdout), "StatefulSet")[0]["spec"]["template"]["spec"]
+        assert [(one["name"], one.get("restartPolicy")) for one in pod["initContainers"]] == [
+            ("before", None), *((name, "Always") for name in native)], pod["initContainers"]
+        assert [one["name"] for one in pod["containers"]] == ["cobnut", *ordinary]
 
 
 def typed_program(manifests: list[Manifest]) -> str:

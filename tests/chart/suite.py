@@ -14,16 +14,22 @@ import sys
 from tests.harness import Runner
 from tests.harness.runner import Scenario, named
 
-from . import clusters, control_plane, manifests, one_server, releases, rendering
+from . import checks, clusters, control_plane, manifests, mistakes, one_server, recipes, releases, rendering
 from .kubelet import RealKubernetes
 from .kubernetes import Kubernetes
 
-WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_server.empty_password]
+WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_server.empty_password, checks.like_a_start,
+                                checks.beside_a_server]
 QUICK: list[Scenario] = [*WITHOUT_HELM, one_server.upgraded, one_server.open_cache, one_server.users,
                          one_server.encrypted, one_server.store, rendering.lint, rendering.refusals, rendering.tables,
-                         rendering.literals, rendering.maps, one_server.misspelt, clusters.silent_pods]
+                         rendering.literals, rendering.maps, rendering.nulls, rendering.sidecars, checks.job,
+                         clusters.silent_pods]
 REAL: list[Scenario] = [releases.helm_new_cluster, releases.helm_old_cluster, releases.helm_one_server,
-                        releases.helm_subchart, releases.helm_standbys]
+                        releases.helm_subchart, releases.helm_standbys, releases.helm_standbys_first,
+                        releases.helm_cluster_0_1_0, mistakes.helm_forgotten_values, mistakes.helm_typos,
+                        mistakes.helm_late_objects, mistakes.helm_refused_by_api, mistakes.helm_old_volumes,
+                        mistakes.helm_warnings, recipes.helm_store, recipes.helm_removed_map,
+                        recipes.helm_larger_volumes, recipes.helm_stuck_scale_down]
 LONG: list[Scenario] = [*REAL, clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed,
                         clusters.cluster_encrypted, rendering.schemas]
 QUICK_PACE = 0.1
@@ -34,7 +40,7 @@ def main() -> int:
     runner.add_argument("--quick", action="store_true",
                         help="for make test: frequent probes, no cluster, no npm, and helm only if it is there")
     runner.add_argument("--old-binary", default="", metavar="PATH",
-                        help="the program that the first chart's pods run before an upgrade; default: --binary")
+                        help="the program that the pods of earlier charts run before an upgrade; default: --binary")
     options = runner.parse(takes_test_binary=False)
     options.scenarios = options.scenarios or list(named(QUICK if options.quick else LONG + QUICK))
     plays = runner.plays(functools.partial(Kubernetes, pace=QUICK_PACE if options.quick else 1))

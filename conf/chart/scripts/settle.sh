@@ -4,14 +4,31 @@ has_new_options() {  # pod
     [ "$(ask "$1" config get async-backup-count | tail -n 1)" = "$ASYNC_BACKUPS" ]
 }
 
-# Every pod must say that it knows no slots. A silent pod may belong to a cluster, and a second one must not begin.
+unassigned_ranges() {  # pod, which knows no other node; each range as its first and its last slot
+  slot_ranges_of "$1" | tr ' ' '\n' | awk -F- 'BEGIN { next_slot = 0 }
+    /^[0-9]/ { if ($1 > next_slot) print next_slot, $1 - 1; next_slot = $NF + 1 }
+    END { if (next_slot < 16384) print next_slot, 16383 }'
+}
+
+# Every pod must say that it belongs to no cluster. A silent pod may belong to one, and a second one must not begin.
+# A pod on the volume of a single server has claimed the slots of its keys. The cluster begins with these keys.
 give_first_slots() {
+  first=
   for pod in $all_pods; do
-    until assigned=$(ask "$pod" cluster info | grep '^cluster_slots_assigned:'); do pause "$NAME-$pod answers"; done
-    [ "$assigned" = cluster_slots_assigned:0 ] || return 0
+    until facts=$(ask "$pod" cluster info | grep -E '^cluster_(slots_assigned|known_nodes):'); do pause "$NAME-$pod answers"; done
+    if echo "$facts" | grep -qx cluster_slots_assigned:0; then continue; fi
+    echo "$facts" | grep -qx cluster_known_nodes:1 || return 0
+    if [ -n "$first" ]; then
+      echo "$NAME-$first and $NAME-$pod have slots from different servers. Delete the claim data-$NAME-$pod and its pod." >&2
+      exit 1
+    fi
+    first=$pod
   done
-  echo "No pod knows any slots. $NAME-0 gets all, and shares them with the others."
-  [ "$(ask 0 cluster addslotsrange 0 16383)" = OK ]
+  first=${first:-0}
+  ranges=$(unassigned_ranges "$first")
+  [ -n "$ranges" ] || return 0
+  echo "There is no cluster yet. $NAME-$first gets all slots, and shares them with the others."
+  [ "$(ask "$first" cluster addslotsrange $ranges)" = OK ]
 }
 
 # A node that has left joins at its next start. Kubernetes starts a container again that has ended.
@@ -51,7 +68,9 @@ has_all_copies() {
 }
 
 for pod in $all_pods; do
-  until has_new_options "$pod"; do pause "$NAME-$pod answers, and has the new options"; done
+  until has_new_options "$pod"; do
+    pause "$NAME-$pod answers, and has the new options. If its log says that it cannot use old data, delete the claim data-$NAME-$pod"
+  done
 done
 give_first_slots
 

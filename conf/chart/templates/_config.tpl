@@ -1,6 +1,6 @@
 {{/*
 The options that the chart sets, as YAML. values.schema.json refuses them in `config`. Those of TLS and the cluster stand
-in [redis], which every release reads: during an upgrade, a pod with the old image may restart with the new file.
+in [redis], which every release reads, so the chart also runs an older image.
 */}}
 {{- define "cobnut.ownOptions" -}}
 network:
@@ -25,7 +25,7 @@ redis:
   tls-cert-file: /run/secrets/cobnut/tls.crt
   tls-key-file: /run/secrets/cobnut/tls.key
   tls-ca-cert-file: /run/secrets/cobnut/ca.crt
-  tls-auth-clients: {{ .Values.tls.clientCertificates | ternary "yes" "no" | quote }}
+  tls-auth-clients: {{ .Values.tls.clientCertificates | empty | ternary "no" "yes" | quote }}
   tls-cluster: {{ .Values.cluster.enabled }}
   tls-replication: {{ .Values.cluster.enabled }}
 {{- end }}
@@ -42,20 +42,27 @@ backups:
 {{- end }}
 {{- end -}}
 
-{{/* cobnut.toml. The number of masters is not in it, so scaling restarts no pod. */}}
+{{/* cobnut.toml. The number of masters is not in it, so scaling restarts no pod. What is null is left out. */}}
 {{- define "cobnut.toml" -}}
 {{- $tables := mustMergeOverwrite (deepCopy .Values.config) (include "cobnut.ownOptions" . | fromYaml) -}}
 {{- range $table, $options := $tables -}}
 [{{ $table }}]
 {{ range $name, $value := $options -}}
-{{ if eq $table "map" -}}
+{{ if kindIs "invalid" $value -}}
+{{ else if eq $table "map" -}}
 [map.{{ include "cobnut.key" $name }}]
 {{ range $field, $setting := $value -}}
+{{ if not (kindIs "invalid" $setting) -}}
 {{ include "cobnut.key" $field }} = {{ include "cobnut.literal" $setting }}
+{{ end -}}
 {{ end -}}
 {{ else -}}
 {{ include "cobnut.key" $name }} = {{ include "cobnut.literal" $value }}
 {{ end -}}
 {{ end -}}
 {{- end -}}
+{{- end -}}
+
+{{- define "cobnut.configMapName" -}}
+{{- include "cobnut.name" . }}-{{ include "cobnut.toml" . | sha256sum | trunc 10 -}}
 {{- end -}}

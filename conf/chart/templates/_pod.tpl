@@ -118,3 +118,37 @@ securityContext:
 {{- end }}
 {{- include "cobnut.items" .root.Values.extraVolumes }}
 {{- end -}}
+
+{{/* The flags with which redis-cli reaches a server, as lines of a YAML list. */}}
+{{- define "cobnut.cliFlags" -}}
+- -p
+- "6379"
+{{- if .Values.tls.secret }}
+- --tls
+- --cacert
+- /run/secrets/cobnut/ca.crt
+- --cert
+- /run/secrets/cobnut/tls.crt
+- --key
+- /run/secrets/cobnut/tls.key
+{{- end }}
+{{- end -}}
+
+{{/*
+The containers beside the server, as JSON with the lists `initContainers` and `containers`. A native sidecar ends only
+after the server, which may need it to send its last writes. But the server waits for the start of such a sidecar. So
+one whose start may wait for the server stays an ordinary container, unless it has restartPolicy Always.
+*/}}
+{{- define "cobnut.otherContainers" -}}
+{{- $before := .Values.initContainers | default list -}}
+{{- $beside := list -}}
+{{- range .Values.sidecars -}}
+{{- $canBeNative := and (semverCompare ">=1.29-0" $.Capabilities.KubeVersion.Version) (not (or .startupProbe (.lifecycle).postStart)) -}}
+{{- if eq (.restartPolicy | default ($canBeNative | ternary "Always" "")) "Always" -}}
+{{- $before = append $before (set (deepCopy .) "restartPolicy" "Always") -}}
+{{- else -}}
+{{- $beside = append $beside . -}}
+{{- end -}}
+{{- end -}}
+{{- mustToJson (dict "initContainers" $before "containers" $beside) -}}
+{{- end -}}

@@ -1,16 +1,39 @@
 {{/*
-Upgrades that would harm the running release. They fail while Helm renders, so nothing has changed yet. `lookup` finds
-nothing in `helm template`.
+Upgrades that would harm the running release, and installations that could not start. They fail while Helm renders, so
+nothing has changed yet. `lookup` finds nothing in `helm template`.
 */}}
 {{- define "cobnut.refusals" -}}
 {{- if eq (toString .Values.enabled) "false" -}}
 {{- fail (printf "enabled=false works only for a subchart whose dependency has `condition: %s.enabled`" .Chart.Name) -}}
 {{- end -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cobnut.name" .) -}}
-{{- include "cobnut.refuseOtherMode" (dict "running" .spec "values" $.Values) -}}
-{{- include "cobnut.refuseOtherVolume" (dict "running" .spec "root" $) -}}
+{{- $name := include "cobnut.name" . -}}
+{{- with include "cobnut.runningPod" . | fromJson -}}
+{{- include "cobnut.refuseOtherMode" (dict "pod" . "values" $.Values) -}}
+{{- range $set := (($.Values.standby).replicas | empty | ternary (list $name) (list $name (print $name "-standby"))) -}}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set -}}
+{{- include "cobnut.refuseOtherVolume" (dict "running" .spec "set" $set "root" $) -}}
+{{- end -}}
+{{- end -}}
+{{- include "cobnut.refuseLosses" (dict "pod" . "root" $) -}}
 {{- else -}}
-{{- if .Release.IsUpgrade }}{{ include "cobnut.refuseOtherName" . }}{{ end -}}
+{{- include (.Release.IsUpgrade | ternary "cobnut.refuseOtherName" "cobnut.refuseVolumeOfNode") . -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+One server does not start on the volume that a node of a cluster has left. A cluster leaves further claims, and creates
+none of them before the first.
+*/}}
+{{- define "cobnut.refuseVolumeOfNode" -}}
+{{- if and .Values.persistence.enabled (not .Values.cluster.enabled) -}}
+{{- $claim := print "data-" (include "cobnut.name" .) -}}
+{{- $first := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $claim "-0")).metadata -}}
+{{- $second := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $claim "-1")).metadata -}}
+{{- if and $first $second -}}
+{{- if le $first.creationTimestamp $second.creationTimestamp -}}
+{{- fail (printf "the claims %s-0, %s-1 and so on have the data of a cluster. To go on with it, set cluster.enabled=true. To start one empty server, delete these claims" $claim $claim) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 
@@ -20,7 +43,7 @@ nothing in `helm template`.
 
 {{- define "cobnut.refuseOtherMode" -}}
 {{- $isCluster := false -}}
-{{- range .running.template.spec.containers -}}
+{{- range .pod.containers -}}
 {{- if eq .name "cobnut" -}}
 {{- range .ports -}}
 {{- $isCluster = or $isCluster (eq (toString .name) "bus") -}}
@@ -47,7 +70,7 @@ charts wrote none, and took the plain name under any alias.
 {{- end -}}
 {{- end -}}
 
-{{/* Kubernetes refuses these changes too, but only after Helm has replaced the ConfigMap. */}}
+{{/* Kubernetes refuses these changes too, but only after Helm has changed other objects. */}}
 {{- define "cobnut.refuseOtherVolume" -}}
 {{- $wanted := .root.Values.persistence -}}
 {{- $claims := .running.volumeClaimTemplates | default list -}}
@@ -64,7 +87,7 @@ charts wrote none, and took the plain name under any alias.
 {{- end -}}
 {{- end -}}
 {{- with $running -}}
-{{- include "cobnut.refuse" (printf "this release runs with persistence.%s, which Kubernetes does not let an upgrade change" .) -}}
+{{- include "cobnut.refuse" (printf "the StatefulSet %s runs with persistence.%s, which Kubernetes does not let an upgrade change" $.set .) -}}
 {{- end -}}
 {{- end -}}
 

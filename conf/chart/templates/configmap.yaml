@@ -1,12 +1,26 @@
+{{- /*
+A configuration is named by its hash. So it changes only together with the pods that mount it, and an upgrade that
+Kubernetes refuses leaves them theirs. The ConfigMap without a hash has the size of a cluster. Chart 0.1.0 also kept
+the configuration there.
+*/ -}}
+{{- $name := include "cobnut.name" . -}}
+{{- $configs := include "cobnut.earlierConfigs" . | fromJson -}}
+{{- $_ := set $configs (include "cobnut.configMapName" .) (include "cobnut.toml" .) -}}
+{{- if .Values.cluster.enabled }}{{ $_ := set $configs $name (get $configs $name) }}{{ end -}}
+{{- range $configMap, $toml := $configs }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "cobnut.name" . }}
+  name: {{ $configMap }}
   labels:
-    {{- include "cobnut.allLabels" (list .) | nindent 4 }}
+    {{- include "cobnut.allLabels" (list $) | nindent 4 }}
 data:
+  {{- with $toml }}
   cobnut.toml: |
-    {{- include "cobnut.toml" . | trim | nindent 4 }}
-  {{- if .Values.cluster.enabled }}
-  pods: {{ include "cobnut.podCount" . | quote }}  # for the Job that runs before the next upgrade
+    {{- trim . | nindent 4 }}
   {{- end }}
+  {{- if and $.Values.cluster.enabled (eq $configMap $name) }}
+  pods: {{ include "cobnut.podCount" $ | quote }}  # for the Job that runs before the next upgrade
+  {{- end }}
+{{- end }}

@@ -7,13 +7,19 @@ kind: Job
 metadata:
   {{- include "cobnut.hookMetadata" (dict "root" . "name" $job "events" $hooks) | nindent 2 }}
 spec:
+  {{- if eq $job "shrink" }}
+  # It gives up by itself, and is not repeated. At this deadline Kubernetes would delete the pod with its log.
+  activeDeadlineSeconds: {{ add .Values.cluster.jobSeconds 120 }}
+  backoffLimit: 0
+  {{- else }}
   activeDeadlineSeconds: {{ int .Values.cluster.jobSeconds }}
+  {{- end }}
   template:
     metadata:
       {{- include "cobnut.jobPodMetadata" . | nindent 6 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
-      restartPolicy: OnFailure
+      restartPolicy: {{ eq $job "shrink" | ternary "Never" "OnFailure" }}
       containers:
         - name: {{ $job }}
           {{- include "cobnut.containerSettings" . | nindent 10 }}
@@ -21,27 +27,19 @@ spec:
             - sh
             - -ec
             - |
+              {{- .Files.Get "scripts/ask.sh" | trim | nindent 14 }}
               {{- .Files.Get "scripts/nodes.sh" | trim | nindent 14 }}
               {{- .Files.Get (printf "scripts/%s.sh" $job) | trim | nindent 14 }}
             - {{ $job }}
           args:
-            - -p
-            - "6379"
-            {{- if .Values.tls.secret }}
-            - --tls
-            - --cacert
-            - /run/secrets/cobnut/ca.crt
-            - --cert
-            - /run/secrets/cobnut/tls.crt
-            - --key
-            - /run/secrets/cobnut/tls.key
-            {{- end }}
+            {{- include "cobnut.cliFlags" . | nindent 12 }}
           env:
             - {name: NAME, value: {{ include "cobnut.name" . }}}
             - {name: DOMAIN, value: {{ include "cobnut.podsDomain" . }}}
             - {name: PODS, value: {{ include "cobnut.podCount" . | quote }}}
             - name: PODS_BEFORE
               valueFrom: {configMapKeyRef: {name: {{ include "cobnut.name" . }}, key: pods, optional: true}}
+            - {name: JOB_SECONDS, value: {{ int .Values.cluster.jobSeconds | quote }}}
             - {name: MASTERS, value: {{ quote .Values.cluster.masters }}}
             - {name: BACKUPS, value: {{ quote .Values.cluster.backupCount }}}
             - {name: ASYNC_BACKUPS, value: {{ quote .Values.cluster.asyncBackupCount }}}

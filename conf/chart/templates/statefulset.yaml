@@ -5,9 +5,11 @@
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
 {{- end -}}
+{{- $others := include "cobnut.otherContainers" . | fromJson -}}
 {{- range $component := (.Values.standby).replicas | empty | ternary (list "server") (list "server" "standby") }}
 {{- $isStandby := eq $component "standby" }}
 {{- $set := $isStandby | ternary (print $name "-standby") $name }}
+{{- $waitSeconds := or $cluster $isStandby | ternary 0 (dig "waitSeconds" 120 ($.Values.standby | default dict)) | int }}
 {{- with $ }}
 ---
 apiVersion: apps/v1
@@ -41,11 +43,11 @@ spec:
         {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
-      terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
+      terminationGracePeriodSeconds: {{ add 120 $waitSeconds }}  # a stop waits for stores and for the disk
       {{- if or $cluster $isStandby }}
       {{- include "cobnut.placement" . | nindent 6 }}
       {{- end }}
-      {{- with .Values.initContainers }}
+      {{- with $others.initContainers }}
       initContainers: {{ include "cobnut.literal" . }}
       {{- end }}
       containers:
@@ -86,6 +88,21 @@ spec:
             {{- if $cluster }}
             - {name: bus, containerPort: 16379}
             {{- end }}
+          {{- if $waitSeconds }}
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    NAME={{ $name }} DOMAIN={{ include "cobnut.podsDomain" . }} WAIT_SECONDS={{ $waitSeconds }}
+                    STANDBYS={{ $name }}-standby-pods.{{ .Release.Namespace }}.svc.{{ .Values.cluster.domain }}
+                    {{- .Files.Get "scripts/ask.sh" | trim | nindent 20 }}
+                    {{- .Files.Get "scripts/await_standbys.sh" | trim | nindent 20 }}
+                  - await_standbys
+                  {{- include "cobnut.cliFlags" . | nindent 18 }}
+          {{- end }}
           # /health/live answers 200 while the server loads its data, so no probe ends a long start.
           startupProbe:
             httpGet: {path: /health/live, port: http}
@@ -107,11 +124,11 @@ spec:
             limits: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
           volumeMounts:
             {{- include "cobnut.serverMounts" . | nindent 12 }}
-        {{- with .Values.sidecars }}
+        {{- with $others.containers }}
         {{- include "cobnut.items" . | trim | nindent 8 }}
         {{- end }}
       volumes:
-        {{- include "cobnut.serverVolumes" (dict "root" . "configMap" $name) | nindent 8 }}
+        {{- include "cobnut.serverVolumes" (dict "root" . "configMap" (include "cobnut.configMapName" .)) | nindent 8 }}
   {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
