@@ -117,7 +117,7 @@ void BusState::Parts::take(const input::Start& start) {
   for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
   bus.replication = {
       .link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty(), .copy = start.copy};
-  ownership_.start(bus);
+  ownership_.start(bus, start.is_snapshot);
   const SlotRecord& record = bus.ownership.record;
   for (const uint16_t slot : start.slots_with_keys) {
     Node* owner = bus.slots.owner(slot);
@@ -133,7 +133,7 @@ void BusState::Parts::take(const input::Start& start) {
     bus.slots.begin_move(slot, {owner, true});
   }
   serving_.start(bus);
-  backups_.start(bus);
+  backups_.start(bus, start.is_snapshot);
   bus.next_tick_ms = bus.now_ms;
   bus.changed();
 }
@@ -278,7 +278,8 @@ void BusState::Parts::settle() {
   }
   ownership_.advance(bus);
   duties_.update_slots(bus);
-  const action::Serve serve = serving_.judge(bus);
+  action::Serve serve = serving_.judge(bus);
+  serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
   const NodeStanding standing = scaling_.standing(bus);
   if (standing != standing_) bus.actions->standing = standing_ = standing;

@@ -63,6 +63,7 @@ namespace input {
 struct Start {
   std::vector<uint16_t> slots_with_keys;
   CopyFacts copy;
+  bool is_snapshot = false;  // the data are from a log snapshot, so they may be of any age
 };
 // The last input of a server whose disk has all of its data.
 struct End {};
@@ -173,6 +174,8 @@ struct Serve {
   int64_t until_ms = kForever;  // from then on, commands with keys and their replies wait
   // This master has come back empty. A full sync would wipe the replica that should take over.
   bool refuses_replicas = false;
+  // A manual failover may have replaced this master, although it has its lease.
+  bool may_be_replaced = false;
   bool operator==(const Serve&) const = default;
 };
 struct Send {

@@ -253,8 +253,11 @@ void Executor::run_transaction(const Request& exec) {
 // A refusal shows no key, so it does not wait. A client must learn that its write has not happened.
 [[gnu::cold, gnu::noinline]] void Executor::note_not_run(const Request& request, Outcome outcome,
                                                          const Reply& reply) {
-  if (home_.entered.effects() != nullptr && !shows_absent_key(reply.error_code()))
+  if (shows_absent_key(reply.error_code())) {
+    need_outbox_removals(*request.session, server_);
+  } else if (home_.entered.effects() != nullptr) {
     refused_.push_back(&request);
+  }
   if (outcome == Outcome::kWaits) send_to_wait(request);
 }
 

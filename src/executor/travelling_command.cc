@@ -221,6 +221,8 @@ void Completion::reply() {
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))
     session_.reply_needs.add_positions(log_needs_);
+  if (outcome_ != Outcome::kRan && shows_absent_key(error_code_))
+    need_outbox_removals(session_, home_.server);
   if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
     home_.gate.check(session_, lease_losses_);
   if (session_.info().key_wait != nullptr) {

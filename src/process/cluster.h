@@ -55,6 +55,8 @@ class Cluster {
   virtual BusStats bus_stats() = 0;
   // This master has come back empty. A full sync would wipe the replica that should take over.
   virtual bool refuses_replicas() const = 0;
+  // The lease does not cover CLUSTER FAILOVER, and this master does not know yet how one has ended.
+  virtual bool may_be_replaced() const = 0;
 
   virtual SlotMigrations* mover() = 0;  // nullptr only in tests
 

@@ -12,6 +12,8 @@ inline constexpr Bytes kClusterDown = "CLUSTERDOWN The cluster is down";
 inline constexpr Bytes kClusterOnlyReads =
     "CLUSTERDOWN The cluster is down and only accepts read commands";
 inline constexpr Bytes kTryAgain = "TRYAGAIN Multiple keys request during rehashing of slot";
+inline constexpr Bytes kAwaitsFence =
+    "TRYAGAIN This new master has not reached its stores yet: see MAP.STORE";
 
 inline constexpr Bytes kScriptSlotNotServed = "ERR Script attempted to access a slot not served";
 inline constexpr Bytes kScriptCrossSlot =
@@ -74,6 +76,8 @@ inline constexpr Bytes kMigrateCannotWait =
 inline constexpr Bytes kMigrateConnect = "IOERR error or timeout connecting to the client";
 inline constexpr Bytes kMigrateWrite = "IOERR error or timeout writing to target instance";
 inline constexpr Bytes kMigrateRead = "IOERR error or timeout reading to target instance";
+inline constexpr Bytes kMigrateUnbacked =
+    "TRYAGAIN The backups do not know yet that the store has these keys";
 inline constexpr Bytes kMigrateInterrupted =
     "ERR MIGRATE was interrupted: this server stops, or its role has changed";
 

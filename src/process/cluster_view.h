@@ -151,7 +151,8 @@ struct SetSlot {
   uint16_t slot;
   enum class How : uint8_t { kMigrating, kImporting, kStable, kNode } how;
   std::string id;
-  bool has_keys;  // in this slot
+  bool has_keys;              // in this slot
+  bool awaits_fence = false;  // a store may still get a batch of this master's predecessor
 };
 // A step of an atomic slot migration. cluster/ownership/slot_changes.h explains them.
 struct MoveSlots {

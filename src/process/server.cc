@@ -1,6 +1,7 @@
 #include "process/server.h"
 
 #include "command/table.h"
+#include "process/cluster.h"
 
 namespace cobnut {
 
@@ -22,7 +23,9 @@ bool Server::leads(int64_t now_ms) const {
       replication.is_replica.load())
     return false;
   if (!cluster.enabled()) return true;
-  if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load()) return false;
+  if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load() ||
+      cluster.cluster->may_be_replaced())
+    return false;
   for (uint32_t slot = 0; slot < kSlots; slot++) {
     if (cluster.slots.state(slot) != SlotState::kElsewhere) return true;
   }

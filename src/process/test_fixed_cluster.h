@@ -10,6 +10,7 @@ struct FixedCluster final : Cluster {
   std::shared_ptr<const ClusterView> newest_view() override { return shown; }
   BusStats bus_stats() override { return {}; }
   bool refuses_replicas() const override { return false; }
+  bool may_be_replaced() const override { return false; }
   SlotMigrations* mover() override { return nullptr; }
   void submit(ClusterOrder, Done) override {}
   Answer carry_out(ClusterOrder, Effects*) override { return {}; }

@@ -354,6 +354,15 @@ Status load(const sigset_t& signals, const Background& background, const Options
   return keeper.load_at_start(saver);
 }
 
+// Replication and the bus begin when the data are loaded.
+Status start_with_data(Services& services) {
+  Status started = services.replicator.start(services.keeper.bookmark());
+  if (started.ok() && services.bus != nullptr)
+    started = services.bus->start(services.keeper.is_snapshot());
+  if (started.ok()) services.keeper.unmark_snapshot();
+  return started;
+}
+
 // Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
 Status take_role(Server& server, Services& services, const Options& options) {
   if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
@@ -459,8 +468,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   services.http.start(options);
   Ending::Outcome outcome = Ending::Outcome::kEnds;
   Status loaded = load(signals, background, options, services.keeper, services.saver);
-  if (loaded.ok()) loaded = services.replicator.start(services.keeper.bookmark());
-  if (loaded.ok() && services.bus != nullptr) loaded = services.bus->start();
+  if (loaded.ok()) loaded = start_with_data(services);
   if (!loaded.ok()) {
     server.lifecycle.enter(Phase::kUnreadable);
   } else {

@@ -21,7 +21,7 @@ from unittest import SkipTest
 from tests.harness import Play, Runner, maps
 from tests.harness.runner import Counts, Scenario, named, positive
 
-from . import history, history_test, membership, restarts, scenarios, slot_migrations, upgrades
+from . import history, history_test, membership, old_data, restarts, scenarios, slot_migrations, upgrades
 from .grid import Grid
 from .rounds import EVENTS, Plan, Rounds
 from .store_rounds import StoreRounds
@@ -32,7 +32,9 @@ CALM: list[Scenario] = [
     scenarios.empty_master,
     scenarios.redis_replica, scenarios.all_stop, scenarios.all_die, scenarios.all_lose_data, scenarios.waiting_read,
     scenarios.no_backups, history_test.checks,
-    membership.last_copy_leaves, slot_migrations.waiting_ask]
+    membership.last_copy_leaves, slot_migrations.waiting_ask,
+    old_data.snapshot_before_move, old_data.snapshot_during_move, old_data.snapshot_at_backup,
+    old_data.record_of_other_group, old_data.record_of_old_release]
 # These wait for several failures to be noticed, so they get a shorter node timeout.
 BRISK: list[Scenario] = [
     restarts.stranger, restarts.only_copy_stops, restarts.loading_replica,

@@ -8,13 +8,13 @@ import os
 from tests.harness import Runner
 from tests.harness.runner import positive, tests_in, with_seeds
 
-from . import (children, clusters, failures, isolation, map_rules, membership, parts, races, reading,
+from . import (children, clusters, failures, handovers, isolation, map_rules, membership, parts, races, reading,
                real_databases, replicas, restarts, safety, stops, successors, waiting, walks, web_servers, writing)
 from .stage import Stage, by_kind
 
 SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters, children,
                              web_servers, isolation, parts, successors, waiting, membership, stops, real_databases,
-                             map_rules))
+                             map_rules, handovers))
 SCENARIOS["random_walk"] = walks.random_walk
 
 

@@ -111,7 +111,7 @@ file(GLOB world_sources CONFIGURE_DEPENDS src/cluster/*.cc src/cluster/backups/*
      src/cluster/state/*.cc src/cluster/moves/*.cc)
 list(FILTER world_sources EXCLUDE REGEX "(_test|_fuzz|_keys|/mover|/server_host|/socket_link)\\.cc$")
 file(GLOB world_tests CONFIGURE_DEPENDS src/cluster/simulator/*_test.cc)
-list(FILTER world_tests INCLUDE REGEX "/(network|copy|mover|clients|world)[a-z_]*\\.cc$")
+list(FILTER world_tests INCLUDE REGEX "/(network|copy|mover|database|writer|clients|world)[a-z_]*\\.cc$")
 cobnut_unit_test(world SOURCES ${world_sources} ${world_tests} DEPS base)
 set_target_properties(world_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 target_compile_definitions(world_test PRIVATE COBNUT_SLOTS=64)

@@ -42,7 +42,9 @@ uint64_t count_other_backup_counts(const BusContext& bus) {
 
 }  // namespace
 
-void Backups::start(const BusContext& bus) {
+// The trust in nodes.conf is about the log that a snapshot has replaced.
+void Backups::start(BusContext& bus, bool is_snapshot) {
+  if (is_snapshot) bus.copy.trust = bus.copy.trust_after_crash = Trust::kNone;
   was_master_ = bus.myself().is_master();
   own_.start(bus);
 }
@@ -98,6 +100,8 @@ void Backups::follow_role(BusContext& bus) {
   } else if (bus.copy.is_ruled) {
     lead_.begin_anew(bus);
   }
+  // FORCE and failover-after win votes without the promises, so acknowledged writes may be missing.
+  if (bus.actions->role) bus.actions->role->has_backups &= bus.copy.has_won_term;
   campaign_ = {};
 }
 

@@ -9,7 +9,7 @@ namespace cobnut::cluster {
 
 class Backups {
  public:
-  void start(const BusContext& bus);
+  void start(BusContext& bus, bool is_snapshot);
   void take(BusContext& bus, const NodeId& sender, const Note& note);
   // After each tick and each change, when the role of this node is settled.
   void advance(BusContext& bus, Election& election, const ManualFailover& manual);

@@ -11,6 +11,7 @@
 #include "base/errors.h"
 #include "cluster/migrate/migrate_link.h"
 #include "cluster/migrate/migrator.h"
+#include "cluster/migrate/slot_control.h"
 #include "executor/held_shards.h"
 #include "executor/remove_key.h"
 #include "process/cluster_errors.h"
@@ -57,7 +58,7 @@ class Transfer {
 
   MigrationEnd run() {
     if (!has_some()) return {false, error_};
-    if (!connect()) return {true, error_};
+    if (!await_stores() || !connect()) return {true, error_};
     close_slots(true);
     const bool is_drained = drain_outbox();
     for (const auto& [shard, keys] : wanted_) {
@@ -66,6 +67,7 @@ class Transfer {
         restore(restore(serialize(shard, left)));
     }
     for (const auto& [shard, keys] : stored_) remove(shard, keys);
+    for (const auto& [shard, keys] : in_doubt_) remove(shard, rows_among(shard, keys));
     close_slots(false);
     server_.resume_clients();
     return {true, error_};
@@ -92,6 +94,17 @@ class Transfer {
     return order_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
   }
 
+  // Strays do not wait, since their slot has left already.
+  bool await_stores() {
+    if (!server_.cluster.enabled() || order_.if_there == Migration::IfThere::kYields) return true;
+    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    while (awaits_stores(server_)) {
+      if (monotonic_clock_ms() >= until_ms || !may_go_on()) return fail(err::kAwaitsFence);
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return true;
+  }
+
   // The target may write to the store as soon as it has a key, so that must have our writes first.
   // No new ones come, since the slots are closed.
   bool drain_outbox() {
@@ -110,7 +123,21 @@ class Transfer {
       if (has_unsent) break;
     }
     server_.stores.end_drain({});
-    return !has_unsent || fail(err::kMigrateUnsent);
+    return (!has_unsent && await_backups(until_ms)) || fail(err::kMigrateUnsent);
+  }
+
+  // A successor that still had the entry of a key would keep that key and take writes to it. They
+  // would be hidden by the target's copy.
+  bool await_backups(int64_t until_ms) {
+    const BackupState& backups = server_.backups;
+    if (!backups.holds.load()) return true;
+    const uint64_t position = server_.data_log.log->appended();
+    while (backups.fate_of(position) == BackupState::Fate::kWaits &&
+           monotonic_clock_ms() < until_ms && may_go_on())
+      std::this_thread::sleep_for(std::chrono::microseconds(100));
+    const BackupState::Fate fate = backups.fate_of(position);
+    return fate == BackupState::Fate::kLeaves || fate == BackupState::Fate::kUnbacked ||
+           fail(err::kMigrateUnbacked);
   }
 
   bool has_some() {
@@ -190,12 +217,15 @@ class Transfer {
       const Bytes words[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
       link_.add(std::span(words).first(order_.if_there == kReplaces ? 5 : 4));
     }
-    if (!link_.flush()) return fail(err::kMigrateWrite), std::vector<Copy>();
+    bool is_linked = link_.flush() || fail(err::kMigrateWrite);
     std::vector<Copy> refused;
     for (Copy& copy : copies) {
-      const std::optional<std::string> line = link_.read_line();
-      if (!line) return fail(err::kMigrateRead), std::vector<Copy>();
-      if (*line == "+OK" || (order_.if_there == kYields && line->starts_with("-BUSYKEY"))) {
+      const std::optional<std::string> line = is_linked ? link_.read_line() : std::nullopt;
+      if (!line || line->starts_with("-INDETERMINATE"))
+        in_doubt_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
+      if (!line) {
+        is_linked = fail(err::kMigrateRead);
+      } else if (*line == "+OK" || (order_.if_there == kYields && line->starts_with("-BUSYKEY"))) {
         if (!order_.copies) stored_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
       } else if (line->starts_with("-ERR") && !copy.valkey_payload.empty()) {
         refused.push_back({copy.key, copy.ttl_ms, std::move(copy.valkey_payload), {}});
@@ -203,13 +233,27 @@ class Transfer {
         fail_by_target(*line);
       }
     }
-    return refused;
+    return is_linked ? refused : std::vector<Copy>();
+  }
+
+  // The target may have a copy of these keys. If they changed here and were then evicted, ASK would
+  // lead to that older copy. Keys whose store has them leave now, since the target can load them.
+  std::vector<Key> rows_among(size_t shard, std::vector<Key> keys) {
+    if (order_.copies) return {};
+    with_shard(server_, shard, [&] {
+      std::erase_if(keys, [&](const Key& key) {
+        const Store* const store = server_.stores.of_key(order_.db, key.bytes);
+        return store == nullptr || !store->writes() ||
+               server_.cluster.slots.state(slot_of(key.position)) != SlotState::kMigrating;
+      });
+    });
+    return keys;
   }
 
   // This is a write, so it waits for the end of a pause.
   void remove(size_t shard, std::span<const Key> keys) {
     constexpr std::chrono::milliseconds kPausePoll{1};
-    for (bool waits = true; waits;) {
+    for (bool waits = !keys.empty(); waits;) {
       with_shard(server_, shard, [&](Effects* effects) {
         const bool may = may_go_on();
         waits = may && server_.holds_writes(monotonic_clock_ms());
@@ -224,7 +268,8 @@ class Transfer {
   const Migration& order_;
   MigrateLink& link_;
   ByShard wanted_;
-  ByShard stored_;  // at the target, and to be removed here
+  ByShard stored_;    // at the target, and to be removed here
+  ByShard in_doubt_;  // sent, but the target has neither confirmed nor refused them
   std::string error_;
 };
 

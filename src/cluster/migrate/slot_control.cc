@@ -1,5 +1,6 @@
 #include "cluster/migrate/slot_control.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -130,6 +131,13 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
   if (!goes_down) return;
   for (Shard* shard : server.shards) server.loops[0]->post(new RedirectWaiting(server, *shard));
+}
+
+bool awaits_stores(const Server& server) {
+  const auto takes_over = [role = server.replication.epoch.load()](const StorePointer& store) {
+    return store->writes() && store->taken_over.load() != role;
+  };
+  return server.stores.awaits_fence() || std::ranges::any_of(server.stores.all(), takes_over);
 }
 
 bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budget_us) {

@@ -34,6 +34,10 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
 // were lost.
 void set_serving(Server& server, bool is_down, int64_t until_ms);
 
+// Whether no key may move to another node yet. A batch of a predecessor could land after
+// the writes of that node, or the keys may be older than their rows. Any thread.
+bool awaits_stores(const Server& server);
+
 // For the loops: drops keys of the shard's lost slots for about `budget_us`. True: more are left.
 // REQUIRES: the shard is held, and `effects` records its changes.
 bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budget_us);

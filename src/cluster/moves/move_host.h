@@ -31,8 +31,9 @@ class KeySender {
 
   // -- REQUIRES: a job
   virtual void add_key(Bytes name) = 0;  // as it is now, or its removal
-  // Whether the stores have all writes to these keys. From the first call on, further ones wait.
-  virtual bool drain() { return true; }
+  // Whether the stores have all writes to these keys, and no batch of a predecessor can still land.
+  // From the first call on, further writes wait.
+  virtual bool drain() = 0;
   virtual void end_changes() = 0;
 };
 
@@ -68,7 +69,7 @@ class MoveHost {
   virtual uint64_t role() const = 0;  // changes when this node becomes a master or a replica
   // Whether this node is a master with all keys of its group, and has had this role all the time.
   virtual bool leads(uint64_t role) const = 0;
-  virtual std::vector<MoveRecord> records() const = 0;
+  virtual std::vector<MoveRecord> all_records() const = 0;  // also those of other groups
   virtual SlotRecord slot_record() const = 0;
   virtual SlotState state_of(uint32_t slot) const = 0;
   virtual uint64_t position() const = 0;  // in the stream of changes, after all that jobs have done
@@ -81,7 +82,8 @@ class MoveHost {
   virtual bool write(uint64_t role, const Job& job) = 0;
 
   // -- REQUIRES: a job
-  virtual bool store(const MoveRecord& record) = 0;  // false: the group has too many
+  // Stores it as a record of this node's present group. False: the group has too many.
+  virtual bool store(const MoveRecord& record) = 0;
   virtual void erase(const MoveRecord& record) = 0;
   // The table, the shards and the SlotRecord have the change when it returns. Its place in the
   // stream is before all else that the job writes.
@@ -99,6 +101,15 @@ class MoveHost {
   virtual std::unique_ptr<KeySender> send_keys(const SlotSet& slots, MoveLink& link) = 0;
   virtual std::unique_ptr<KeyReceiver> receive_keys(const SlotSet& slots) = 0;
 
+  // Data can outlast a membership. A record of another group counts for nothing.
+  bool is_own(const MoveRecord& record) const {
+    return record.group.empty() || record.group == view()->myself().group_id;
+  }
+  std::vector<MoveRecord> records() const {
+    std::vector<MoveRecord> own = all_records();
+    std::erase_if(own, [this](const MoveRecord& record) { return !is_own(record); });
+    return own;
+  }
   SlotSet in_state(const SlotSet& slots, SlotState state) const {
     return slots_where(slots, [&](uint32_t slot) { return state_of(slot) == state; });
   }

@@ -2,6 +2,9 @@
 // "move:<name>", so a new or restarted master has it. Its value is a line such as
 //
 //   given <id of the other master> <id of its group> 0-99 200-200
+//
+// The record "move-of:<name>" has the id of the group itself. Version 0.1 would not read a longer
+// line, and writes no such record.
 #pragma once
 
 #include <optional>
@@ -18,12 +21,13 @@ struct MoveRecord {
     kTaken,     // at the target: they are, and the source has granted the slots
     kDropped,   // the keys are to be dropped: the target refuses, or the source has lost the slots
   };
-  static constexpr Bytes kPrefix = "move:";
+  static constexpr Bytes kPrefix = "move:", kGroupPrefix = "move-of:";
 
   std::string name;
   Kind kind = Kind::kArriving;
   std::string peer, peer_group;
   SlotSet slots;
+  std::string group = {};  // that has stored it; empty: that is not known
 
   bool operator==(const MoveRecord&) const = default;
 };

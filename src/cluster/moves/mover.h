@@ -15,6 +15,9 @@ class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks
  public:
   // -- the main thread, in this order
   Mover(Server& server, Cluster& cluster, ServerHost::Orders orders, const Options& options);
+  void prepare(input::Start& start, Effects* effects) {  // on a loop that holds all shards
+    host_.run_held(effects, [&] { moves_.prepare(start); });
+  }
   Status start_thread();  // REQUIRES: the shards know their slots
   // Moves write nothing from here on. The shards may be held.
   void stop() { host_.stop(); }
@@ -24,7 +27,6 @@ class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks
   // -- any thread
   void follow_options(const Options& options);
   void amend(std::vector<action::SetSlot>& changes) const { moves_.amend(changes); }
-  void amend(input::Start& start) const { moves_.amend(start); }
 
   // -- SlotMigrations
   Status start(const std::vector<ExportOrder>& orders) override;

@@ -70,14 +70,6 @@ void Moves::amend(std::vector<action::SetSlot>& changes) const {
   }
 }
 
-void Moves::amend(input::Start& start) const {
-  const std::shared_ptr<const ClusterView> view = context_.host.view();
-  for (const MoveRecord& record : context_.host.records()) {
-    const SlotSet foreign = record.slots & ~owned_by(*view, record.slots, view->myself().id);
-    std::erase_if(start.slots_with_keys, [&](uint16_t slot) { return foreign[slot]; });
-  }
-}
-
 std::optional<SlotSet> Moves::hidden_slots() const {
   std::optional<SlotSet> slots;
   for (const MoveRecord& record : context_.host.records()) {
@@ -85,6 +77,24 @@ std::optional<SlotSet> Moves::hidden_slots() const {
   }
   if (!slots) return std::nullopt;
   return context_.host.in_state(*slots, SlotState::kElsewhere);
+}
+
+// ---- the start
+
+// The slots of a move in a snapshot may have moved again, so they are neither claimed nor granted.
+void Moves::prepare(input::Start& start) {
+  MoveHost& host = context_.host;
+  const std::shared_ptr<const ClusterView> view = host.view();
+  for (const MoveRecord& record : host.all_records()) {
+    const bool decides =
+        record.kind == MoveRecord::Kind::kGiven || record.kind == MoveRecord::Kind::kTaken;
+    if (!host.is_own(record) || (start.is_snapshot && decides)) {
+      if (view->myself().has(node_flag::kMaster)) host.erase(record);
+      continue;
+    }
+    const SlotSet foreign = record.slots & ~owned_by(*view, record.slots, view->myself().id);
+    std::erase_if(start.slots_with_keys, [&](uint16_t slot) { return foreign[slot]; });
+  }
 }
 
 // ---- the mover's thread
@@ -121,9 +131,25 @@ int64_t Moves::step(int64_t now_ms) {
   return std::min(now_ms + wait_ms, records_due_ms_);
 }
 
+// A replaced master that keeps some slots goes on under a new id of its group, and its records with
+// it. Any other record of another group is from an earlier membership.
+void Moves::tend_foreign_records() {
+  MoveHost& host = context_.host;
+  const uint64_t role = host.role();
+  const std::shared_ptr<const ClusterView> view = host.view();
+  for (const MoveRecord& record : host.all_records()) {
+    if (host.is_own(record)) continue;
+    const bool stays = led_ == std::pair(role, record.group) && !view->myself().slots.empty();
+    const auto settle = [&] { stays ? static_cast<void>(host.store(record)) : host.erase(record); };
+    if (!host.write(role, settle)) return;
+  }
+  led_ = {role, view->myself().group_id};
+}
+
 // This is where a new or restarted master finds the moves of its group. True: more is due soon.
 bool Moves::tend_records() {
   const MoveHost& host = context_.host;
+  if (host.leads(host.role())) tend_foreign_records();
   std::vector<MoveRecord> left;
   bool resumes = false;
   for (MoveRecord& record : host.leads(host.role()) ? host.records() : std::vector<MoveRecord>()) {

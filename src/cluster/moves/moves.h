@@ -25,9 +25,12 @@ class Moves {
   // Amends what the bus tells the shards, by the records of moves. Slots that are given away are
   // not served, and keys that were taken are not dropped. REQUIRES: all shards are held.
   void amend(std::vector<action::SetSlot>& changes) const;
-  // Takes out the slots whose keys are here because of a move, so that the bus does not open them.
-  void amend(input::Start& start) const;
   std::optional<SlotSet> hidden_slots() const;
+
+  // -- the start. REQUIRES: a job
+  // Erases a master's records that prove nothing. Then it takes out the slots whose keys are here
+  // because of a move, so that the bus does not open them.
+  void prepare(input::Start& start);
 
   // -- the mover's thread
   void set_settings(MoveSettings settings) { context_.settings = std::move(settings); }
@@ -40,6 +43,7 @@ class Moves {
  private:
   MoveBoard::Entry entry_of(const MoveRecord& record, bool is_import) const;
   MoveRecord record_of(const ImportOrder& order) const;
+  void tend_foreign_records();
   bool tend_records();
 
   MoveContext context_;
@@ -48,6 +52,7 @@ class Moves {
   std::vector<std::unique_ptr<Move>> moves_;
   Leftovers leftovers_{context_.host};
   int64_t records_due_ms_ = 0;
+  std::pair<uint64_t, std::string> led_;  // the role and the group in which this node has last led
 };
 
 }  // namespace cobnut::cluster

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "cluster/migrate/slot_control.h"
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "executor/held_shards.h"
@@ -101,7 +102,8 @@ bool OutgoingKeys::drain() {
       return slots_[slot_of(named.second.position)];
     });
   };
-  if (std::ranges::none_of(server_.shards, has_unsent)) {
+  const bool is_new_master = awaits_stores(server_);
+  if (!is_new_master && std::ranges::none_of(server_.shards, has_unsent)) {
     if (std::exchange(drains_since_ms_, 0) != 0) server_.stores.end_drain(slots_);
     return true;
   }
@@ -110,7 +112,8 @@ bool OutgoingKeys::drain() {
     server_.stores.begin_drain(slots_);
   } else if (monotonic_clock_ms() - drains_since_ms_ > kDrainMostMs) {
     const MutexLock lock(mutex_);
-    problem_ = "A store still lacks writes to these slots: see MAP.STORE";
+    problem_ = is_new_master ? "This new master has not reached its stores yet: see MAP.STORE"
+                             : "A store still lacks writes to these slots: see MAP.STORE";
   }
   return false;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "cluster/backups/roster.h"
 #include "cluster/migrate/migrator.h"
 #include "cluster/migrate/slot_control.h"
 #include "cluster/moves/incoming_keys.h"
@@ -18,11 +19,26 @@ bool ServerHost::leads(uint64_t role) const {
          server_.replication.epoch.load() == role;
 }
 
-std::vector<MoveRecord> ServerHost::records() const {
+// By the roster and the record of slots. Empty: there is neither, or one is of this node's group.
+std::string ServerHost::group_of_data() const {
+  const GroupRecords& records = server_.group_records;
+  std::vector<std::string> groups;
+  if (const std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName)))
+    groups.push_back(roster->group.text());
+  if (const auto slots = read_slot_record(records.get(SlotRecord::kRecordName)))
+    groups.push_back(slots->group.text());
+  const bool is_own = groups.empty() || std::ranges::count(groups, view()->myself().group_id) > 0;
+  return is_own ? std::string() : groups.front();
+}
+
+std::vector<MoveRecord> ServerHost::all_records() const {
   std::vector<MoveRecord> found;
   for (const auto& [name, value] : server_.group_records.all(MoveRecord::kPrefix)) {
-    if (std::optional<MoveRecord> record = read_move_record(name, value))
-      found.push_back(std::move(*record));
+    std::optional<MoveRecord> record = read_move_record(name, value);
+    if (!record) continue;
+    record->group = server_.group_records.get(std::string(MoveRecord::kGroupPrefix) + record->name);
+    if (record->group.empty()) record->group = group_of_data();
+    found.push_back(std::move(*record));
   }
   return found;
 }
@@ -34,13 +50,17 @@ SlotRecord ServerHost::slot_record() const {
   return is_ours ? std::move(*record) : SlotRecord();
 }
 
+void ServerHost::run_held(Effects* effects, const Job& job) {
+  effects_ = effects;
+  job();
+  effects_ = nullptr;
+}
+
 void ServerHost::hold(const Job& job) {
   run_with_all_shards(server_, [&] {
     Effects effects;
     effects.begin(server_.change_listeners, server_.shards.all());
-    effects_ = effects.if_begun();
-    job();
-    effects_ = nullptr;
+    run_held(effects.if_begun(), job);
     effects.finish();
     for (Shard* shard : server_.shards) shard->publish_all_memory();
   }).wait();
@@ -58,12 +78,18 @@ bool ServerHost::write(uint64_t role, const Job& job) {
 }
 
 bool ServerHost::store(const MoveRecord& record) {
-  return server_.group_records.set(effects_, std::string(MoveRecord::kPrefix) + record.name,
-                                   value_of(record));
+  GroupRecords& records = server_.group_records;
+  const std::string of_group = std::string(MoveRecord::kGroupPrefix) + record.name;
+  if (!records.set(effects_, of_group, view()->myself().group_id)) return false;
+  if (records.set(effects_, std::string(MoveRecord::kPrefix) + record.name, value_of(record)))
+    return true;
+  records.set(effects_, of_group, {});
+  return false;
 }
 
 void ServerHost::erase(const MoveRecord& record) {
-  server_.group_records.set(effects_, std::string(MoveRecord::kPrefix) + record.name, {});
+  for (const Bytes prefix : {MoveRecord::kPrefix, MoveRecord::kGroupPrefix})
+    server_.group_records.set(effects_, std::string(prefix) + record.name, {});
 }
 
 void ServerHost::set_state(const SlotSet& slots, SlotState state) {

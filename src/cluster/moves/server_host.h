@@ -29,12 +29,14 @@ class ServerHost final : public MoveHost {
   void set_source_address(std::string address) { source_address_ = std::move(address); }
   Server& server() const { return server_; }
   Effects* effects() const { return effects_; }  // of the job that runs; nullptr: nobody listens
+  // Runs a job whose caller holds all shards. The start may call it too, before that thread runs.
+  void run_held(Effects* effects, const Job& job);
 
   // -- MoveHost
   std::shared_ptr<const ClusterView> view() const override { return cluster_.view(); }
   uint64_t role() const override { return server_.replication.epoch.load(); }
   bool leads(uint64_t role) const override;
-  std::vector<MoveRecord> records() const override;
+  std::vector<MoveRecord> all_records() const override;
   SlotRecord slot_record() const override;
   SlotState state_of(uint32_t slot) const override { return server_.cluster.slots.state(slot); }
   uint64_t position() const override { return server_.replication.replication->position(); }
@@ -52,6 +54,8 @@ class ServerHost final : public MoveHost {
   std::unique_ptr<KeyReceiver> receive_keys(const SlotSet& slots) override;
 
  private:
+  std::string group_of_data() const;
+
   Server& server_;
   Cluster& cluster_;
   const Orders orders_;

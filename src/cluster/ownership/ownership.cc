@@ -44,10 +44,26 @@ void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
   });
 }
 
+// The record may be older than the table, so only the entries that agree with the table stay.
+void drop_disputed_entries(BusContext& bus) {
+  SlotRecord& record = bus.ownership.record;
+  const SlotSet owned = slots_where(record.held | record.gone, [&](uint16_t slot) {
+    return bus.slots.owner(slot) == &bus.myself();
+  });
+  const SlotSet wrong = (record.held & ~owned) | (record.gone & owned) | record.given;
+  if (wrong.none()) return;
+  record.forget(wrong);
+  for_each_slot(wrong & owned, [&](uint16_t slot) { bus.slots.assign(slot, &bus.myself()); });
+  bus.ownership.changed();
+}
+
 }  // namespace
 
-void Ownership::start(BusContext& bus) {
-  if (bus.myself().is_master()) read_record(bus, false);
+// The next start cannot know of the snapshot, so its record is corrected before this node leads.
+void Ownership::start(BusContext& bus, bool is_snapshot) {
+  if (!bus.myself().is_master()) return;
+  read_record(bus, is_snapshot ? Origin::kSnapshot : Origin::kStart);
+  if (is_snapshot) drop_disputed_entries(bus);
 }
 
 void Ownership::advance(BusContext& bus) {
@@ -57,7 +73,7 @@ void Ownership::advance(BusContext& bus) {
     bus.actions->slot_record.reset();
   }
   if (!bus.myself().is_master()) return;
-  if (!is_master_) read_record(bus, true);
+  if (!is_master_) read_record(bus, Origin::kPromotion);
   if (!is_checked_ && leads(bus)) check_record(bus);
   if (table_version_ != bus.slots.version() || record_version_ != bus.ownership.version ||
       !bus.ownership.unknown_targets.empty() || !bus.ownership.unknown_sources.empty()) {
@@ -74,16 +90,17 @@ void Ownership::advance(BusContext& bus) {
 
 // A master of an older version leaves the record as it is. Its rosters give that away. After a
 // start, nodes.conf has the open slots.
-void Ownership::read_record(BusContext& bus, bool is_promoted) {
+void Ownership::read_record(BusContext& bus, Origin origin) {
   is_master_ = true;
   const CopyFacts& facts = bus.replication.copy;
   if (facts.slots == nullptr || facts.slots->group != bus.myself().group) return;
   SlotRecord& record = bus.ownership.record = *facts.slots;
   bus.ownership.version++;
-  is_current_ = facts.roster == nullptr || facts.roster->version.epoch <= record.term;
-  is_from_synced_log_ = !is_promoted && facts.offered == Trust::kAll;
+  is_current_ = origin != Origin::kSnapshot &&
+                (facts.roster == nullptr || facts.roster->version.epoch <= record.term);
+  is_from_synced_log_ = origin == Origin::kStart && facts.offered == Trust::kAll;
   if (!is_current_ || !bus.settings.keeps(Safeguard::kOpenSlots)) return;
-  if (!is_promoted && !bus.copy.is_ruled) return;
+  if (origin != Origin::kPromotion && !bus.copy.is_ruled) return;
   bus.ownership.unknown_targets = record.migrating;
   bus.ownership.unknown_sources = record.importing;
   for (const auto& [group, slots] : record.migrating) {
@@ -93,22 +110,13 @@ void Ownership::read_record(BusContext& bus, bool is_promoted) {
   }
 }
 
-// The record outranks the table only if these data have every acknowledged write. Otherwise it may
-// be older than the table, and only what agrees with the table stays.
+// The record outranks the table only if these data have every acknowledged write.
 void Ownership::check_record(BusContext& bus) {
   is_checked_ = true;
-  SlotRecord& record = bus.ownership.record;
-  if (record.is_empty()) return;
+  if (bus.ownership.record.is_empty()) return;
   if (is_current_ && (bus.copy.is_ruled ? bus.copy.has_won_term : is_from_synced_log_))
     return claim_held_slots(bus);
-  const SlotSet owned = slots_where(record.held | record.gone, [&](uint16_t slot) {
-    return bus.slots.owner(slot) == &bus.myself();
-  });
-  const SlotSet wrong = (record.held & ~owned) | (record.gone & owned) | record.given;
-  if (wrong.none()) return;
-  record.forget(wrong);
-  for_each_slot(wrong & owned, [&](uint16_t slot) { bus.slots.assign(slot, &bus.myself()); });
-  bus.ownership.changed();
+  drop_disputed_entries(bus);
 }
 
 // The table has the open slots of a running master. The record repeats them for its successor.

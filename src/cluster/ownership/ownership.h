@@ -8,7 +8,7 @@ namespace cobnut::cluster {
 
 class Ownership {
  public:
-  void start(BusContext& bus);  // before the keys that were loaded open any slot
+  void start(BusContext& bus, bool is_snapshot);  // before the keys that were loaded open any slot
   void take(BusContext& bus, Node& sender, const Inquiry& inquiry) {
     if (is_master_) inquiries_.take(bus, sender, inquiry);
   }
@@ -16,7 +16,9 @@ class Ownership {
   void advance(BusContext& bus);
 
  private:
-  void read_record(BusContext& bus, bool is_promoted);
+  enum class Origin : uint8_t { kStart, kSnapshot, kPromotion };  // of a master's data
+
+  void read_record(BusContext& bus, Origin origin);
   void check_record(BusContext& bus);
   void follow_open_slots(BusContext& bus);
   void release_disowned_slots(BusContext& bus);

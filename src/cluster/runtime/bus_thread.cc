@@ -72,7 +72,7 @@ BusThread::~BusThread() { discard_all(); }
 
 // This thread performs the first actions itself, so a nodes.conf that cannot be written stops the
 // start.
-Status BusThread::start() {
+Status BusThread::start(bool is_snapshot) {
   Status looked = Ok{};
   post_job([&](Effects* effects) {
     Result<input::Start> start = local_.look_at_keys();
@@ -81,7 +81,8 @@ Status BusThread::start() {
       return;
     }
     start->copy = copy_.facts(monotonic_clock_ms());
-    mover_.amend(*start);
+    start->is_snapshot = is_snapshot;
+    mover_.prepare(*start, effects);
     state_.start(std::move(*start));
     tell_shards(effects);
   });
@@ -305,6 +306,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   if (actions.gate && saved.ok()) copy_.set_gate(*actions.gate);
   if (actions.serve) {
     refuses_replicas_.store(actions.serve->refuses_replicas);
+    may_be_replaced_.store(actions.serve->may_be_replaced);
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
   }
   if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);

@@ -33,7 +33,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
                                                  replication::Replicator& replicator,
                                                  const Options& options);
   // When the data are loaded. It returns when the shards know their slots.
-  Status start();
+  Status start(bool is_snapshot);
   // Before a stop: waits for a second copy of the keys and lets a replica take over, if the options
   // ask for that. It returns when that has succeeded or failed, or when the server's patience ends.
   // True: no other node is known to have the keys.
@@ -55,6 +55,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   std::shared_ptr<const ClusterView> newest_view() override { return state_.newest_view(); }
   BusStats bus_stats() override { return state_.bus_stats(); }
   bool refuses_replicas() const override { return refuses_replicas_.load(); }
+  bool may_be_replaced() const override { return may_be_replaced_.load(); }
   SlotMigrations* mover() override { return &mover_; }
   void submit(ClusterOrder order, Done done) override;
   Answer carry_out(ClusterOrder order, Effects* effects) override;
@@ -97,7 +98,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   Mover mover_;
 
   // -- any thread
-  std::atomic<bool> refuses_replicas_{false};
+  std::atomic<bool> refuses_replicas_{false}, may_be_replaced_{false};
   std::atomic<bool> is_nudged_{false};
   std::atomic<bool> may_stop_{false}, is_last_copy_{false};
   std::atomic<size_t> jobs_{0};  // that were posted and have not ended

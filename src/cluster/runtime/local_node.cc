@@ -76,6 +76,7 @@ void LocalNode::note_keys(ClusterOrder& order) const {
     set->has_keys =
         slot_has_keys(server_, set->slot) && (!is_import || has_move_record(server_, set->slot));
     set->has_keys |= !is_import && slot_has_unsent_keys(server_, set->slot);
+    set->awaits_fence = server_.stores.awaits_fence();
     return;
   }
   const auto note = [&](auto& any) {

@@ -2,6 +2,16 @@
 #include "cluster/simulator/test_clients.h"
 
 namespace cobnut::cluster {
+namespace {
+
+// Calls `leave` when ASK may leave, or the reply that a migrating slot is empty.
+void hand_on(Machine& source, uint16_t slot, std::function<void()> leave) {
+  if (source.process.writer != nullptr && source.settings.keeps(Safeguard::kAskAfterRemoval))
+    return source.copy->reply_after_all(std::move(leave));
+  source.copy->reply(slot, std::move(leave));
+}
+
+}  // namespace
 
 // ---- clients
 
@@ -31,25 +41,50 @@ void Clients::run(size_t machine, const Request& request) {
   if (!process.is_writable(network_.now_ms()) || process.mover->is_closed(slot) ||
       (request.writes && migrating == std::pair(machine, slot)))
     return;
-  Value value = copy.newest().keys[request.key];
-  if (state == SlotState::kMigrating && value == 0) {
-    const ClusterView& view = *network_.cached_view(machine);
-    const auto open = std::ranges::find(view.open_slots, slot, &OpenSlot::slot);
-    if (request.is_asking || open == view.open_slots.end()) return;
-    return copy.reply(slot, [this, asking = request, node = view.nodes[open->node]]() mutable {
-      asking.is_asking = true;
-      if (const Machine* target = network_.machine_at(node.ip, node.port))
-        send(network_.index_of(*target), asking);
-    });
+  SimulatedWriter* const writer = is_stored(request.key) ? process.writer.get() : nullptr;
+  // A MIGRATE that has ended without an answer drops a stored key.
+  if (writer != nullptr && writer->in_doubt == request.key &&
+      migrating != std::pair(machine, slot)) {
+    writer->in_doubt.reset();
+    copy.set_key(request.key, 0);
   }
-  if (request.writes) copy.set_key(request.key, value = judge_.append_to(value));
-  copy.reply(slot, [=, this] {
-    const bool was_clean = judge_.verdict().empty();
-    judge_.take_reply(request.key, request.acknowledged, value);
-    if (request.writes && request.round == round_) written_.set(request.key);
-    if (was_clean && !judge_.verdict().empty())
-      network_.say(machine, (request.writes ? "A write to " : "A read of ") + judge_.verdict());
+  Value value = copy.newest().keys[request.key];
+  if (state == SlotState::kMigrating && value == 0 && copy.entry_of(request.key) == nullptr) {
+    if (writer == nullptr || !writer->awaits_fence()) redirect(machine, request);
+    return;
+  }
+  if (writer != nullptr) {
+    const std::optional<Value> found = writer->value_of(request.key, request.writes);
+    if (!found) return;
+    value = *found;
+  }
+  if (request.writes) {
+    value = judge_.append_to(value);
+    writer != nullptr ? copy.write_row(request.key, value) : copy.set_key(request.key, value);
+  }
+  const auto reply = [=, this, &copy] {
+    copy.reply(slot, [=, this] { take_reply(machine, request, value); });
+  };
+  writer != nullptr ? writer->await_row(request.key, reply) : reply();
+}
+
+void Clients::redirect(size_t machine, Request request) {
+  const uint16_t slot = slot_of_key(request.key);
+  const ClusterView& view = *network_.cached_view(machine);
+  const auto open = std::ranges::find(view.open_slots, slot, &OpenSlot::slot);
+  if (std::exchange(request.is_asking, true) || open == view.open_slots.end()) return;
+  hand_on(network_[machine], slot, [this, request, node = view.nodes[open->node]] {
+    if (const Machine* target = network_.machine_at(node.ip, node.port))
+      send(network_.index_of(*target), request);
   });
+}
+
+void Clients::take_reply(size_t machine, const Request& request, Value shown) {
+  const bool was_clean = judge_.verdict().empty();
+  judge_.take_reply(request.key, request.acknowledged, shown);
+  if (request.writes && request.round == round_) written_.set(request.key);
+  if (was_clean && !judge_.verdict().empty())
+    network_.say(machine, (request.writes ? "A write to " : "A read of ") + judge_.verdict());
 }
 
 // ---- the operator
@@ -125,6 +160,9 @@ void Reshard::set_slot(size_t machine, cluster_order::SetSlot::How how, size_t o
     if (how == cluster_order::SetSlot::How::kImporting) {
       const auto has_slot = [&](const auto& named) { return named.second.slots[order.slot]; };
       order.has_keys &= std::ranges::any_of(data.records->moves, has_slot);
+    } else if (const SimulatedWriter* const writer = network_[machine].process.writer.get()) {
+      order.has_keys |= network_[machine].copy->has_entries(SlotSet().set(order.slot));
+      order.awaits_fence = writer->awaits_fence();
     }
     // An attempt that has timed out may have worked, and the slot may have moved on since.
     const SlotState state = network_[machine].process.slots[order.slot];
@@ -141,6 +179,29 @@ void Reshard::set_slot(size_t machine, cluster_order::SetSlot::How how, size_t o
   });
 }
 
+// MIGRATE holds up the slot until the source has fenced, has sent the key's entry, and its backups
+// know that.
+bool Reshard::awaits_store(size_t source, size_t key) {
+  SimulatedWriter* const writer = network_[source].process.writer.get();
+  if (writer == nullptr) return false;
+  const SimulatedCopy& copy = *network_[source].copy;
+  const Changes& log = copy.log();
+  const auto awaited = std::exchange(awaited_, std::nullopt);
+  if (!writer->holds_keys_back() && copy.entry_of(key) == nullptr) {
+    if (!is_stored(key) || copy.newest().keys[key] == 0 ||
+        !network_[source].settings.keeps(Safeguard::kAskAfterRemoval))
+      return false;
+    const bool goes_on = awaited && awaited->second <= log.size() &&
+                         log[awaited->second - 1].number == awaited->first;
+    if (goes_on && copy.is_answered(awaited->second)) return false;
+    awaited_ = goes_on ? *awaited : std::pair<uint64_t, Place>(log.back().number, log.size());
+  }
+  clients_.migrating = {source, slot_of_key(key)};
+  writer->hurry();
+  waits_until_ms_ = 0;
+  return true;
+}
+
 // MIGRATE with REPLACE. The source deletes the key when the target has acknowledged it.
 void Reshard::migrate_key(size_t source, size_t target) {
   const uint16_t slot = slot_of_key(first_key_);
@@ -152,8 +213,10 @@ void Reshard::migrate_key(size_t source, size_t target) {
     return request == request_ && process.slots[slot] == state &&
            process.is_writable(network_.now_ms()) && network_.now_ms() >= process.paused_until_ms;
   };
-  if (!is_ready(source, SlotState::kMigrating)) return;
-  if (value == 0) return from.reply(slot, on_reply(Step::kNodeAtTarget));
+  if (!is_ready(source, SlotState::kMigrating) || awaits_store(source, key)) return;
+  if (value == 0) return hand_on(network_[source], slot, on_reply(Step::kNodeAtTarget));
+  SimulatedWriter* const writer = network_[source].process.writer.get();
+  if (writer != nullptr && is_stored(key)) writer->in_doubt = key;
   clients_.migrating = {source, slot};
   has_sent_key_ = true;
   const auto remove = [=, this, &from, role = from.role(), life = network_[source].life] {
@@ -161,6 +224,7 @@ void Reshard::migrate_key(size_t source, size_t target) {
     network_.at(network_.arrival_ms(target, source, Port::kClients), source, [=, this, &from] {
       if (!is_ready(source, SlotState::kMigrating) || from.role() != role) return;
       from.set_key(key, 0);
+      if (writer != nullptr) writer->in_doubt.reset();
       clients_.migrating.reset();
       from.reply_after_all(on_reply(Step::kKeys));
     });

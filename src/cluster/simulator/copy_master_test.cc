@@ -48,6 +48,28 @@ void SimulatedCopy::drop_keys(const SlotSet& slots) {
     if (slots[slot_of_key(key)] && newest().keys[key] != 0) set_key(key, 0);
 }
 
+void SimulatedCopy::write_row(size_t key, Value value) {
+  set_key(key, value);
+  Change& change = log_.back();
+  auto outbox = std::make_shared<SimulatedOutbox>(*change.outbox);
+  (*outbox)[key] = {value, change.number};
+  change.outbox = std::move(outbox);
+}
+
+void SimulatedCopy::remove_entry(size_t key) {
+  auto outbox = std::make_shared<SimulatedOutbox>(*newest().outbox);
+  outbox->erase(key);
+  append().outbox = std::move(outbox);
+}
+
+void SimulatedCopy::set_aside(const std::function<bool(size_t, const SimulatedEntry&)>& is_meant) {
+  SimulatedOutbox outbox = *newest().outbox;
+  for (auto& [key, entry] : outbox)
+    entry.is_aside |= !is_written_through(key) && is_meant(key, entry);
+  if (outbox != *newest().outbox)
+    append().outbox = std::make_shared<const SimulatedOutbox>(std::move(outbox));
+}
+
 void SimulatedCopy::change_records(const std::function<void(SimulatedRecords&)>& change) {
   auto records = std::make_shared<SimulatedRecords>(*newest().records);
   change(*records);
@@ -66,7 +88,12 @@ void SimulatedCopy::change_slots(std::span<const action::SetSlot> changes) {
                        before == SlotState::kMigrating;
     if (change.drops_keys && !keeps) dropped.set(change.slot);
   }
-  if (process.role.is_master) drop_keys(dropped);
+  if (!process.role.is_master) return;
+  drop_keys(dropped);
+  if (std::ranges::none_of(changes, &action::SetSlot::drops_keys)) return;
+  set_aside([&](size_t key, const SimulatedEntry&) {
+    return process.slots[slot_of_key(key)] == SlotState::kElsewhere;
+  });
 }
 
 void SimulatedCopy::write_slots(const action::WriteSlots& action) {
@@ -192,7 +219,7 @@ Place SimulatedCopy::answerable() const {
 }
 
 void SimulatedCopy::reply(uint16_t slot, std::function<void()> leave) {
-  await(std::max(run_.all_need, run_.slot_needs[slot]), std::move(leave));
+  await(needs_of(slot), std::move(leave));
 }
 
 void SimulatedCopy::await(Place place, std::function<void()> leave) {

@@ -35,6 +35,7 @@ void SimulatedCopy::load(const Changes& snapshot) {
   log_.clear();
   on_disk_ = run_.secured_at = 0;
   full_syncs_++;
+  outdated_until_ = 0;
   has_history_ = false;
   run_.receives = false;
   run_.loads = true;

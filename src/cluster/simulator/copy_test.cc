@@ -8,7 +8,8 @@ Machine& SimulatedCopy::self() const { return network_[machine_]; }
 int64_t SimulatedCopy::now_ms() const { return network_.now_ms(); }
 
 const Change& SimulatedCopy::newest() const {
-  static const Change nothing = {.records = std::make_shared<const SimulatedRecords>()};
+  static const Change nothing = {.records = std::make_shared<const SimulatedRecords>(),
+                                 .outbox = std::make_shared<const SimulatedOutbox>()};
   return log_.empty() ? nothing : log_.back();
 }
 
@@ -21,10 +22,21 @@ std::vector<uint16_t> SimulatedCopy::slots_with_keys() const {
   return slots;
 }
 
+const SimulatedEntry* SimulatedCopy::entry_of(size_t key) const {
+  const auto found = newest().outbox->find(key);
+  return found == newest().outbox->end() ? nullptr : &found->second;
+}
+
+bool SimulatedCopy::has_entries(const SlotSet& slots) const {
+  return std::ranges::any_of(*newest().outbox,
+                             [&](const auto& keyed) { return slots[slot_of_key(keyed.first)]; });
+}
+
 // ---- the process
 
 void SimulatedCopy::start(bool is_ruled) {
   run_.gate.is_ruled = is_ruled;
+  if (is_snapshot_ || durability_ == Durability::kNoLog) outdate_entries();
   network_.at(now_ms() + 1, machine_, [this] { beat(); });
 }
 
@@ -33,6 +45,9 @@ void SimulatedCopy::end(Death death) {
   run_ = {};
   if (death == Death::kWipedData) {
     log_.clear();
+  } else if (death == Death::kOldLog) {
+    log_ = snapshot_;
+    is_snapshot_ = true;
   } else if (death == Death::kCrash && !log_counts_) {
     log_ = stored_;
   } else if (death == Death::kCrash) {
@@ -89,7 +104,38 @@ Trust SimulatedCopy::trust_to_keep() const {
   return std::max(run_.gate.saved, run_.gate.wanted);
 }
 
+void SimulatedCopy::take_snapshot(const std::string& group) {
+  if (!log_counts_) return;
+  snapshot_ = log_;
+  snapshot_group_ = group;
+}
+
+void SimulatedCopy::unmark_snapshot() {
+  on_disk_ = log_.size();
+  is_snapshot_ = false;
+}
+
 // ---- the bus
+
+// The disk has this before nodes.conf names the new group. Half of the nodes keep their group
+// records, as the data of a node that has lost its nodes.conf do.
+void SimulatedCopy::drop_group_data() {
+  run_.unapplied.clear();  // a server ends its load first
+  drop_keys(~SlotSet());
+  const Change nothing = {.records = std::make_shared<const SimulatedRecords>(),
+                          .outbox = std::make_shared<const SimulatedOutbox>()};
+  Change& change = append();
+  if (self().settings.keeps(Safeguard::kOutboxEnds)) change.outbox = nothing.outbox;
+  if (network_.random_below(2) == 0) {
+    change.records = nothing.records;
+    change.roster = nullptr;
+    change.roster_place = 0;
+    run_.term.reset();
+    run_.holds = false;
+  }
+  on_disk_ = log_.size();
+  if (!log_counts_) stored_ = log_;
+}
 
 void SimulatedCopy::change_role(const action::SetRole& role) {
   if (role.first_gate != 0) {
@@ -101,6 +147,10 @@ void SimulatedCopy::change_role(const action::SetRole& role) {
   run_.retry_ms = 0;
   role_++;
   if (role.drops_keys) drop_keys(~SlotSet());
+  if ((role.drops_keys || role.changes_group) && network_.database != nullptr) {
+    drop_group_data();
+    has_history_ = role.is_master;
+  }
   if (role.is_master) return;
   run_.term.reset();
   run_.peers.clear();

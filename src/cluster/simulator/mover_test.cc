@@ -90,8 +90,13 @@ class SimulatedMover::Link final : public MoveLink {
 // It sends each key that it has passed whenever the value differs from what it has sent.
 class SimulatedMover::Sender final : public KeySender {
  public:
-  Sender(const SimulatedCopy& copy, const SlotSet& slots, MoveLink& link)
-      : copy_(copy), slots_(slots), link_(link) {}
+  Sender(const SimulatedMover& mover, const SlotSet& slots, MoveLink& link)
+      : network_(mover.network_),
+        copy_(mover.copy()),
+        writer_(mover.self().process.writer.get()),
+        slots_(slots),
+        link_(link) {}
+  ~Sender() override { end_drain(); }
 
   bool is_walked() const override { return walked_ == kSimulatedKeys; }
   void walk() override { walked_ += kSimulatedKeys / 4; }
@@ -104,15 +109,34 @@ class SimulatedMover::Sender final : public KeySender {
     }
   }
   void send_libraries() override {}
-  std::string problem() override { return {}; }
+  std::string problem() override {
+    return network_.now_ms() > drains_until_ms_ ? "The store lacks writes" : "";
+  }
   void add_key(Bytes) override {}
+  bool drain() override {
+    constexpr int64_t kDrainMs = 2000;
+    if (writer_ == nullptr || (!writer_->holds_keys_back() && !copy_.has_entries(slots_))) {
+      end_drain();
+      return true;
+    }
+    writer_->drained |= slots_;
+    drains_until_ms_ = std::min(drains_until_ms_, network_.now_ms() + kDrainMs);
+    return false;
+  }
   void end_changes() override {
     keys_ = copy_.newest().keys;
     hears_ = false;
   }
 
  private:
+  void end_drain() {
+    if (std::exchange(drains_until_ms_, kForever) != kForever) writer_->drained &= ~slots_;
+  }
+
+  const Network& network_;
   const SimulatedCopy& copy_;
+  SimulatedWriter* const writer_;  // nullptr: there is no store
+  int64_t drains_until_ms_ = kForever;
   const SlotSet slots_;
   MoveLink& link_;
   size_t walked_ = 0;
@@ -200,7 +224,7 @@ bool SimulatedMover::leads(uint64_t role) const {
   return process.role.is_master && !process.serve.refuses_replicas && role == copy().role();
 }
 
-std::vector<MoveRecord> SimulatedMover::records() const {
+std::vector<MoveRecord> SimulatedMover::all_records() const {
   std::vector<MoveRecord> all;
   for (const auto& [name, record] : copy().newest().records->moves) all.push_back(record);
   return all;
@@ -226,7 +250,9 @@ bool SimulatedMover::write(uint64_t role, const Job& job) {
 
 bool SimulatedMover::store(const MoveRecord& record) {
   network_.say(machine_, "Move " + record.name.substr(0, 6) + ": " + value_of(record));
-  copy().change_records([&](SimulatedRecords& all) { all.moves[record.name] = record; });
+  MoveRecord own = record;
+  own.group = self().settings.keeps(Safeguard::kOwnRecords) ? view()->myself().group_id : "";
+  copy().change_records([&](SimulatedRecords& all) { all.moves[record.name] = own; });
   return true;
 }
 
@@ -264,7 +290,7 @@ std::unique_ptr<MoveLink> SimulatedMover::connect(const NodeView& target) {
 }
 
 std::unique_ptr<KeySender> SimulatedMover::send_keys(const SlotSet& slots, MoveLink& link) {
-  return std::make_unique<Sender>(copy(), slots, link);
+  return std::make_unique<Sender>(*this, slots, link);
 }
 
 std::unique_ptr<KeyReceiver> SimulatedMover::receive_keys(const SlotSet&) {

@@ -142,17 +142,22 @@ void Network::start(size_t machine) {
   bool has_plain_writes = self.offset > 0;
   if (self.copy != nullptr) {
     self.copy->start(saved && !saved->copy.group_id.empty());
+    start.is_snapshot = self.copy->is_snapshot() && self.settings.keeps(Safeguard::kSnapshotMark);
     start.copy = self.copy->facts().copy;
     start.slots_with_keys = self.copy->slots_with_keys();
     has_plain_writes = self.copy->newest().has_plain_writes;
   }
   if (has_plain_writes && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  if (database != nullptr) self.process.writer = std::make_unique<SimulatedWriter>(*this, machine);
   if (move_settings) {
     self.process.mover = std::make_unique<SimulatedMover>(*this, machine);
-    self.process.mover->moves().amend(start);
+    self.process.mover->moves().prepare(start);
   }
   self.process.serve =
       step(machine, start).serve.value();  // it holds before the first client comes
+  if (self.copy == nullptr || !self.copy->is_snapshot()) return;
+  self.disk = write_nodes_conf(view(machine));
+  self.copy->unmark_snapshot();
 }
 
 void Network::kill(size_t machine, Death death) {
@@ -162,6 +167,7 @@ void Network::kill(size_t machine, Death death) {
     self.disk = write_nodes_conf(view(machine));
   }
   self.process.mover.reset();
+  if (self.process.writer != nullptr) self.process.writer->end_session();
   if (self.copy != nullptr) self.copy->end(death);
   while (!self.process.links.empty()) close(machine, self.process.links.begin()->first);
   self.process = {};
@@ -238,6 +244,7 @@ void Network::tell_shards(size_t machine, Actions& actions) {
     process.role = *actions.role;
     process.synced_ms = 0;
     if (copy != nullptr) copy->change_role(*actions.role);
+    if (process.writer != nullptr) change_role_of_store(machine, *actions.role);
   }
   if (copy == nullptr) {
     if (actions.slot_record) process.slot_writes = actions.slot_record->number;
@@ -253,6 +260,18 @@ void Network::tell_shards(size_t machine, Actions& actions) {
   }
   if (actions.roster) copy->write_roster(*actions.roster);
   if (actions.slot_record) copy->await_slots(actions.slot_record->number);
+}
+
+// A node that is reset may take a new id, under which it can return.
+void Network::change_role_of_store(size_t machine, const action::SetRole& role) {
+  Machine& self = machines_[machine];
+  if (role.drops_keys) {
+    const std::string id = view(machine).myself().id;
+    if (std::exchange(self.id, id) != id) self.voted_epoch = 0;
+  } else if (role.is_master && !role.has_backups && !role.was_handed_over) {
+    self.copy->outdate_entries();
+  }
+  self.process.writer->change_role();
 }
 
 void Network::take_answer(size_t machine, uint16_t slot, Place place) {

@@ -15,7 +15,7 @@ class Clients {
   explicit Clients(Network& network) : network_(network) {}
 
   void request(size_t key, bool writes);
-  const Judge& judge() const { return judge_; }
+  Judge& judge() { return judge_; }
   // The keys for which a write was acknowledged that began after the last forget_writes().
   const std::bitset<kSimulatedKeys>& written() const { return written_; }
   void forget_writes();
@@ -32,6 +32,8 @@ class Clients {
 
   void send(size_t machine, const Request& request);
   void run(size_t machine, const Request& request);
+  void redirect(size_t machine, Request request);
+  void take_reply(size_t machine, const Request& request, Value shown);
 
   Network& network_;
   Judge judge_;
@@ -66,6 +68,7 @@ class Reshard {
 
   std::function<void()> on_reply(Step next);
   void set_slot(size_t machine, cluster_order::SetSlot::How how, size_t other, Step next);
+  bool awaits_store(size_t source, size_t key);
   void migrate_key(size_t source, size_t target);
 
   Network& network_;
@@ -75,6 +78,8 @@ class Reshard {
   std::string source_group_, target_group_;
   bool is_open_ = false;  // the source may have the slot open
   bool has_sent_key_ = false;
+  // MIGRATE waits until the backups of the source have this change, and its place.
+  std::optional<std::pair<uint64_t, Place>> awaited_;
   uint64_t request_ = 0;  // replies to earlier ones are ignored
   int64_t waits_until_ms_ = 0;
 };

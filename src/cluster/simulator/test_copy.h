@@ -30,12 +30,30 @@ class SimulatedCopy {
 
   std::vector<uint16_t> slots_with_keys() const;
 
+  const SimulatedEntry* entry_of(size_t key) const;  // nullptr: it has none
+  bool has_entries(const SlotSet& slots) const;
+  // The row may be newer than an outdated entry, so a master sets that aside.
+  void outdate_entries() { outdated_until_ = newest().number; }
+  bool is_outdated(const SimulatedEntry& entry) const { return entry.number <= outdated_until_; }
+
+  // -- log snapshots
+  void take_snapshot(const std::string& group);
+  bool has_snapshot(const std::string& group) const { return group == snapshot_group_; }
+  bool is_snapshot() const { return is_snapshot_; }
+  void unmark_snapshot();
+
   // -- a master, for clients and moves
   uint64_t role() const { return role_; }
   void set_key(size_t key, Value value);
   void drop_keys(const SlotSet& slots);
+  void write_row(size_t key, Value value);  // the key and its entry
+  // No reply waits for the next three.
+  void load_key(size_t key, Value value) { append().keys[key] = value; }
+  void remove_entry(size_t key);
+  void set_aside(const std::function<bool(size_t key, const SimulatedEntry&)>& is_meant);
   void change_records(const std::function<void(SimulatedRecords&)>& change);
   bool is_answered(Place place) const { return place <= answerable(); }
+  Place needs_of(uint16_t slot) { return std::max(run_.all_need, run_.slot_needs[slot]); }
   // Calls `leave` when a reply that shows this slot may leave, which may be never.
   void reply(uint16_t slot, std::function<void()> leave);
   void reply_after_all(std::function<void()> leave) { await(log_.size(), std::move(leave)); }
@@ -117,6 +135,7 @@ class SimulatedCopy {
   void sync_soon();
   Place on_disk() const { return log_counts_ ? on_disk_ : 0; }
   Trust trust_to_keep() const;
+  void drop_group_data();
   bool is_at_end_of(const StreamPtr& stream) const;
   void carry(const StreamPtr& stream, std::function<void(SimulatedCopy&)> arrive);
   void close(StreamPtr stream);
@@ -150,7 +169,10 @@ class SimulatedCopy {
   bool log_counts_ = durability_ != Durability::kNoLog;
   Place on_disk_ = 0;
   Changes stored_;  // what the disk has while the log does not count
-  uint64_t full_syncs_ = 0, role_ = 0;
+  Changes snapshot_;
+  std::string snapshot_group_;  // empty: there is no snapshot
+  bool is_snapshot_ = false;
+  uint64_t full_syncs_ = 0, role_ = 0, outdated_until_ = 0;
   Run run_;
 };
 

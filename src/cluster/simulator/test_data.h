@@ -18,8 +18,21 @@ namespace cobnut::cluster {
 constexpr size_t kSimulatedKeys = 32;
 constexpr uint16_t slot_of_key(size_t key) { return key / 2 * (kSlots / (kSimulatedKeys / 2)); }
 
+// In a cluster with a store, the second key of each slot has a row. Half of these are written
+// through, and the others behind.
+constexpr bool is_stored(size_t key) { return key % 2 == 1; }
+constexpr bool is_written_through(size_t key) { return key % 4 == 3; }
+
 // A key holds the list of all writes to it. This is the number of that list; 0: the key is absent.
 using Value = uint32_t;
+
+struct SimulatedEntry {
+  Value value = 0;
+  uint64_t number = 0;  // of the change that has made it
+  bool is_aside = false;
+  bool operator==(const SimulatedEntry&) const = default;
+};
+using SimulatedOutbox = std::map<size_t, SimulatedEntry>;  // by key
 
 // The group records other than the roster.
 struct SimulatedRecords {
@@ -37,6 +50,7 @@ struct Change {
   std::shared_ptr<const Roster> roster;
   Place roster_place = 0;
   std::shared_ptr<const SimulatedRecords> records;  // never nullptr
+  std::shared_ptr<const SimulatedOutbox> outbox;    // the same
 
   bool has_keys() const { return has_plain_writes || keys != decltype(keys){}; }
 };
@@ -49,6 +63,7 @@ enum class Death : uint8_t {
   kShutdown,   // its disk gets all
   kCrash,      // what was not synced may be gone
   kWipedData,  // only nodes.conf is left
+  kOldLog,     // the operator restores a log snapshot, beside the present nodes.conf
 };
 
 // The answered writes of one group. They must all be in one line of changes.

@@ -1,7 +1,8 @@
-// Judges what clients were told, and knows nothing else. Each write appends to the list at its key,
-// and each reply shows the whole list. So all replies for a key must be prefixes of one list.
+// Judges replies and rows, and knows nothing else. Each write appends to the list at its key, and
+// each reply shows the whole list. So all replies for a key must be prefixes of one list.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -21,12 +22,26 @@ class Judge {
 
   void take_reply(size_t key, Value at_begin, Value shown) {
     replies_++;
+    if (expects_losses) return;
     Value& longest = acknowledged_[key];
     if (!is_prefix(at_begin, shown)) return convict(key, "an acknowledged write is missing");
     if (is_prefix(longest, shown)) longest = shown;
     if (!is_prefix(shown, longest)) convict(key, "two servers have answered for the slot");
   }
 
+  void go_back(size_t key, Value restored) { acknowledged_[key] = restored; }  // by an operator
+
+  bool is_prefix(Value prefix, Value list) const {
+    while (lists_[list].length > lists_[prefix].length) list = lists_[list].before;
+    return list == prefix;
+  }
+  // Whether a write to a row lacks something that the row had before.
+  bool goes_back(const std::vector<Value>& history) const {
+    const auto loses = [this](Value before, Value after) { return !is_prefix(before, after); };
+    return std::ranges::adjacent_find(history, loses) != history.end();
+  }
+
+  bool expects_losses = false;  // no reply is judged
   uint64_t replies() const { return replies_; }
   const std::string& verdict() const { return verdict_; }  // the first; empty: there is none
 
@@ -36,10 +51,6 @@ class Judge {
     uint32_t length;
   };
 
-  bool is_prefix(Value prefix, Value list) const {
-    while (lists_[list].length > lists_[prefix].length) list = lists_[list].before;
-    return list == prefix;
-  }
   void convict(size_t key, const std::string& what) {
     if (verdict_.empty()) verdict_ = "slot " + std::to_string(slot_of_key(key)) + ": " + what;
   }

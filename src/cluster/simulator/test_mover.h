@@ -34,7 +34,7 @@ class SimulatedMover final : private MoveHost {
   std::shared_ptr<const ClusterView> view() const override;
   uint64_t role() const override;
   bool leads(uint64_t role) const override;
-  std::vector<MoveRecord> records() const override;
+  std::vector<MoveRecord> all_records() const override;
   SlotRecord slot_record() const override;
   SlotState state_of(uint32_t slot) const override;
   uint64_t position() const override;

@@ -4,7 +4,7 @@
 // Links behave like TCP: they keep their order, and a cut holds their bytes back until it ends. The
 // data of a node are only an offset, which rises while a master serves, and which replicas copy.
 // Tests of backups ask for more: then each machine has a SimulatedCopy. Those of the whole cluster
-// also give it a SimulatedMover.
+// also give it a SimulatedMover and, with a database, a SimulatedWriter.
 //
 // These rules are checked all the time: a node votes once in an epoch, also across restarts; no
 // epoch has two winners; and every message and nodes.conf that a node writes can be read.
@@ -21,6 +21,7 @@
 #include "cluster/bus_state.h"
 #include "cluster/simulator/test_copy.h"
 #include "cluster/simulator/test_mover.h"
+#include "cluster/simulator/test_writer.h"
 
 namespace cobnut::cluster {
 
@@ -51,6 +52,7 @@ struct Machine {
     size_t moves_active = 0;
     uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;
+    std::unique_ptr<SimulatedWriter> writer;
     std::unique_ptr<SimulatedMover> mover;
     std::shared_ptr<const ClusterView> view;  // nullptr: it is out of date
 
@@ -116,7 +118,8 @@ class Network {
   Machine* machine_at(const std::string& ip, uint16_t port);  // nullptr: nobody listens there
   size_t index_of(const Machine& machine) const { return &machine - machines_.data(); }
 
-  std::optional<MoveSettings> move_settings;  // machines that start with them get a mover
+  std::optional<MoveSettings> move_settings;    // machines that start with them get a mover
+  std::unique_ptr<SimulatedDatabase> database;  // machines that start with it get a writer
   std::function<void(size_t machine, Bytes step)> on_move_step;  // it has sent that step
   bool fills_disks = true;  // false saves time, if no machine will restart
   int64_t delay_ms_max = 2, save_ms = 2;
@@ -138,6 +141,7 @@ class Network {
   int64_t cut_until_ms(size_t from, size_t to, Port port) const;
   void tick(size_t machine);
   void tell_shards(size_t machine, Actions& actions);
+  void change_role_of_store(size_t machine, const action::SetRole& role);
   void take_answer(size_t machine, uint16_t slot, Place place);
   void finish(size_t machine, const Actions& actions, const std::string& conf);
   void connect(size_t machine, const action::Connect& wanted);

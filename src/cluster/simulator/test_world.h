@@ -4,6 +4,8 @@
 //
 // Faults stay inside the promise of the manual: a copy loses its data only while the roster has a
 // backup to spare. Only the Judge and the replies to clients decide the outcome.
+//
+// With a store, no row may go back, and each row must end with all acknowledged writes.
 #pragma once
 
 #include "cluster/simulator/test_clients.h"
@@ -16,19 +18,24 @@ struct WorldShape {
   bool has_seeds;
   std::vector<Durability> durabilities;
 
+  bool has_store = false;
+  bool loses_writes = false;  // its replicas are no backups, so only the rows are judged
+
   static WorldShape of(uint64_t seed);
+  static WorldShape with_store(uint64_t seed);
 };
 
 // What has happened in some runs. A mechanism whose count stays 0 was not tested.
 struct WorldCounts {
   uint64_t replies = 0, elections = 0, atomic_moves = 0, reshards = 0, data_losses = 0;
   uint64_t strangers = 0, joins = 0, leaves = 0, stops = 0, partitions = 0;
+  uint64_t rows = 0, fenced_batches = 0, resets = 0, returns = 0, old_logs = 0;  // with a store
   int64_t simulated_ms = 0;
 };
 
 class World : private Network {
  public:
-  World(uint64_t seed, Safeguard left_out, WorldCounts& counts);
+  World(const WorldShape& shape, uint64_t seed, Safeguard left_out, WorldCounts& counts);
 
   // Runs some episodes, lets all faults end, and then writes to every key. Returns what went wrong;
   // empty: nothing.
@@ -38,7 +45,6 @@ class World : private Network {
   static constexpr int64_t kTimeoutMs = 1000;
 
   // -- world_test.cc: the cluster, its clients, and what an operator sees to by routine
-  World(const WorldShape& shape, uint64_t seed, Safeguard left_out, WorldCounts& counts);
   void form();
   void pass(int64_t ms);
   bool pass_until(const std::function<bool()>& is_met, int64_t limit_ms);
@@ -47,6 +53,7 @@ class World : private Network {
   void take_back_slots();
   bool serves_all_keys();
   bool is_at_rest();
+  bool comes_to_rest();
   void show_tables();
 
   // -- world_faults_test.cc
@@ -78,9 +85,33 @@ class World : private Network {
   void orphan_a_master();
   std::optional<std::pair<size_t, size_t>> pick_source_and_target();
 
+  // -- world_store_test.cc
+  void tend_store();
+  void evict(size_t machine, size_t key);
+  void decide_entries(size_t machine);
+  bool empties_outboxes();
+  std::string judge_rows();
+  void strike_session(size_t machine);
+  void take_snapshot(size_t machine);
+  void store_episode();
+  bool heat_slot_of(size_t master);
+  void move_hot_slot(size_t source, size_t target);
+  bool has_taken_record(size_t machine);
+  void cut_replication(size_t master, int64_t ms);
+  bool reset(size_t replica);
+  void come_back(size_t machine);
+  void restore(size_t master);
+  void leave_and_return();
+  void reset_during_move();
+  void hand_on_unsent_key();
+  void hand_on_after_failover();
+  void cut_off_during_failover();
+  void restore_after_move();
+
   struct Fate {
     int64_t starts_ms = kForever;  // while it is dead
     bool stops = false, leaves = false;
+    bool returns = false;        // its process goes on when it has left
     bool has_had_backup = true;  // a machine that has joined has not, at first
     bool stops_without_save = false;
   };
@@ -94,7 +125,8 @@ class World : private Network {
   size_t hot_key_ = 0;                 // clients prefer the keys from here on
   int64_t faults_end_ms_ = 0;          // the last pause or partition
   size_t leaves_ = 0;
-  bool had_stranger_ = false;
+  bool had_stranger_ = false;  // or a reset
+  std::optional<size_t> reset_machine_;
 };
 
 }  // namespace cobnut::cluster

@@ -127,8 +127,7 @@ void World::leave() {
 // The operator waits only until each node answers again. Snapshots are slow, and no log has the
 // keys. The promise holds here only while nothing else goes wrong.
 void World::restart_group() {
-  pass(faults_end_ms_ - now_ms());
-  if (!pass_until([this] { return is_at_rest(); }, 10 * kTimeoutMs) || !serves_all_keys()) return;
+  if (!comes_to_rest()) return;
   const std::optional<size_t> master = pick_voter();
   if (!master || !pass_until([&] { return bears_loss_of(*master); }, 5 * kTimeoutMs)) return;
   const int64_t usual_ms = std::exchange(snapshot_ms_max, 2 * kTimeoutMs);

@@ -38,7 +38,8 @@ bool World::bears_loss_of(size_t victim) {
     for (size_t i = 0; i < size(); i++) {
       const Machine& machine = (*this)[i];
       if (machine.id != id.bytes() || !machine.is_alive()) continue;
-      return group_of(*this, i) == roster.group.bytes() && !machine.process.backups.is_whole;
+      const bool is_member = group_of(*this, i) == roster.group.bytes();
+      return is_member ? !machine.process.backups.is_whole : i == reset_machine_;
     }
     return true;
   };
@@ -71,6 +72,11 @@ void World::crash(size_t victim, bool wants_stranger) {
   const bool has_synced_log = shape_.backup_count == 0 || !machine.copy->is_hurt_by_crash();
   Death death = is_stranger || (may_lose && chance(3)) ? Death::kWipedData : Death::kCrash;
   if (!may_lose && !has_synced_log) death = Death::kShutdown;
+  if (may_lose && !is_stranger && fates_[victim].has_had_backup &&
+      machine.copy->has_snapshot(group_of(*this, victim)) && chance(2)) {
+    death = Death::kOldLog;
+    counts_.old_logs++;
+  }
   counts_.data_losses +=
       death == Death::kShutdown || (death == Death::kCrash && has_synced_log) ? 0 : 1;
   end_process(victim, death);
@@ -118,6 +124,7 @@ void World::partition(const std::vector<size_t>& side, Port port) {
 
 void World::strike(size_t victim) {
   if (!is_running(victim)) return;
+  if (shape_.has_store && chance(2)) strike_session(victim);
   const auto port = static_cast<Port>(1 + random_below(3));
   switch (random_below(12)) {
     case 0:

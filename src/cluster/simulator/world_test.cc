@@ -28,20 +28,31 @@ WorldShape WorldShape::of(uint64_t seed) {
   }
 }
 
-World::World(uint64_t seed, Safeguard left_out, WorldCounts& counts)
-    : World(WorldShape::of(seed), seed, left_out, counts) {}
+WorldShape WorldShape::with_store(uint64_t seed) {
+  WorldShape shape = of(seed);
+  if (seed % 16 == 8 || seed % 16 == 9)
+    shape = {3, 3, 0, 0, false, {Durability::kAlways}, true, true};
+  shape.has_store = true;
+  return shape;
+}
 
+// A pause that is shorter than the lease, as with the default options, needs a short timeout. Where
+// the disk stands in for backups, an emptied master that has become a replica must not take over.
 World::World(const WorldShape& shape, uint64_t seed, Safeguard left_out, WorldCounts& counts)
-    : Network(shape.masters + shape.replicas + shape.spares, seed,
-              {.node_timeout_ms = kTimeoutMs,
-               .manual_failover_timeout_ms = kTimeoutMs,
-               .backup_count = shape.backup_count,
-               .left_out = left_out},
-              shape.durabilities),
+    : Network(
+          shape.masters + shape.replicas + shape.spares, seed,
+          {.node_timeout_ms = kTimeoutMs,
+           .manual_failover_timeout_ms = shape.loses_writes ? kTimeoutMs / 4 : kTimeoutMs,
+           .backup_count = shape.backup_count,
+           .replica_no_failover = shape.has_store && shape.backup_count == 0 && !shape.loses_writes,
+           .left_out = left_out},
+          shape.durabilities),
       shape_(shape),
       counts_(counts),
       fates_(size()) {
   move_settings = {.silence_ms = 2 * kTimeoutMs, .closed_ms = kTimeoutMs};
+  if (shape.has_store) database = std::make_unique<SimulatedDatabase>(static_cast<Network&>(*this));
+  clients_.judge().expects_losses = shape.loses_writes;
   names["seeds"] = {(*this)[0].ip};
   for (size_t i = 0; i < size() && shape.has_seeds; i++) {
     for (const size_t seed_machine : {0, 1, 2}) {
@@ -75,7 +86,7 @@ void World::form() {
 std::string World::run() {
   form();
   for (int64_t episodes = 2 + random_below(3); episodes > 0; episodes--) {
-    episode();
+    shape_.has_store ? store_episode() : episode();
     pass(random_below(chance(2) ? kTimeoutMs / 10 : 2 * kTimeoutMs));
   }
   on_move_step = nullptr;
@@ -87,7 +98,9 @@ std::string World::run() {
   counts_.replies += clients_.judge().replies();
   counts_.elections += winners.size();
   counts_.simulated_ms += now_ms();
-  if (!serves || !rests) show_tables();
+  std::string of_rows = shape_.has_store ? judge_rows() : "";
+  if (!serves || !rests || !of_rows.empty()) show_tables();
+  if (!of_rows.empty()) return of_rows;
   if (!clients_.judge().verdict().empty()) return clients_.judge().verdict();
   if (!serves) return "the cluster does not serve again";
   return rests ? "" : "a slot migration, a stop or a leave never ends";
@@ -100,6 +113,7 @@ void World::pass(int64_t ms) {
     const size_t key = chance(2) ? hot_key_ + random_below(kHotKeys) : random_below(kSimulatedKeys);
     clients_.request(key % kSimulatedKeys, !chance(2));
     reshard_.advance();
+    if (shape_.has_store) tend_store();
     tend_machines();
   }
 }
@@ -123,7 +137,7 @@ void World::tend_machines() {
     if (!is_running(i)) continue;
     const Roster* const roster = machine.copy->newest().roster.get();
     fate.has_had_backup |= roster != nullptr && roster->lists.front().backups() > 0;
-    if (fate.leaves && cached_view(i)->nodes.size() == 1) {
+    if (fate.leaves && !fate.returns && cached_view(i)->nodes.size() == 1) {
       counts_.leaves++;
       kill(i, Death::kWipedData);
       machine.disk.clear();
@@ -182,6 +196,11 @@ bool World::is_at_rest() {
     if (fates_[i].leaves || (is_master(i) && !records.moves.empty())) return false;
   }
   return reshard_.is_idle();
+}
+
+bool World::comes_to_rest() {
+  pass(faults_end_ms_ - now_ms());
+  return pass_until([this] { return is_at_rest(); }, 10 * kTimeoutMs) && serves_all_keys();
 }
 
 bool World::serves_all_keys() {

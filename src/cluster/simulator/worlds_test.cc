@@ -21,29 +21,42 @@ uint64_t number_in(const char* variable, uint64_t otherwise) {
   return parse_uint(text != nullptr ? text : "").value_or(otherwise);
 }
 
-std::string run_world(uint64_t seed, Safeguard left_out, WorldCounts& counts) {
+using Shapes = WorldShape (*)(uint64_t seed);
+
+std::string run_world(Shapes shapes, uint64_t seed, Safeguard left_out, WorldCounts& counts) {
   CAPTURE(seed);
   log::set_level(std::getenv("SIMULATION_LOG") != nullptr ? log::Level::kNotice
                                                           : log::Level::kNothing);
-  return World(seed, left_out, counts).run();
+  return World(shapes(seed), seed, left_out, counts).run();
 }
 
-WorldCounts run_worlds(uint64_t first_seed, uint64_t runs, Safeguard left_out = Safeguard::kNone) {
+WorldCounts run_worlds(Shapes shapes, uint64_t first_seed, uint64_t runs,
+                       Safeguard left_out = Safeguard::kNone) {
   WorldCounts counts;
   for (uint64_t seed = first_seed; seed < first_seed + runs; seed++) {
-    const std::string verdict = run_world(seed, left_out, counts);
+    const std::string verdict = run_world(shapes, seed, left_out, counts);
     if (!verdict.empty()) FAIL_CHECK("seed " << seed << ": " << verdict);
   }
   return counts;
 }
 
 TEST_CASE("whole cluster: no acknowledged write is lost, and it serves again") {
-  const WorldCounts counts = run_worlds(1, kHasFewSlots ? 300 : 3);
+  const WorldCounts counts = run_worlds(WorldShape::of, 1, kHasFewSlots ? 300 : 3);
   CHECK(counts.replies > 0);
   if (!kHasFewSlots) return;
   for (const uint64_t count :
        {counts.elections, counts.atomic_moves, counts.reshards, counts.data_losses,
         counts.strangers, counts.joins, counts.leaves, counts.stops, counts.partitions})
+    CHECK(count > 0);
+}
+
+TEST_CASE("whole cluster with a store: no row goes back, and all writes arrive") {
+  const WorldCounts counts = run_worlds(WorldShape::with_store, 1, kHasFewSlots ? 200 : 2);
+  CHECK(counts.rows > 0);
+  if (!kHasFewSlots) return;
+  for (const uint64_t count :
+       {counts.elections, counts.atomic_moves, counts.reshards, counts.leaves,
+        counts.fenced_batches, counts.resets, counts.returns, counts.old_logs})
     CHECK(count > 0);
 }
 
@@ -54,29 +67,43 @@ constexpr bool kSearches = false;
 constexpr bool kSearches = kHasFewSlots;
 #endif
 
-TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
+// Finds a run that does this harm without the safeguard, and none with it.
+void find_harm(Shapes shapes, Safeguard left_out, Bytes harm) {
   constexpr uint64_t kRunsMax = 5000;
+  WorldCounts counts;
+  std::string verdict;
+  uint64_t seed = 0;
+  while (verdict.find(harm) == std::string::npos && seed < kRunsMax)
+    verdict = run_world(shapes, ++seed, left_out, counts);
+  std::printf("without safeguard %d, seed %lu: %s\n", static_cast<int>(left_out), seed,
+              verdict.c_str());
+  CHECK(verdict.find(harm) != std::string::npos);
+  CHECK(run_world(shapes, seed, Safeguard::kNone, counts).empty());
+}
+
+TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
   for (int number = 1; number <= static_cast<int>(Safeguard::kReleaseBeforeRegroup); number++) {
-    WorldCounts counts;
     // A replica that has synced from a stranger, or has left too early, leaves its group without a
     // candidate. Then no client can see what is lost.
     const auto left_out = static_cast<Safeguard>(number);
     const bool stalls =
         left_out == Safeguard::kMasterIdentity || left_out == Safeguard::kReleaseBeforeRegroup;
-    const Bytes harm = stalls ? "does not serve" : "acknowledged write";
-    std::string verdict;
-    uint64_t seed = 0;
-    while (verdict.find(harm) == std::string::npos && seed < kRunsMax)
-      verdict = run_world(++seed, left_out, counts);
-    std::printf("without safeguard %d, seed %lu: %s\n", number, seed, verdict.c_str());
-    CHECK(verdict.find(harm) != std::string::npos);
-    CHECK(run_world(seed, Safeguard::kNone, counts).empty());
+    find_harm(WorldShape::of, left_out, stalls ? "does not serve" : "acknowledged write");
   }
 }
 
-TEST_CASE("many whole clusters" * doctest::skip()) {
-  const uint64_t runs = number_in("SIMULATION_RUNS", 100'000);
-  const WorldCounts counts = run_worlds(number_in("SIMULATION_SEED", 1), runs,
+TEST_CASE("whole cluster with a store: it goes wrong without each safeguard" *
+          doctest::skip(!kSearches)) {
+  using enum Safeguard;
+  for (const Safeguard left_out : {kOwnRecords, kSnapshotMark})
+    find_harm(WorldShape::with_store, left_out, "acknowledged write");
+  for (const Safeguard left_out : {kOutboxEnds, kAskAfterRemoval, kFenceFirst, kFailoverDoubt})
+    find_harm(WorldShape::with_store, left_out, "row has gone back");
+}
+
+WorldCounts run_many(Shapes shapes, uint64_t usual_runs) {
+  const uint64_t runs = number_in("SIMULATION_RUNS", usual_runs);
+  const WorldCounts counts = run_worlds(shapes, number_in("SIMULATION_SEED", 1), runs,
                                         static_cast<Safeguard>(number_in("SIMULATION_WITHOUT", 0)));
   std::printf(
       "%lu runs of %ld s in all: %lu replies, %lu elections, %lu atomic and %lu key-by-key "
@@ -85,6 +112,16 @@ TEST_CASE("many whole clusters" * doctest::skip()) {
       runs, counts.simulated_ms / 1000, counts.replies, counts.elections, counts.atomic_moves,
       counts.reshards, counts.data_losses, counts.strangers, counts.joins, counts.leaves,
       counts.stops, counts.partitions);
+  return counts;
+}
+
+TEST_CASE("many whole clusters" * doctest::skip()) { run_many(WorldShape::of, 100'000); }
+
+TEST_CASE("many whole clusters with a store" * doctest::skip()) {
+  const WorldCounts counts = run_many(WorldShape::with_store, 50'000);
+  std::printf(
+      "%lu rows written, %lu batches fenced, %lu resets, %lu returns, %lu starts from an old log\n",
+      counts.rows, counts.fenced_batches, counts.resets, counts.returns, counts.old_logs);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "cluster/state/manual_failover.h"
 
 #include "cluster/state/outbox.h"
+#include "cluster/state/serving.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -40,6 +41,31 @@ void ManualFailover::take_pause_request(BusContext& bus, const Node& replica) {
   stage_ = Stage::kPauses;
   deadline_ms_ = bus.now_ms + timeout_ms + timeout_ms / 4;  // the news of a late win needs time
   bus.actions->pause_writes_until_ms = bus.now_ms + 2 * timeout_ms;
+  // With backups, the replica needs this master's promise, which ends the lease.
+  if (bus.copy.is_ruled && replica.make == Node::Make::kCobnut) return;
+  if (!doubt_) doubt_ = {bus.last_vote_epoch};
+  doubt_->until_ms = deadline_ms_;
+  doubt_->heirs.insert(replica.id);
+  bus.has_changed = true;
+}
+
+// A replica that still follows says so itself. Otherwise most masters must answer a node timeout
+// later: by then one of them knows the winner, or the winner's lease has ended. Among one or two
+// masters a winner has no lease, but it needs the vote of this one.
+bool ManualFailover::knows_outcome(BusContext& bus) const {
+  if (!bus.myself().is_voter()) return true;
+  bool all_answer = true, all_follow = true;
+  for (const NodeId& id : doubt_->heirs) {
+    Node* const heir = bus.members.find(id.bytes());
+    all_follow &= heir != nullptr && heir->master == &bus.myself();
+    if (heir == nullptr || heir->answered_ping_ms >= doubt_->until_ms) continue;
+    all_answer = false;
+    ping(bus, *heir);
+  }
+  if (all_answer && all_follow) return true;
+  const bool has_voted = bus.last_vote_epoch != doubt_->vote_epoch;
+  return (all_answer || !has_voted || bus.slots.voters() > 2) &&
+         confirmed_at_ms(bus) >= doubt_->until_ms + bus.timeout_ms();
 }
 
 void ManualFailover::writes_paused(BusContext& bus, uint64_t offset) {
@@ -49,6 +75,7 @@ void ManualFailover::writes_paused(BusContext& bus, uint64_t offset) {
 }
 
 void ManualFailover::tick(BusContext& bus) {
+  if (stage_ == Stage::kNone && doubt_ && knows_outcome(bus)) doubt_.reset();
   if (stage_ == Stage::kNone) return;
   if (bus.is_due(deadline_ms_)) {
     bus.warn("Manual failover timed out");
@@ -66,6 +93,7 @@ void ManualFailover::tick(BusContext& bus) {
 
 void ManualFailover::end(BusContext& bus) {
   if (stage_ == Stage::kPauses) bus.actions->pause_writes_until_ms = 0;
+  if (!bus.myself().is_master()) doubt_.reset();
   bus.paused_offset.reset();
   bus.wants_to_lead = false;
   if (!bus.myself().is_master()) bus.has_caught_up = false;

@@ -1,8 +1,11 @@
 // CLUSTER FAILOVER, on both sides. The replica asks its master to pause writes, catches up with the
 // final offset, and then asks for votes. The bus thread.
 //
-// The master pauses for longer than the replica tries, so no write is lost.
+// The master pauses for longer than the replica tries, so no write is lost. But a master that
+// is cut off then goes on under its lease, and does not know whether the replica has won.
 #pragma once
+
+#include <set>
 
 #include "cluster/state/context.h"
 
@@ -21,6 +24,7 @@ class ManualFailover {
   // -- the master
   void take_pause_request(BusContext& bus, const Node& replica);
   void writes_paused(BusContext& bus, uint64_t offset);
+  bool may_be_replaced() const { return doubt_.has_value(); }
 
   // -- both
   void tick(BusContext& bus);
@@ -28,11 +32,20 @@ class ManualFailover {
 
  private:
   enum class Stage : uint8_t { kNone, kAsked, kCatchesUp, kElects, kPauses };
+  // It lasts from a pause until the master knows that no replica has won.
+  struct Doubt {
+    uint64_t vote_epoch;     // the master's last one before the pause
+    int64_t until_ms = 0;    // no replica wins later
+    std::set<NodeId> heirs;  // the replicas that have asked for a pause
+  };
+
+  bool knows_outcome(BusContext& bus) const;
 
   Stage stage_ = Stage::kNone;
   int64_t deadline_ms_ = kNever;
   uint64_t final_offset_ = 0;
   bool is_agreed_ = false;
+  std::optional<Doubt> doubt_;
 };
 
 }  // namespace cobnut::cluster

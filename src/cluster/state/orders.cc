@@ -102,6 +102,10 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
   if (leaves && set.has_keys)
     return Error{"Can't assign hashslot " + to_text(set.slot) +
                  " to a different node while I still hold keys for this hash slot."};
+  if (leaves && set.awaits_fence)
+    return Error{
+        "Can't assign hashslot " + to_text(set.slot) +
+        " to a different node before this new master has reached its stores: see MAP.STORE"};
   const bool arrives = node == &myself && bus.slots.is_importing(set.slot);
   if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys)) bus.slots.end_move(set.slot);
   assign_slots(bus, SlotSet().set(set.slot), node);

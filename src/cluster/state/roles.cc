@@ -23,6 +23,8 @@ void make_master(BusContext& bus, Node& node) {
 void make_replica(BusContext& bus, Node& node, Node* master) {
   ASSERT(node.slot_count == 0 && master != &node);
   if (node.has(node_flag::kReplica) && node.master == master) return;
+  // It stays in its group until its new master is known. So an empty master waits for it.
+  if (master == nullptr) node.group = node.head().group;
   node.master = master;
   node.set(node_flag::kMaster | node_flag::kGetsReplicas, false);
   node.set(node_flag::kReplica, true);

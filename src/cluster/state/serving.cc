@@ -22,7 +22,12 @@ bool needs_lease(const BusContext& bus) {
   return bus.myself().is_voter() && bus.slots.voters() > 2;
 }
 
-// The newest time such that most masters have answered a ping that left then or later.
+bool could_take_over(const BusContext& bus, const Node& node) {
+  return node.master == &bus.myself() && !node.is_failing() && !node.has(node_flag::kNoFailover);
+}
+
+}  // namespace
+
 int64_t confirmed_at_ms(const BusContext& bus) {
   std::vector<int64_t> times = {bus.now_ms};
   for (const auto& node : bus.members.others())
@@ -31,12 +36,6 @@ int64_t confirmed_at_ms(const BusContext& bus) {
   std::nth_element(times.begin(), last_needed, times.end(), std::greater<>());
   return *last_needed;
 }
-
-bool could_take_over(const BusContext& bus, const Node& node) {
-  return node.master == &bus.myself() && !node.is_failing() && !node.has(node_flag::kNoFailover);
-}
-
-}  // namespace
 
 bool is_heard_by_most(const BusContext& bus) {
   return !bus.myself().is_voter() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();

@@ -9,6 +9,9 @@
 
 namespace cobnut::cluster {
 
+// The newest time such that most masters have answered a ping that left then or later.
+// REQUIRES: this node is a voter.
+int64_t confirmed_at_ms(const BusContext& bus);
 // Whether most masters have answered this one within the node timeout. True if it has no slots.
 bool is_heard_by_most(const BusContext& bus);
 

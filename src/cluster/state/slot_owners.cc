@@ -170,8 +170,10 @@ void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
     if (sender.is_master()) return;
     make_master(bus, sender);
     sender.config_epoch = 0;  // its claim tells the epoch
-    // A replica that becomes a master without slots was reset, and has left its group.
-    if (bus.slots.agrees(sender, message.slots)) sender.group = sender.id;
+    // A replica that becomes a master without slots was reset, and has left its group. That
+    // group has the replica's id if it comes from a nodes.conf without ids of groups.
+    if (bus.slots.agrees(sender, message.slots))
+      sender.group = sender.group == sender.id ? NodeId(bus.random_id()) : sender.id;
     return;
   }
   Node* master = bus.members.find(message.master);

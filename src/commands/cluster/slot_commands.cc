@@ -134,10 +134,26 @@ std::vector<Bytes> unsent_absent_keys(Context& cx, uint32_t slot) {
   return keys;
 }
 
+// A tool that finds a migrating slot empty gives it to the target. So the reply is like ASK: it
+// comes after the fence, and waits until the backups have all removals from the outbox.
+bool may_list_keys(Context& cx, uint32_t slot) {
+  Server& server = cx.server;
+  if (server.cluster.slots.state(slot) != SlotState::kMigrating ||
+      !server.write_guards.has(WriteGuard::kStores))
+    return true;
+  if (server.stores.awaits_fence()) return cx.reply.error(err::kAwaitsFence), false;
+  if (server.backups.replies_wait()) {
+    server.shards[server.shards.index_of_slot(slot)]->log_needs.raise(
+        AwaitedPositions::both(server.data_log.log->appended()));
+  }
+  return true;
+}
+
 void cmd_cluster_countkeysinslot(Context& cx, Args args) {
   if (!integer_argument(cx, args[2])) return;
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot) return cx.reply.error(err::kNoSuchSlot);
+  if (!may_list_keys(cx, *slot)) return;
   const auto unsent = static_cast<int64_t>(unsent_absent_keys(cx, *slot).size());
   cx.reply.integer(keyspace_of(cx, *slot).keys_in_slot(0, *slot) + unsent);
 }
@@ -148,6 +164,7 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   if (!count) return;
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot || *count < 0) return cx.reply.error(err::kSlotOrCount);
+  if (!may_list_keys(cx, *slot)) return;
   std::vector<std::string> names;
   keyspace_of(cx, *slot).for_each_in_slot(
       0, *slot, static_cast<size_t>(*count),

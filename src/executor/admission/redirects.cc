@@ -35,6 +35,7 @@ Needs needs_of(const AdmissionRequest& q) {
 struct Presence {
   bool has_some = false, lacks_some = false;
   bool names_several = false;
+  bool has_rows = false;  // a store gets the writes to one of them
 };
 
 Presence presence_of(const AdmissionRequest& q) {
@@ -49,6 +50,8 @@ Presence presence_of(const AdmissionRequest& q) {
       // A key whose change the store lacks stays here until that is sent.
       const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
       (q.keys->peek(key) || is_unsent ? presence.has_some : presence.lacks_some) = true;
+      const Store* const store = q.server.stores.of_key(0, key.bytes);
+      presence.has_rows |= store != nullptr && store->writes();
       if (!first) first = key.bytes;
       presence.names_several |= *first != key.bytes;
     });
@@ -56,7 +59,16 @@ Presence presence_of(const AdmissionRequest& q) {
   return presence;
 }
 
-enum class Fate : uint8_t { kRuns, kCrossSlot, kDown, kOnlyReads, kTryAgain, kAsk, kMoved };
+enum class Fate : uint8_t {
+  kRuns,
+  kCrossSlot,
+  kDown,
+  kOnlyReads,
+  kTryAgain,
+  kAwaitsFence,
+  kAsk,
+  kMoved
+};
 
 Fate fate_while_down(const Options& options, const Needs& needs) {
   if (needs.has_channels && !options.cluster_allow_pubsubshard_when_down) return Fate::kDown;
@@ -71,7 +83,9 @@ Fate fate_while_moving(const AdmissionRequest& q, SlotState state) {
   const Presence presence = presence_of(q);
   if (!presence.lacks_some) return Fate::kRuns;
   if (imports) return presence.names_several ? Fate::kTryAgain : Fate::kRuns;
-  return presence.has_some ? Fate::kTryAgain : Fate::kAsk;
+  if (presence.has_some) return Fate::kTryAgain;
+  // A batch of this master's predecessor could still land after a write at the target.
+  return presence.has_rows && q.server.stores.awaits_fence() ? Fate::kAwaitsFence : Fate::kAsk;
 }
 
 Fate fate_of(const AdmissionRequest& q, const Needs& needs, bool is_down) {
@@ -103,6 +117,7 @@ std::string client_error(Fate fate, uint32_t slot, const ClusterView& view, Endp
     if (open != view.open_slots.end() && open->slot == slot)
       return "ASK" + place_of(slot, view.nodes[open->node], type, tls);
   }
+  if (fate == Fate::kAwaitsFence) return std::string(err::kAwaitsFence);
   if (fate == Fate::kCrossSlot) return std::string(err::kCrossSlot);
   if (fate == Fate::kDown) return std::string(err::kClusterDown);
   return std::string(fate == Fate::kOnlyReads ? err::kClusterOnlyReads : err::kTryAgain);

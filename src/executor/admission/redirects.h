@@ -10,6 +10,7 @@
 //   kServed                                it runs
 //   kMigrating or kImporting: MIGRATE      it runs
 //   kMigrating                             all keys are here: it runs; none: ASK; some: TRYAGAIN
+//                                          A new master fences its stores before its first ASK
 //   kImporting, after ASKING               it runs; TRYAGAIN if one of several keys is missing
 //   kOfMaster: READONLY, or channels       it runs, unless it writes
 //   all others                             MOVED

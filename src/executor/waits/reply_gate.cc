@@ -80,6 +80,10 @@ void need_all_changes(Session& session, const Server& server, Awaits which) {
     session.reply_needs.add_positions(AwaitedPositions::both(log->appended()), which);
 }
 
+void need_outbox_removals(Session& session, const Server& server) {
+  if (server.write_guards.has(WriteGuard::kStores)) need_all_changes(session, server);
+}
+
 // ---- holding and releasing
 
 bool ReplyGate::judge(Session& session) {

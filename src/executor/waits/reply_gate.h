@@ -61,5 +61,8 @@ class ReplyGate {
 
 // A reply or a push shows changes of any shard, so it waits for all that were made until now.
 void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsBoth);
+// ASK hands a key on. No other reply waits for the removal of an entry from the outbox, but a
+// successor that still had the key's entry would send it over the writes of the target.
+void need_outbox_removals(Session& session, const Server& server);
 
 }  // namespace cobnut

@@ -19,7 +19,7 @@ Status link_backup(const LogFolder& folder, std::span<const FileName> files,
                    const NewestFile& newest, const std::string& name, bool is_marked = false);
 
 // With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
-// aside, which may be older than the rows.
+// aside, which may be older than the rows. In a cluster it trusts no record of slots.
 bool has_snapshot_mark(const std::string& folder);
 void remove_snapshot_mark(const std::string& folder);
 

@@ -132,14 +132,21 @@ Status LogKeeper::write_on(const Options& options, const Begun& begun,
   return writes;
 }
 
-// The mark of a snapshot stays until the disk has what follows from it. REQUIRES: all shards are
-// held.
+// REQUIRES: all shards are held.
 void LogKeeper::judge_outbox(const std::string& folder, bool ends_cleanly) {
   const bool is_snapshot = has_snapshot_mark(folder);
   server_.stores.has_all_changes = ends_cleanly && !is_snapshot;
   const std::string records = set_aside_at_start(server_, is_snapshot);
   if (!records.empty()) feed_.write_for_log(records, kOutboxFormat);
-  if ((records.empty() || settle().ok()) && is_snapshot) remove_snapshot_mark(folder);
+  is_snapshot_ = is_snapshot;
+}
+
+// The mark stays until the disk has all that follows from it, for the outbox and for the cluster.
+void LogKeeper::unmark_snapshot() {
+  if (!is_snapshot_) return;
+  run_with_all_shards(server_, [this] {
+    if (settle().ok()) remove_snapshot_mark(path());
+  }).wait();
 }
 
 // The files of the old log stay until the new one holds all keys.

@@ -33,6 +33,9 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   // Where the replication of these data had stopped, as the log or dump.rdb says. Fixed when
   // load_at_start() has returned. If there is one, expiry is held until replication has started.
   const std::optional<Bookmark>& bookmark() const { return bookmark_; }
+  bool is_snapshot() const { return is_snapshot_; }  // load_at_start() has read a log snapshot
+  // The last step of a start. The next start takes the log for this server's own.
+  void unmark_snapshot();
   void tick();  // ten times a second
   // Before a stop: the log holds all keys. An error: the disk does not take them.
   Status finish_first_cycle();
@@ -96,6 +99,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   // was newer, else nothing, and then any dump.rdb is newer. Fixed before clients are served.
   std::string dump_at_start_;
   std::optional<Bookmark> bookmark_;
+  bool is_snapshot_ = false;
   FolderId folder_id_;  // of the folder in use. Owner: who runs begin_log() or follow()
   mutable Mutex mutex_;
   std::string path_ GUARDED_BY(mutex_);  // of the folder; empty: there was none yet

@@ -215,8 +215,10 @@ Status LogWriter::link_all(const std::string& name) {
   for (const auto& [file, facts] : files_.all()) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
+  const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
+                         server_.cluster.enabled();
   return link_backup(*folder_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
-                     name, stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0);
+                     name, is_marked);
 }
 
 }  // namespace cobnut::data_log
