@@ -337,9 +337,9 @@ void Effects::write_without_key(std::span<const Bytes> words, uint16_t log_forma
 }
 
 void Effects::write_outbox(std::span<const Bytes> words, const Key* put) {
+  if (put != nullptr) outbox_puts_.push_back(keep(*put));
   if (!with_records_) return;
   has_outbox_records_ = true;
-  if (put != nullptr) outbox_puts_.push_back(keep(*put));
   append_record(records_.text(),
                 {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .words = words});
   joins_ = in_command_ || transactions_ > 0;

@@ -288,8 +288,8 @@ class Effects final : public MutationListener {
   bool is_log_only_ = false;  // the next record is
   bool has_map_ttl_ = false;  // some change of it has, or unchanged_ may have keys
   bool repeats_map_ttl_ = false;
-  std::vector<std::pair<uint16_t, Key>>
-      unchanged_;  // the keys of note_written(), until their changes are known
+  // The keys of note_written(), until their changes are known.
+  std::vector<std::pair<uint16_t, Key>> unchanged_;
   Awaits touched_ = kAwaitsNothing;
   std::vector<Bytes> words_;
 

@@ -12,7 +12,7 @@ namespace {
 
 class MapStore final : public Store {
  public:
-  MapStore(Server& server, const Tenure& tenure, const MapDefinition& map)
+  MapStore(Server& server, Tenure& tenure, const MapDefinition& map)
       : Store(map.name, map.store), context_{server, *this, tenure} {
     timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
   }
@@ -79,7 +79,7 @@ class MapStore final : public Store {
 
 }  // namespace
 
-Result<StorePointer> open_store(Server& server, const Tenure& tenure, const MapDefinition& map) {
+Result<StorePointer> open_store(Server& server, Tenure& tenure, const MapDefinition& map) {
   const auto store = std::make_shared<MapStore>(server, tenure, map);
   if (Status started = store->start(); !started.ok()) return Error{started.error()};
   return StorePointer(store);

@@ -8,6 +8,6 @@
 namespace cobnut::store {
 
 // An error: a thread cannot be made. A database that is away is none.
-Result<StorePointer> open_store(Server& server, const Tenure& tenure, const MapDefinition& map);
+Result<StorePointer> open_store(Server& server, Tenure& tenure, const MapDefinition& map);
 
 }  // namespace cobnut::store

@@ -1,6 +1,6 @@
-// What becomes of a write that the store has not taken, and of the next batch. No list of error codes
-// can tell a bad key from a bad store, so these rules go by what else has passed (rule O11). Pure.
-// Times are monotonic.
+// What becomes of a write that the store has not taken, and of the next batch. No list of error
+// codes can tell a bad key from a bad store, so these rules go by what else has passed (rule O11).
+// Pure. Times are monotonic.
 #pragma once
 
 #include <cstddef>

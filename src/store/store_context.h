@@ -41,7 +41,7 @@ class Bell {
 struct StoreContext {
   Server& server;
   Store& store;
-  const Tenure& tenure;
+  Tenure& tenure;
   StoreProgram program{store.source, store.name, store.timeout_ms};
   StoreHealth health{store.name};
   std::atomic<bool> stops{false};

@@ -129,8 +129,8 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* res
   return std::nullopt;
 }
 
-// The expiry that each write names; nothing: it leaves that of the row alone. Only PUT can do so. For
-// other stores, a write that keeps the expiry has to ask first.
+// The expiry that each write names; nothing: it leaves that of the row alone. Only PUT can do so.
+// For other stores, a write that keeps the expiry has to ask first.
 //
 // A row that has expired meanwhile is absent. Its key has then expired too, and that time keeps the
 // row from coming back.

@@ -310,8 +310,10 @@ void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& ba
   sweep_.note_retry(entry.trouble.retry_ms);
   batch.is_of_keys &= judgement.is_of_key;
   if (!judgement.is_of_key && !context_.stops.load()) {
+    // A write-through that the store fails gets its error soon, so it needs no outage to end it.
+    const bool counts = is_first && !(entry.is_through && failure.kind == Failure::kFailed);
     context_.health.note_failure(StoreHealth::kWrites,
-                                 is_first ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
+                                 counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
                                  failure.cause);
   }
   if (!judgement.gives_up) return context_.health.note_error(failure.cause);

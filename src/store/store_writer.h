@@ -1,9 +1,9 @@
 // Sends the outbox of one map to its store, on a thread of its own. Write-through is write-behind
 // without a delay, whose replies wait: there is one queue, one order and one retry.
 //
-// Each round sees to the session (writer_session.h), takes the next keys of a sweep (sweep.h), waits
-// until their changes may be shown (O5), sends them, and settles their entries (retry_rules.h). Only
-// one batch is under way at a time (O4).
+// Each round sees to the session (writer_session.h), takes the next keys of a sweep (sweep.h),
+// waits until their changes may be shown (O5), sends them, and settles their entries
+// (retry_rules.h). Only one batch is under way at a time (O4).
 #pragma once
 
 #include <atomic>

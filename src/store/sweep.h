@@ -1,6 +1,6 @@
-// One pass over the outbox of a map: the keys that are to be sent, in the order of their changes. So
-// a row that refers to an earlier one finds it there. Keys that have failed before come last, and
-// each by itself, so they hold up no others.
+// One pass over the outbox of a map: the keys that are to be sent, in the order of their changes.
+// So a row that refers to an earlier one finds it there. Keys that have failed before come last,
+// and each by itself, so they hold up no others.
 //
 // It only names keys. The writer looks each entry up again just before it sends it.
 // Owner: the writer's thread. Times are monotonic.
@@ -28,7 +28,8 @@ class Sweep {
   // `takes_new`: write-delay has passed. Otherwise only retries are due.
   void begin(bool takes_new, int64_t now_ms);
   void look_at(const std::string& key, const OutboxEntry& entry, size_t shard);
-  // `newest_first`: the oldest ones keep failing, so another one is to show whether the store works.
+  // `newest_first`: the oldest ones keep failing, so another one is to show whether the store
+  // works.
   void sort(bool newest_first);
 
   uint64_t number() const { return number_; }               // the first is 1

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
-#include <map>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -90,10 +89,12 @@ bool Tenure::is_current() const {
   if (server_.replication.is_replica.load()) return server_.cluster.enabled();
   const bool is_trusted =
       role == stores.first_role ? was_current_ : stores.succession_in(role) != Succession::kSome;
-  return std::ranges::all_of(stores.all(), [&](const StorePointer& store) {
-    const bool has_led = store->taken_over.load() == role || store->fenced_role.load() == role;
-    return !store->writes() || (!store->facts().is_fenced && (is_trusted || has_led));
-  });
+  for (const StorePointer& store : stores.all()) {
+    const auto last = taken_over_.find(store->name);
+    const bool has_led = last != taken_over_.end() && last->second == role;
+    if (store->writes() && (store->facts().is_fenced || !(is_trusted || has_led))) return false;
+  }
+  return true;
 }
 
 void Tenure::follow() {
@@ -104,28 +105,32 @@ void Tenure::follow() {
       stores, [](const StorePointer& store) { return !store->writes() || store->facts().is_up; });
   const size_t linked = replicas_heard_since(INT64_MIN);
   const int64_t now_ms = monotonic_clock_ms();
-  const bool current = is_current();
   const MutexLock lock(mutex_);
   if (linked >= replicas_ || is_replica || now_ms - had_replicas_ms_ > kExpectedMs)
     replicas_ = linked;
   if (linked == replicas_ || !works) had_replicas_ms_ = now_ms;
-  save(current);
+  save();
 }
 
 void Tenure::expect_replica() {
   if (server_.cluster.enabled() || std::ranges::none_of(server_.stores.all(), &Store::writes))
     return;
-  const bool current = is_current();
   const MutexLock lock(mutex_);
   replicas_ = std::max<size_t>(replicas_, 1);
   had_replicas_ms_ = monotonic_clock_ms();
-  save(current);
+  save();
 }
 
-void Tenure::save(bool is_current) {
+void Tenure::note_takeover(const Store& store, uint64_t role) {
+  const MutexLock lock(mutex_);
+  taken_over_[store.name] = role;
+  save();
+}
+
+void Tenure::save() {
   const std::string text = "format 1\nowner " + owner_ + "\ncurrent " +
-                           (is_current ? "yes" : "no") + "\nreplicas " + std::to_string(replicas_) +
-                           "\n";
+                           (is_current() ? "yes" : "no") + "\nreplicas " +
+                           std::to_string(replicas_) + "\n";
   const int64_t now_ms = monotonic_clock_ms();
   if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
   if (saved_.empty() && access((folder_ + "/log").c_str(), F_OK) != 0) return;

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "base/mutex.h"
@@ -34,13 +35,14 @@ class Tenure {
   // Those that are linked, and were heard since this monotonic time.
   size_t replicas_heard_since(int64_t since_ms) const;
 
-  // Both write the file if something has changed.
+  // These write the file if something has changed.
   void follow();  // call it now and then
   void expect_replica();
+  void note_takeover(const Store& store, uint64_t role);  // before it serves its first request
 
  private:
-  bool is_current() const;
-  void save(bool is_current) NEEDS(mutex_);
+  bool is_current() const NEEDS(mutex_);
+  void save() NEEDS(mutex_);
 
   Server& server_;
   const std::string folder_;  // absolute
@@ -50,6 +52,7 @@ class Tenure {
   mutable Mutex mutex_;
   size_t replicas_ GUARDED_BY(mutex_) = 0;
   int64_t had_replicas_ms_ GUARDED_BY(mutex_);
+  std::map<std::string, uint64_t> taken_over_ GUARDED_BY(mutex_);  // the last role of each store
   std::string saved_ GUARDED_BY(mutex_);
   int64_t failed_ms_ GUARDED_BY(mutex_) = 0;  // of the last try to write it; 0: it has worked
 };

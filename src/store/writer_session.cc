@@ -1,6 +1,7 @@
 #include "store/writer_session.h"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -91,6 +92,13 @@ bool WriterSession::finish_takeover(uint64_t role, int64_t now_ms) {
   if (!takeover_) return is_role_judged_;
   context_.store.taken_over.store(UINT64_MAX);
   if (!take_over(context_, role, *takeover_)) return false;
+  // The next start trusts the log from here on, so that must have what was set aside.
+  const bool awaits_disk = !takeover_->doubt.empty() && server_.data_log.holds.load();
+  const uint64_t position = awaits_disk ? server_.data_log.log->appended() : 0;
+  while (server_.data_log.must_wait(position) && leads(role))
+    std::this_thread::sleep_for(std::chrono::microseconds(100));
+  if (!leads(role)) return false;
+  context_.tenure.note_takeover(context_.store, role);
   takeover_.reset();
   context_.store.taken_over.store(role);
   context_.store.note_change();

@@ -93,11 +93,11 @@ def test_key_is_always_away(scene: Stage) -> None:
     client.expect("SET m:odd 1", MAY_HAPPEN)
     until("it has failed often", lambda: node.store()["failures"] >= 5)
     node.tune("store-timeout 15s")
-    writer = scene.begin(node, "SET m:odd 2")
+    writer = scene.begin(node, f"SET m:odd {'2' * 5000}")
+    until("the second write has run", lambda: node.store()["outbox-bytes"] > 5000)
     client.ok("SET m:a 1", "SET m:b 1")
-    until("the second write has run", lambda: node.calls("set") == 4)
     client.expect(f"MAP.STORE {MAP} DROP m:odd", "1")
-    assert is_error(writer.read(), "STORE the write was given up")
+    assert is_error(reply := writer.read(), "STORE the write was given up"), reply
     node.await_store(outbox_keys=0, state="up")
     client.expect("GET m:odd", "None")
 
@@ -143,7 +143,8 @@ def test_rate_limit(scene: Stage) -> None:
         with lock:
             now = time.monotonic()
             if sum(now - then < 1 for then in taken[-100:]) < 100:
-                return taken.append(now)
+                taken.append(now)
+                return None
             refused.append(now)
         return Response(429, headers={"Retry-After": "1"})
 

@@ -71,7 +71,7 @@ def test_evict_of_absent_key(scene: Stage) -> None:
     store.put({"a": 1, "b": 1})
     client.expect("MAP.EVICT m:a m:b", "0")
     assert "m:a" in str(tracker.read())
-    script(watcher, "MULTI -> OK \n SET m:b 2 -> QUEUED \n EXEC -> None \n GET m:b -> 1")
+    script(watcher, "MULTI -> OK \n SET m:b 2 -> QUEUED \n EXEC -> (nil array) \n GET m:b -> 1")
 
 
 def test_loads_are_misses(scene: Stage) -> None:
@@ -96,7 +96,7 @@ def test_script_fills_outbox(scene: Stage) -> None:
     with store.away():
         for words in (("EVAL", fills, 0), ("FCALL", "fills", 0)):
             assert client.call(*words, words[0]) is None
-            assert is_error(client.call(*words, "more"), "STORE too many writes")
+            assert is_error(reply := client.call(*words, "more"), "STORE too many writes"), reply
         client.expect("EVAL return(redis.call('INCR','plain')) 0", "1")
         node.await_store(outbox_keys=60)
     node.await_sent()

@@ -31,7 +31,6 @@
 #include "persist/log/log_keeper.h"
 #include "process/user_sources.h"
 #include "resp/request_encoder.h"
-#include "script/script_running.h"
 #include "server/server.h"
 
 namespace cobnut::bench {
@@ -119,7 +118,6 @@ class Process {
       loops_.push_back(std::make_unique<BenchLoop>(server_, i));
       server_.loops.push_back(loops_.back().get());
     }
-    keep_functions(server_.saving);
     saver_.emplace(server_);
     keeper_.emplace(server_, feed_);
     for (const auto& loop : loops_) loop->start();

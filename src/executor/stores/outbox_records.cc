@@ -207,23 +207,4 @@ void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry)
   append_record(to, {.flags = Record::kJoined, .words = words});
 }
 
-std::string outbox_records(const Server& server) {
-  std::string records;
-  for (const Shard* shard : server.shards) {
-    for (const auto& [key, entry] : shard->outbox.entries())
-      append_outbox_records(records, key, entry);
-  }
-  return records;
-}
-
-bool apply_outbox_records(Server& server, Bytes records) {
-  std::vector<Bytes> words;
-  for (Record record; !records.empty();) {
-    if (!read_record(&records, &words, &record) || record.kind != Record::Kind::kWords ||
-        !is_outbox_record(words) || !apply_outbox_record(server, words, nullptr))
-      return false;
-  }
-  return true;
-}
-
 }  // namespace cobnut

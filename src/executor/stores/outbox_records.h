@@ -6,9 +6,10 @@
 //   OUTBOX key DONE number
 //   OUTBOX key DONE 9223372036854775807 number scope expiry field...
 //
-// The last one follows a PUT, and names the parts of it that clients have changed (O8): the scope is
-// patch, create or replace, and expiry is 0 or 1. No entry has that first number, so version 0.1.0
-// passes the record over, and writes the whole row. So does this version after a PUT without it.
+// The last one follows a PUT, and names the parts of it that clients have changed (O8): the scope
+// is patch, create or replace, and expiry is 0 or 1. No entry has that first number, so version
+// 0.1.0 passes the record over, and writes the whole row. So does this version after a PUT without
+// it.
 //
 // All functions REQUIRE that the shard of the key is held. `effects`: nullptr if nobody listens.
 #pragma once
@@ -23,7 +24,6 @@
 namespace cobnut {
 
 constexpr Bytes kOutboxCommand = "OUTBOX";
-inline bool is_outbox_record(std::span<const Bytes> words) { return words[0] == kOutboxCommand; }
 
 // Replaces the entry of the key.
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
@@ -39,8 +39,5 @@ std::string set_aside_at_start(Server& server, bool is_old_file);
 bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects);
 // Appends the records that make this entry, for a compaction or a snapshot.
 void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry);
-// The same for all entries, and back. REQUIRES: all shards are held.
-std::string outbox_records(const Server& server);
-bool apply_outbox_records(Server& server, Bytes records);
 
 }  // namespace cobnut

@@ -48,9 +48,9 @@ StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
 StoreGate::~StoreGate() {
   for (const Answer& answer : answers_)
     keys_.at(answer.key).maps().just_loaded.erase(answer.key.position);
-  for (const Key& key : lent_) take_row_back(keys_, key);
+  for (const std::string& name : lent_) take_row_back(keys_, Key(name));
   for (const FetchPointer& fetch : absent_) fetch->absent_for--;
-  for (const Key& key : outdated_) drop_outdated_row(server_, keys_, key);
+  for (const std::string& name : outdated_) drop_outdated_row(server_, keys_, Key(name));
 }
 
 StoreGate::Verdict StoreGate::open() {
@@ -196,7 +196,7 @@ bool StoreGate::insert_answers() {
   for (const Answer& answer : answers_) {
     if (answer.fetch == nullptr) continue;
     server_.shards.of(answer.key.position).fetches.note_use(answer.fetch);
-    if (answer.fetch->is_outdated) outdated_.push_back(answer.key);
+    if (answer.fetch->is_outdated) outdated_.emplace_back(answer.key.bytes);
     if (answer.row != nullptr) continue;
     answer.fetch->absent_for++;
     absent_.push_back(answer.fetch);
@@ -212,7 +212,7 @@ bool StoreGate::insert_answers() {
     if (keyspace.peek(0, answer.key)) continue;  // the request names it twice
     if (!(lends ? lend_row : keep_row)(server_, keys_, answer.key, *answer.row, answer.expiry_ms))
       return refuse(std::string(err::kOutOfMemory)), false;
-    if (lends) lent_.push_back(answer.key);
+    if (lends) lent_.emplace_back(answer.key.bytes);
     keyspace.maps().just_loaded.insert(answer.key.position);
   }
   return true;

@@ -81,9 +81,9 @@ class StoreGate {
   std::vector<Key> named_;  // the keys of stores
   std::vector<Key> shown_;  // those with a write-through that the store lacks
   std::vector<Answer> answers_;
-  std::vector<FetchPointer> absent_;  // see Fetch::absent_for
-  std::vector<Key> lent_, outdated_;
-  bool must_travel_ = false;  // to where its reply can wait
+  std::vector<FetchPointer> absent_;          // see Fetch::absent_for
+  std::vector<std::string> lent_, outdated_;  // copies, since EXEC frees its queue
+  bool must_travel_ = false;                  // to where its reply can wait
   std::string error_;
 };
 

@@ -1,6 +1,6 @@
-// How a request waits for values that are not in memory. It has not run. A FetchGate asks the source
-// of each such key, the request sleeps until these fetches have fired, and it is tried again from
-// its beginning. Then the gate finds the answers.
+// How a request waits for values that are not in memory. It has not run. A FetchGate asks the
+// source of each such key, the request sleeps until these fetches have fired, and it is tried again
+// from its beginning. Then the gate finds the answers.
 //
 // Only the requests that have joined a fetch are woken by its answer (shard/signal.h). Times are
 // monotonic. Owner: the thread that holds the shards of the request, and in between its loop.
