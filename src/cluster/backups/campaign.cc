@@ -23,6 +23,13 @@ bool lacks_leader(const BusContext& bus) {
   return myself.master->is_failed();
 }
 
+// A node that has joined while this one was away tells its group only with its first answer.
+bool may_be_in_own_group(const BusContext& bus, const Node& node) {
+  const Node& head = node.head();
+  return is_in_own_group(bus, node) ||
+         (head.added_ms > bus.myself().added_ms && head.answered_ping_ms == kNever);
+}
+
 // Among copies with the same data, the one that is first by this order begins.
 auto precedence(const Roster* roster, const NodeId& id, const Holding& holding, bool is_master) {
   const bool is_listed = roster != nullptr && contains(roster->copies(), id);
@@ -72,18 +79,19 @@ void Campaign::advance(BusContext& bus, Election& election, Lead& lead, bool is_
 }
 
 // A master without data needs no election if no other node of its group has any. Its successor may
-// be in the table as a master.
+// be in the table as a master, or not at all. A first roster would outrank that of a successor.
 bool Campaign::is_alone_with_nothing(const BusContext& bus) {
   if (!own_holding(bus).is_empty()) return false;
   const bool minds_syncs = bus.settings.keeps(Safeguard::kLastCopy);
   waits_for_.clear();
   for (const auto& node : bus.members.others()) {
-    if (!is_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
+    if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
     const Note* const status = fresh_status(bus, node->id);
     if (status == nullptr || !status->holding.is_empty() || (node->syncs && minds_syncs))
       waits_for_.push_back(node->id);
   }
-  return waits_for_.empty() && !bus.myself().lacks_data;
+  return waits_for_.empty() && !bus.myself().lacks_data &&
+         bus.since(bus.unknown_owner_ms) > bus.timeout_ms();
 }
 
 // It never tries while a living copy has newer data, because it could not win.

@@ -324,6 +324,33 @@ TEST_CASE("backups: FORGET ends the wait for a copy that never returns") {
   CHECK(cluster.serves(3, 0));
 }
 
+TEST_CASE("backups: a master that returns empty waits for a successor that it has never heard") {
+  constexpr size_t kNewcomer = 7;
+  for (uint64_t seed = 1; seed <= 4; seed++) {
+    CAPTURE(seed);
+    BackedCluster cluster(3, 5, {.backup_count = 1}, {Durability::kEverysec}, seed, true);
+    cluster.kill(0, Death::kWipedData);
+    REQUIRE(cluster.run_until([&] { return cluster.serves_all(); }, 10 * kSecondMs));
+    const Machine& heir = cluster[cluster.serves(3, 0) ? 3 : 6];
+    REQUIRE(cluster.order(kNewcomer, cluster_order::Reset{true}) == "OK");
+    cluster.order(kNewcomer,
+                  cluster_order::Meet{heir.ip, heir.settings.port, heir.settings.bus_port});
+    cluster.run_for(3 * kSecondMs);
+    REQUIRE(cluster.order(kNewcomer, cluster_order::Replicate{heir.id}) == "OK");
+    cluster.run_for(3 * kSecondMs);
+    cluster.order(kNewcomer, cluster_order::Failover{How::kAgreed});
+    REQUIRE(cluster.leads_without_loss(kNewcomer));
+    cluster.cut(kNewcomer, 0, kSecondMs / 2);
+    cluster.start(0);
+    const auto starts_over = [&] {
+      const Roster* const roster = cluster[0].copy->newest().roster.get();
+      return roster != nullptr && roster->master == NodeId(cluster[0].id);
+    };
+    CHECK_FALSE(cluster.run_until(starts_over, 3 * kSecondMs, 1));
+    CHECK(cluster.leads_without_loss(kNewcomer));
+  }
+}
+
 TEST_CASE("backups: backup-count rises and falls at run time") {
   BackedCluster cluster(3, 2, {});
   for (const int64_t count : {1, 2, 0}) {

@@ -48,8 +48,9 @@ struct BusContext {
   // The replica that has replaced this master without taking all of its slots, and when.
   NodeId successor;
   int64_t replaced_ms = kNever;
-  int64_t moved_ms = kNever;   // when a slot migration of this group may last have run
-  bool wants_to_lead = false;  // a manual failover of this replica runs
+  int64_t unknown_owner_ms = kNever;  // when an UPDATE has last named a node that is not known
+  int64_t moved_ms = kNever;          // when a slot migration of this group may last have run
+  bool wants_to_lead = false;         // a manual failover of this replica runs
   // Of this replica, until its next role: it has all that its paused master has written; it has won
   // an election by the rule of backups.
   bool has_caught_up = false, has_won_with_backups = false;

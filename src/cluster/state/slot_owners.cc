@@ -198,6 +198,7 @@ void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& me
 
 void take_update(BusContext& bus, const SlotsOfNode& update) {
   Node* node = bus.members.find(update.id);
+  if (node == nullptr) bus.unknown_owner_ms = bus.now_ms;
   if (node == nullptr || node == &bus.myself()) return;
   if (node->config_epoch >= update.config_epoch) return note_rival(bus, *node, update);
   make_master(bus, *node);
