@@ -7,6 +7,7 @@ stores_behind   rows a second that write-behind brings into the table, until the
                 one client and one prepared upsert in each transaction
 stores_latency  the 99.9th percentile of steady GETs while 50 other clients miss in a store that takes 200 ms; beside
                 no misses
+stores_waiters  CPU of one client's miss while 4,000 clients wait for the store of another map; beside none that wait
 
 Only stores_hit pins the server to a core, since store programs inherit that.
 `python3 -m tools.bench.callgrind --store` counts the instructions of a hit. With `--peer` and an earlier Cobnut in
@@ -15,12 +16,14 @@ place of `--store` it shows what a server without stores pays for them.
 import contextlib
 import os
 import re
+import resource
+import socket
 import sqlite3
 import subprocess
 import time
 from collections.abc import Callable
 
-from tests.harness import postgres, programs, stores, until
+from tests.harness import HOST, postgres, programs, stores, until
 from tests.harness.postgres import Postgres
 
 from . import load, maps, report, snapshot
@@ -28,13 +31,16 @@ from .kinds import Kind, Metered
 from .load import CLIENTS, R
 from .maps import NEW_KEYS, READ_KEYS, READS_A_SECOND, VALUE
 
-HIT, MISSES, BEHIND, LATENCY = ROW_NAMES = ["stores_hit", "stores_misses", "stores_behind", "stores_latency"]
+HIT, MISSES, BEHIND, LATENCY, WAITERS = ROW_NAMES = ["stores_hit", "stores_misses", "stores_behind", "stores_latency",
+                                                     "stores_waiters"]
 HIT_MUST, MISSES_MUST, BEHIND_MUST = 1.02, 2, 10  # ratios
-LATENCY_MUST = 1.25  # it must not change; this ratio allows for the noise of a percentile
+LATENCY_MUST = WAITERS_MUST = 1.25  # they must not change; this ratio allows for noise
+WAITING_CLIENTS = 4000
 TABLES = """
 CREATE TABLE cached (id text PRIMARY KEY, body text);
 CREATE TABLE written (id text PRIMARY KEY, body text);
 CREATE VIEW slow AS SELECT id, body FROM cached WHERE (SELECT pg_sleep(0.2)) IS NOT NULL;
+CREATE VIEW stuck AS SELECT id, body FROM cached WHERE (SELECT pg_sleep(50)) IS NOT NULL;
 INSERT INTO cached SELECT 'key:' || lpad(n::text, 12, '0'), '{value}' FROM generate_series(0, {rows} - 1) n;
 ANALYZE;
 """
@@ -132,6 +138,24 @@ def latency_row(ours: Kind, database: Postgres, client: str, rounds: int, second
     maps.cost_row(f"{LATENCY}, GET beside a slow store; alone: ms of the 99.9th percentile", mine, its, LATENCY_MUST)
 
 
+def waiters_row(ours: Kind, database: Postgres, rounds: int, misses: int) -> None:
+    def measure(clients: int) -> float:
+        flags = map_flags(database, "key:*", "cached") + map_flags(database, "stuck:*", "stuck")
+        with ours.server(options=flags) as server, contextlib.ExitStack() as waiting:
+            server.load([("GET", "key:none")])
+            for number in range(clients):
+                waiter = waiting.enter_context(socket.create_connection((HOST, server.port)))
+                waiter.sendall(b"GET stuck:%d\r\n" % number)
+            until("all clients are there", lambda: server.number("clients", "connected_clients") > clients)
+            cost = load.cpu_us(server, load.benchmark(server, ["GET", f"key:{R}"], 1, misses, NEW_KEYS, 1), misses)
+        return cost
+
+    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    mine, its = load.medians([WAITING_CLIENTS, 0], rounds, measure)
+    maps.cost_row(f"{WAITERS}, a miss beside {WAITING_CLIENTS} waiting clients; alone: µs/op", mine, its, WAITERS_MUST)
+
+
 def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     if not any(map(wanted, ROW_NAMES)):
@@ -151,3 +175,5 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: i
             behind_row(ours, database, rounds, operations)
         if wanted(LATENCY):
             latency_row(ours, database, steady_writes, rounds, max(1, amount(100_000) / READS_A_SECOND))
+        if wanted(WAITERS):
+            waiters_row(ours, database, rounds, amount(5000))
