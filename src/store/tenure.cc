@@ -1,6 +1,7 @@
 #include "store/tenure.h"
 
 #include <fcntl.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -31,9 +32,9 @@ std::string own_folder() {
 
 // The same after a restart, and another one for a copy of the directory.
 std::string owner_of(const Options& options, const std::string& folder) {
-  char host[256] = {};
-  gethostname(host, sizeof host - 1);
-  const Sha1 sum = sha1(std::string(host) + " " + to_text(options.port) + " " +
+  utsname machine{};
+  uname(&machine);
+  const Sha1 sum = sha1(std::string(machine.nodename) + " " + to_text(options.port) + " " +
                         to_text(options.tls_port) + " " + folder);
   uint64_t number = 0;
   memcpy(&number, sum.data(), sizeof number);
