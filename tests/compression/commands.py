@@ -79,7 +79,7 @@ def test_all_strings(scene: Scene) -> None:
     write(server, values)
     assert [key for key in values if is_compressed(server, key)] == ["short", "noise"]
     assert send(server, [("OBJECT", "ENCODING", key) for key in values]) == [b"embstr", b"raw", b"int", b"embstr"]
-    assert figure(server, "compression_saved_bytes") == 0
+    until("the flushed sample is freed, and nothing is saved", lambda: figure(server, "compression_saved_bytes") == 0)
     check_values(server, values)
 
 

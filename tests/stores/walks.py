@@ -219,6 +219,7 @@ class Walk:
         """Sometimes the replica lacks a write that the store has."""
         lags = self.dice.random() < 0.5
         if lags:
+            self.set(key)  # so the master has a session, and does not take the lagging replica for a successor
             self.drain()
             self.read(key)
         replica = follow(self.scene, self.node, *DURABLE)

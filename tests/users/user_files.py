@@ -84,7 +84,9 @@ def test_slips_of_editors(scene: Scene) -> None:
             file.write_bytes(text)
             assert why in problems(scene, "--aclfile", str(file)), text
         file.write_text("user\u00a0a\u00a0on\u00a0>secret\n", encoding="utf-8")
-        assert ":1: user...: write user, a blank and the value\n" in problems(scene, str(file))
+        told = problems(scene, str(file))
+        assert ":1: the line has a no-break space (U+00A0): type a plain space instead\n" in told, told
+        assert "secret" not in told
         file.write_text("user a on +@all ~a\u00a0-flushall\n", encoding="utf-8")
         with scene.running(["--aclfile", str(file)]) as node:
             assert "it is part of a pattern of these users: a\n" in node.log(), node.log()

@@ -31,6 +31,7 @@
 #include "persist/log/log_keeper.h"
 #include "process/user_sources.h"
 #include "resp/request_encoder.h"
+#include "script/script_running.h"
 #include "server/server.h"
 
 namespace cobnut::bench {
