@@ -11,7 +11,6 @@
 namespace cobnut::store_program {
 namespace {
 
-constexpr Oid kByteaCellOid = 17;
 constexpr int kConnectSecondsMin = 2;  // libpq knows no shorter time
 
 // libpq quotes the parts of an address that it cannot use, and these may belong to a password.
@@ -40,7 +39,7 @@ MaybeFailure count_hosts(const std::string& address, int& hosts) {
   char* error = nullptr;
   PQconninfoOption* options = PQconninfoParse(address.c_str(), &error);
   if (options == nullptr) {
-    const Failure failure = malformed_address(address, error ? error : "");
+    Failure failure = malformed_address(address, error ? error : "");
     PQfreemem(error);
     return failure;
   }

@@ -161,7 +161,7 @@ bool Column::fits_keys_after(Bytes prefix) const {
 std::string Column::fitting_keys() const {
   if (type == kUuid) return "UUIDs in lower case, with hyphens";
   if (type == kInteger) return "integers up to " + to_text(limit) + ", without leading zeros";
-  const std::string bytes = "at most " + to_text(kColumnKeyBytesMax) + " bytes";
+  std::string bytes = "at most " + to_text(kColumnKeyBytesMax) + " bytes";
   if (type == kBytes) return bytes;
   return "UTF-8 text of " + bytes +
          (limit == INT64_MAX ? "" : " and " + to_text(limit) + " characters") +
