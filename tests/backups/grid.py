@@ -52,6 +52,7 @@ class Grid(Cluster):
         self.own_flags: list[str] = []  # that only Cobnut knows
         self.groups: list[list[Node]] = []  # the Cobnut nodes of each. Only regroup() moves a node to another
         self.gone: set[Node] = set()  # they have left the cluster
+        self.strangers: set[str] = set()  # the ids of all that stranger_at() has started
         self.backups = 0
         self.has_seeds = False
         self.events: list[str] = []
@@ -118,6 +119,7 @@ class Grid(Cluster):
         with contextlib.closing(stranger):
             stranger.start()
             assert stranger.id != dead.id
+            self.strangers.add(stranger.id)
             yield stranger
         stranger.check_log()
         shutil.rmtree(stranger.folder)

@@ -44,6 +44,12 @@ class Join:
     def finish(self) -> None:
         if not self.grid.has_seeds and not self.has_followed:
             until(f"{self.node.name} follows the master of {self.mate.name}", self.follows)
+        self.forget_strangers()
+
+    def forget_strangers(self) -> None:
+        """MEET may have reached an empty node at a dead one's address. While it fails, the new node cannot leave."""
+        for stranger in self.grid.strangers & self.node.table().keys():
+            self.node.ask("CLUSTER", "FORGET", stranger)
 
 
 class Leave:
