@@ -17,7 +17,7 @@ void OutboxEntry::settle_tickets(uint64_t last_number, const std::string& error)
 }
 
 TicketPointer Outbox::ticket(const Key& key) {
-  OutboxEntry& entry = entries_.find(key.bytes)->second;
+  OutboxEntry& entry = index_.at(key.bytes)->second;
   if (!entry.tickets.empty() && entry.tickets.back()->number == entry.number)
     return entry.tickets.back();
   std::erase_if(entry.tickets, [](const TicketPointer& each) { return each.use_count() == 1; });
@@ -25,6 +25,14 @@ TicketPointer Outbox::ticket(const Key& key) {
   ticket->number = entry.number;
   if (entry.answer != OutboxEntry::Answer::kNone) entry.settle_tickets(entry.number, entry.refusal);
   return ticket;
+}
+
+std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
+  if (const auto found = index_.find(key.bytes); found != index_.end())
+    return {found->second, false};
+  const auto at = entries_.emplace(key.bytes, OutboxEntry{.position = key.position}).first;
+  index_.emplace(at->first, at);
+  return {at, true};
 }
 
 Outbox::Share Outbox::share_of(const Entries::value_type& named) {
@@ -58,11 +66,13 @@ std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
 }
 
 void Outbox::erase(Bytes key) {
-  const auto found = entries_.find(key);
-  if (found == entries_.end()) return;
-  found->second.settle_tickets(UINT64_MAX, kGivenUp);
-  count(share_of(*found), {});
-  entries_.erase(found);
+  const auto found = index_.find(key);
+  if (found == index_.end()) return;
+  const Entries::iterator at = found->second;
+  at->second.settle_tickets(UINT64_MAX, kGivenUp);
+  count(share_of(*at), {});
+  index_.erase(found);
+  entries_.erase(at);
 }
 
 void Outbox::clear() {
@@ -70,6 +80,7 @@ void Outbox::clear() {
     named.second.settle_tickets(UINT64_MAX, kGivenUp);
     count(share_of(named), {});
   }
+  index_.clear();
   entries_.clear();
 }
 

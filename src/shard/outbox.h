@@ -2,7 +2,7 @@
 // change replaces the entry, so many changes make one write. An entry owns its value, so eviction,
 // expiry and FLUSHALL need not know of it. src/store/README.md has the rules.
 //
-// Cost: about 500 bytes for each entry, plus its key and value. Owner: the thread that holds the
+// Cost: about 550 bytes for each entry, plus its key and value. Owner: the thread that holds the
 // shard.
 #pragma once
 
@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/hash.h"
@@ -86,14 +87,18 @@ class Outbox {
  public:
   using Entries = std::map<std::string, OutboxEntry, std::less<>>;
 
+  Outbox() = default;
+  Outbox(const Outbox&) = delete;
+  Outbox& operator=(const Outbox&) = delete;
+
   void count_in(OutboxLoads& loads) { loads_ = &loads; }  // once, before the first entry
 
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
   const Entries& entries() const { return entries_; }
   const OutboxEntry* find(Bytes key) const {
-    const auto found = entries_.find(key);
-    return found == entries_.end() ? nullptr : &found->second;
+    const auto found = empty() ? index_.end() : index_.find(key);
+    return found == index_.end() ? nullptr : &found->second->second;
   }
 
   // The change that clients see in place of the row (O2); nullptr: there is none.
@@ -110,9 +115,7 @@ class Outbox {
   // Calls change(OutboxEntry&) for the entry of the key, which it makes if there is none.
   template <typename F>
   void edit(const Key& key, F change) {
-    auto at = entries_.lower_bound(key.bytes);
-    const bool is_new = at == entries_.end() || at->first != key.bytes;
-    if (is_new) at = entries_.emplace_hint(at, key.bytes, OutboxEntry{.position = key.position});
+    const auto [at, is_new] = find_or_add(key);
     const Share before = is_new ? Share{} : share_of(*at);
     change(at->second);
     count(before, share_of(*at));
@@ -127,10 +130,17 @@ class Outbox {
     MapNumber map = kNoMap;
     int64_t keys = 0, bytes = 0, set_aside = 0;
   };
+  struct KeyedHash {
+    size_t operator()(Bytes key) const { return keyed_hash(key); }
+  };
+  std::pair<Entries::iterator, bool> find_or_add(const Key& key);  // true: it is new
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);
 
-  Entries entries_;
+  Entries entries_;  // in the order of their keys, so that a walk can leave the shard and go on
+  // The writer visits entries in the order of their changes. In the tree, each level would miss the
+  // cache.
+  std::unordered_map<Bytes, Entries::iterator, KeyedHash> index_;
   size_t bytes_ = 0;
   OutboxLoads* loads_ = nullptr;
 };

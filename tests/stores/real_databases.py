@@ -106,6 +106,33 @@ def test_rich_table_pooled(stage: Stage) -> None:
     rich_table(stage, stage.database("postgres"), "transaction")
 
 
+def test_many_new_rows(stage: Stage) -> None:
+    """new rows share statements, unless a trigger could tell; a bad row among them fails alone"""
+    database = stage.database("postgres")
+    database.sql("CREATE TABLE events (id integer PRIMARY KEY, n integer CHECK (n >= 0), seen bigint DEFAULT -1)")
+    node, client = stage.serve_maps(map_of(f"{database.source} table events columns id,*", BEHIND))
+
+    def insert(keys: range, bad: int = -1) -> None:
+        client.call_all([("MULTI",), *(("HSET", f"m:{key}", "n", -1 if key == bad else key) for key in keys),
+                         ("EXEC",)])
+
+    insert(range(110))
+    node.await_sent()
+    assert database.sql("SELECT count(*), count(DISTINCT cmin::text) < 110 FROM events WHERE n = id") == ["110|t"]
+    assert client.call("HGET", "m:30", "seen") == b"-1"
+    database.sql("""
+        CREATE FUNCTION look() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            UPDATE events SET seen = (SELECT max(id) FROM events) WHERE id = NEW.id; RETURN NULL; END $$;
+        CREATE TRIGGER look AFTER INSERT ON events FOR EACH ROW EXECUTE FUNCTION look()""")
+    insert(range(200, 310))
+    node.await_sent()
+    assert database.sql("SELECT count(*) FROM events WHERE seen = id") == ["110"]
+    database.sql("DROP TRIGGER look ON events")
+    insert(range(400, 510), bad=440)
+    until("the other rows arrive",
+          lambda: database.sql("SELECT count(*) FROM events WHERE id >= 400 AND n = id") == ["109"])
+
+
 def two_maps(stage: Stage, mode: str) -> None:
     database = stage.database("postgres")
     database.sql("CREATE TABLE others (LIKE texts INCLUDING ALL)")

@@ -1,11 +1,15 @@
 #include "store_program/sql/batch.h"
 
 #include <algorithm>
+#include <iterator>
 #include <unordered_map>
 #include <unordered_set>
 
 namespace cobnut::store_program {
 namespace {
+
+// With 1,600 columns, a statement stays below PostgreSQL's 65,535 parameters.
+constexpr size_t kRowsOfGroup = 25;
 
 using RowsByKey = std::unordered_map<Bytes, const Cells*>;
 
@@ -93,12 +97,17 @@ MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
     if (write.action != Write::kSave || is_own_save(write)) return false;
     return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
   };
-  Call find{&table_.statements[statement]};
+  const std::string name = settings_.table.empty() ? "" : table_name(settings_);
+  Call calls[] = {{&table_.statements[statement]}, {&table_.statements[Table::kPlain], {&name}}};
+  auto& [find, plain] = calls;
   for (const Step& step : steps) {
     if (needs_state(*step.write)) find.parameters.push_back(&step.write->key);
   }
   if (find.parameters.empty()) return {};
-  if (auto failure = database_.change({&find, 1})) return failure;
+  const bool has_group =
+      has_round_trips() && !table_.key.is_loose && find.parameters.size() >= kRowsOfGroup;
+  if (auto failure = database_.change({calls, has_group ? 2U : 1U})) return failure;
+  may_group_ = !plain.rows.empty();
   const RowsByKey rows = by_key(find.rows);
   for (Step& step : steps) {
     if (!needs_state(*step.write)) continue;
@@ -120,7 +129,8 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
     calls.push_back(std::move(*call));
     sent.push_back(step);
   }
-  if (auto failure = database_.change(has_round_trips() ? calls : std::span<Call>()))
+  if (auto failure = may_group_ ? change_in_groups(calls, sent)
+                                : database_.change(has_round_trips() ? calls : std::span<Call>()))
     return failure;
   std::vector<std::pair<const Write*, Call*>> uncounted;
   for (size_t i = 0; i < sent.size(); i++) {
@@ -137,6 +147,26 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
   }
   if (auto failure = judge_uncounted(uncounted)) return failure;
   return find_defaults(sent);
+}
+
+// In a plain table an INSERT changes each of its rows, so the count of a group holds for all.
+MaybeFailure Batch::change_in_groups(std::span<Call> calls, std::span<const Step> steps) {
+  std::vector<Call> groups;
+  std::vector<size_t> group_of;
+  for (size_t i = 0; i < calls.size(); i = group_of.size()) {
+    const auto is_alike = [&](const Step& step) { return step.shape == steps[i].shape; };
+    const bool is_group = steps[i].inserts && i + kRowsOfGroup <= steps.size() &&
+                          std::ranges::all_of(steps.subspan(i, kRowsOfGroup), is_alike);
+    const size_t rows = is_group ? kRowsOfGroup : 1;
+    group_of.resize(i + rows, groups.size());
+    Call& group = groups.emplace_back(Call{calls[i].sql});
+    if (is_group) group.sql = &statement_of({true, steps[i].shape->cells, rows}).second;
+    for (const Call& call : calls.subspan(i, rows))
+      std::ranges::copy(call.parameters, std::back_inserter(group.parameters));
+  }
+  if (auto failure = database_.change(groups)) return failure;
+  for (size_t i = 0; i < calls.size(); i++) calls[i].has_changed = groups[group_of[i]].has_changed;
+  return {};
 }
 
 // The UPDATE itself finds out whether the row exists.
@@ -179,10 +209,16 @@ std::optional<Call> Batch::call_of(Step& step) {
   if (std::ranges::count(shape_.cells, Shape::kStays) == std::ssize(shape_.cells))
     return std::nullopt;
 
-  const auto [entry, is_new] = statements_.try_emplace(shape_);
-  if (is_new) entry->second = write_sql(settings_, table_, shape_);
-  call.sql = &entry->second;
+  const auto& [shape, sql] = statement_of(shape_);
+  step.shape = &shape;
+  call.sql = &sql;
   return call;
+}
+
+const std::pair<const Shape, Sql>& Batch::statement_of(const Shape& shape) {
+  const auto [entry, is_new] = statements_.try_emplace(shape);
+  if (is_new) entry->second = write_sql(settings_, table_, shape);
+  return *entry;
 }
 
 // nullopt: the write does not name the column. nullptr: it sets NULL.

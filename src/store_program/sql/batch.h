@@ -3,6 +3,7 @@
 // A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
 // NULL column that the write does not name, and would run the INSERT triggers. For PostgreSQL one
 // query finds the rows first, so that all statements can travel in one pipeline and in their order.
+// Neighbouring INSERTs become one statement there, unless a trigger or policy could tell.
 #pragma once
 
 #include <deque>
@@ -29,6 +30,7 @@ class Batch {
     Write* write;
     State state = State::kLive;  // of its row
     bool inserts = false;
+    const Shape* shape = nullptr;  // of its statement, if that was made for it
   };
   using Steps = std::vector<Step>;  // each key occurs once
 
@@ -36,8 +38,10 @@ class Batch {
   MaybeFailure apply(Steps& steps);
   MaybeFailure find_rows(Steps& steps, Table::Statement statement);
   MaybeFailure send(Steps& steps, Steps& missed);
+  MaybeFailure change_in_groups(std::span<Call> calls, std::span<const Step> steps);
   MaybeFailure run_at_once(Step& step, std::optional<Call>& call);
   std::optional<Call> call_of(Step& step);
+  const std::pair<const Shape, Sql>& statement_of(const Shape& shape);
   std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
   const std::string* given_expiry(const Write& write);
   MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves);
@@ -51,6 +55,7 @@ class Batch {
   const Table& table_;
   Database& database_;
   std::map<Shape, Sql> statements_;
+  bool may_group_ = false;
   Shape shape_;                       // of the last write; kept for its memory
   std::deque<std::string> expiries_;  // parameters point here
 };

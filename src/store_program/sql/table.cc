@@ -121,6 +121,12 @@ void add_saves(const Settings& settings, Table& table) {
   statements[Table::kFind] = {"save", find, {table.key.type}, true};
   statements[Table::kLock] = {"save", find + " FOR NO KEY UPDATE", {table.key.type}, true};
   statements[Table::kFilled] = {"save", filled + from, {table.key.type}, true};
+  statements[Table::kPlain] = {
+      "save",
+      "SELECT 1 FROM pg_class c WHERE oid = $1::regclass AND relkind = 'r' AND NOT relhasrules"
+      " AND NOT relrowsecurity"
+      " AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal)",
+      {Column::kText}};
 }
 
 void add_delete(const Settings& settings, Table& table) {
@@ -230,7 +236,7 @@ std::string table_name(const Settings& settings) {
 Sql write_sql(const Settings& settings, const Table& table, const Shape& shape) {
   Sql sql{"save", "", {table.key.type}};
   const std::string key = sql_name(table.key.name);
-  std::string names = key, parameters = "$1", updates;
+  std::string names = key, updates;
   for (size_t i = 0; i < shape.cells.size(); i++) {
     if (shape.cells[i] == Shape::kStays) continue;
     const Column& column = i < table.values.size() ? table.values[i] : *table.expiry;
@@ -241,19 +247,23 @@ Sql write_sql(const Settings& settings, const Table& table, const Shape& shape) 
       continue;
     }
     sql.parameters.push_back(column.type);
-    const std::string parameter = "$" + to_text(sql.parameters.size());
     names.append(", ").append(name);
-    parameters.append(", ").append(parameter);
-    updates += shape.inserts ? "excluded." + name : parameter;
+    updates += shape.inserts ? "excluded." + name : "$" + to_text(sql.parameters.size());
   }
   if (!shape.inserts) {
     sql.text =
         "UPDATE " + table_name(settings) + " SET " + updates + where_key(settings, table.key);
     return sql;
   }
+  const size_t width = sql.parameters.size();
+  std::string rows = "$1";
+  for (size_t i = 1; i < shape.rows * width; i++) {
+    if (i >= width) sql.parameters.push_back(sql.parameters[i - width]);
+    rows += (i % width == 0 ? "), ($" : ", $") + to_text(i + 1);
+  }
   const char* overriding = settings.kind == Kind::kSqlite ? "" : " OVERRIDING SYSTEM VALUE";
   sql.text = "INSERT INTO " + table_name(settings) + " (" + names + ")" + overriding + " VALUES (" +
-             parameters + ") ON CONFLICT (" + key + ") DO UPDATE SET " + updates + " WHERE " +
+             rows + ") ON CONFLICT (" + key + ") DO UPDATE SET " + updates + " WHERE " +
              has_same_bytes(settings, table.key);
   return sql;
 }

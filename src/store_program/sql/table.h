@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/bytes.h"
@@ -49,9 +50,10 @@ struct Shape {
   enum Cell : uint8_t { kStays, kGiven, kDefault };
   bool inserts = false;
   std::vector<Cell> cells;
+  size_t rows = 1;  // only an INSERT can have more
 
   bool operator<(const Shape& other) const {
-    return inserts != other.inserts ? other.inserts : cells < other.cells;
+    return std::tie(inserts, rows, cells) < std::tie(other.inserts, other.rows, other.cells);
   }
 };
 
@@ -67,6 +69,7 @@ struct Table {
     kFind,       // keys -> key, expiry in Unix ms
     kLock,       // the same, and it locks the rows. Only PostgreSQL needs it
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
+    kPlain,  // table name -> a row, unless triggers, rules or policies see its writes. PostgreSQL
     kStatements,
   };
 
@@ -82,7 +85,7 @@ Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>&
 
 // The rest needs the setting `table`.
 std::string table_name(const Settings& settings);
-// Its parameters are the key and the given cells.
+// Its parameters are the key and the given cells, for each row.
 Sql write_sql(const Settings& settings, const Table& table, const Shape& shape);
 Sql repeated_key_sql(const Settings& settings, const Table& table);   // -> a key of several rows
 Sql some_expiries_sql(const Settings& settings, const Table& table);  // -> expiry in Unix ms
