@@ -50,7 +50,7 @@ def test_oversized_key_goes_first(scene: Stage) -> None:
     fill(client, "m:", 100)
     for evicted, request in enumerate((
             ("ZADD", "m:large", *(word for member in range(30_000) for word in (1, member))),
-            ("SET", "m:large", "x" * 400_000),
+            ("SET", "m:large", "x" * (400 * 1024 - 12)),  # too large with its entry, however the allocator rounds
             ("EVAL", f"redis.call('SET', 'a', 1) redis.call('SET', 'm:large', ('x'):rep({TOO_LARGE}))", 0)), 1):
         run(client, [request])
         until("the large key is evicted", lambda: client.call("EXISTS", "m:large") == 0)
