@@ -35,16 +35,19 @@ void ShardMaps::publish(MapNumber map, const MapWeight& difference) {
   keys_with_own_hand.add(difference.keys);
   expiring_with_own_hand.add(difference.expiring);
   const MapPolicy& policy = (*table_)[map];
-  if (policy.evicts()) {
-    const uint64_t candidates = policy.only_expiring ? difference.expiring : difference.evictable;
-    stats_[map].candidates.add(candidates);
-    (policy.is_limited() ? evicted_last : evicted_first).add(candidates);
-  }
+  const uint64_t evictable = policy.only_expiring ? difference.expiring : difference.evictable;
+  const uint64_t candidates = policy.evicts() ? evictable : 0;
+  (policy.is_limited() ? evicted_last : evicted_first).add(candidates);
+  // A key counts as a candidate for longer than as load. Otherwise another thread could find the
+  // map full of keys that may not go, and refuse a write.
+  const bool falls = static_cast<int64_t>(candidates) < 0;
+  if (!falls) stats_[map].candidates.add(candidates);
   MapTable::Load& load = table_->load(map);
   if (policy.max_keys > 0 && difference.keys != 0)
     load.keys.fetch_add(static_cast<int64_t>(difference.keys), std::memory_order_relaxed);
   if (policy.max_bytes > 0)
     load.bytes.fetch_add(static_cast<int64_t>(difference.bytes), std::memory_order_relaxed);
+  if (falls) stats_[map].candidates.add(candidates);
 }
 
 void ShardMaps::resume_idling() {

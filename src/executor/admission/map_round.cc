@@ -56,6 +56,7 @@ void MapRound::evict_from(Shard& shard) {
   is_paused_ |= keyspace.expiry_paused();
   if (is_paused_) return;
   const MapStats& stats = stats_in(shard, map_);
+  met_emptied_ |= stats.candidates.get() == 0;
   const uint64_t kept = stats.candidates.get() - stats.candidates.get() / 8;
   do {
     const uint64_t keys = stats.keys.get(), bytes = stats.bytes.get();
@@ -83,11 +84,15 @@ bool MapRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
     std::ranges::sort(by_keys, std::greater());
     const uint64_t searches = searches_;
     bool met_busy = false;
+    met_emptied_ = false;
     for (const auto& [keys, shard] : by_keys) {
       if (searches_ == searches) met_busy |= !visit(*shard);
       if (met_busy && keys == kAboveLimit && demand_.bytes == 0) break;  // no request waits
     }
-    if (searches_ == searches) return met_busy || is_paused_;
+    if (searches_ > searches) continue;
+    // Other threads evict and write meanwhile, so a refusal needs figures that still hold.
+    return met_busy || is_paused_ || met_emptied_ || done() ||
+           (by_keys.empty() && has_candidates(server_, map_));
   }
   return true;
 }

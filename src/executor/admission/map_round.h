@@ -57,7 +57,8 @@ class MapRound {
   MapDemand freed_;
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
-  bool is_paused_ = false;  // by CLIENT PAUSE, or for a failover
+  bool met_emptied_ = false;  // another thread has taken the last candidate of a visited shard
+  bool is_paused_ = false;    // by CLIENT PAUSE, or for a failover
 };
 
 }  // namespace cobnut
