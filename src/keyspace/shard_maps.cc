@@ -38,8 +38,8 @@ void ShardMaps::publish(MapNumber map, const MapWeight& difference) {
   const uint64_t evictable = policy.only_expiring ? difference.expiring : difference.evictable;
   const uint64_t candidates = policy.evicts() ? evictable : 0;
   (policy.is_limited() ? evicted_last : evicted_first).add(candidates);
-  // A key counts as a candidate for longer than as load. Otherwise another thread could find the
-  // map full of keys that may not go, and refuse a write.
+  // The candidates rise before the load, and fall after it. Otherwise another thread could see a
+  // full map without candidates, and refuse a write.
   const bool falls = static_cast<int64_t>(candidates) < 0;
   if (!falls) stats_[map].candidates.add(candidates);
   MapTable::Load& load = table_->load(map);

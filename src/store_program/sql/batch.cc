@@ -149,7 +149,7 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
   return find_defaults(sent);
 }
 
-// In a plain table an INSERT changes each of its rows, so the count of a group holds for all.
+// No trigger or policy can skip a row here. So a group has changed all its rows, or has failed.
 MaybeFailure Batch::change_in_groups(std::span<Call> calls, std::span<const Step> steps) {
   std::vector<Call> groups;
   std::vector<size_t> group_of;

@@ -3,7 +3,7 @@
 // A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
 // NULL column that the write does not name, and would run the INSERT triggers. For PostgreSQL one
 // query finds the rows first, so that all statements can travel in one pipeline and in their order.
-// Neighbouring INSERTs become one statement there, unless a trigger or policy could tell.
+// Consecutive INSERTs share a statement there, unless the table has triggers, rules or policies.
 #pragma once
 
 #include <deque>
@@ -30,7 +30,7 @@ class Batch {
     Write* write;
     State state = State::kLive;  // of its row
     bool inserts = false;
-    const Shape* shape = nullptr;  // of its statement, if that was made for it
+    const Shape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
   };
   using Steps = std::vector<Step>;  // each key occurs once
 
@@ -55,7 +55,7 @@ class Batch {
   const Table& table_;
   Database& database_;
   std::map<Shape, Sql> statements_;
-  bool may_group_ = false;
+  bool may_group_ = false;            // INSERTs may share statements
   Shape shape_;                       // of the last write; kept for its memory
   std::deque<std::string> expiries_;  // parameters point here
 };

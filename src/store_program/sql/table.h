@@ -69,7 +69,7 @@ struct Table {
     kFind,       // keys -> key, expiry in Unix ms
     kLock,       // the same, and it locks the rows. Only PostgreSQL needs it
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
-    kPlain,  // table name -> a row, unless triggers, rules or policies see its writes. PostgreSQL
+    kPlain,      // table name -> a row if it has no triggers, rules or policies. Only PostgreSQL
     kStatements,
   };
 
