@@ -11,8 +11,8 @@
 
 #include "base/quoting.h"
 #include "command/record_content.h"
-#include "persist/log/log_reader.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
+#include "persist/log/reader/log_reader.h"
 #include "tests/folder.h"
 #include "tests/server_process.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
 #include "tests/folder.h"
 #include "tests/server_process.h"
 

@@ -18,7 +18,7 @@
 #include "clients/owned_words.h"
 #include "clients/session.h"
 #include "command/request.h"
-#include "keyspace/watches.h"
+#include "keyspace/listeners/watches.h"
 #include "shard/shard_map.h"
 
 namespace cobnut {

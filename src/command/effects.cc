@@ -9,7 +9,7 @@
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "keyspace/keyspace.h"
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
 #include "shard/shard.h"
 
 namespace cobnut {

@@ -5,7 +5,7 @@
 
 #include "base/numbers.h"
 #include "command/effects.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 #include "shard/shard.h"
 
 namespace cobnut {

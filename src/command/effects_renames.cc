@@ -9,8 +9,8 @@
 #include "base/numbers.h"
 #include "command/effects.h"
 #include "command/record_content.h"
-#include "keyspace/collection.h"
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 namespace {

@@ -71,7 +71,7 @@ struct Record {
     if (kind == Kind::kWords) return key_word != 0;
     return kind == Kind::kValue || kind == Kind::kPart;
   }
-  // Whole records are those that marks can name (keyspace/log_place.h).
+  // Whole records are those that marks can name (keyspace/values/log_place.h).
   bool is_whole() const { return kind == Kind::kPart || (has_key() && (flags & kMade) != 0); }
   Bytes key_name() const {
     if (kind != Kind::kWords) return key;

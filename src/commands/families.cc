@@ -4,7 +4,7 @@
 #include <array>
 #include <iterator>
 
-#include "keyspace/value_types.h"
+#include "keyspace/values/value_types.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 #include "commands/map_room.h"
 
 #include "executor/admission/map_limits.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "process/server.h"
 
 namespace cobnut {

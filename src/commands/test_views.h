@@ -7,7 +7,7 @@
 
 #include "commands/test_requests.h"
 #include "commands/testing.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/stream/stream.h"
 
 namespace cobnut::testing {

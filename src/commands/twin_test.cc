@@ -24,8 +24,8 @@
 #include "commands/test_views.h"
 #include "compression/test_records.h"
 #include "executor/replay.h"
-#include "keyspace/compressor.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/compression/compressor.h"
+#include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "command/effects.h"
 #include "executor/stores/store_keys.h"
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
 
 namespace cobnut {
 

@@ -1,6 +1,6 @@
 #include "executor/move_value.h"
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 

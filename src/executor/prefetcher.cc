@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "clients/session.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 namespace {

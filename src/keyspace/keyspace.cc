@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/numbers.h"
-#include "keyspace/collection.h"
 #include "keyspace/keyspace_parts.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 namespace {

@@ -22,9 +22,9 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "keyspace/entry.h"
 #include "keyspace/mutation.h"
-#include "keyspace/scan.h"
+#include "keyspace/table/scan.h"
+#include "keyspace/values/entry.h"
 #include "memory/pool.h"
 #include "metrics/counters.h"
 

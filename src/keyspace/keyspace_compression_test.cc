@@ -2,8 +2,8 @@
 
 #include "compression/learner.h"
 #include "compression/test_records.h"
-#include "keyspace/compressed_values.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/compression/compressed_values.h"
+#include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,17 +1,17 @@
 // What Keyspace is made of. Only keyspace*.cc include this.
 #pragma once
 
-#include "keyspace/compaction.h"
-#include "keyspace/compressor.h"
-#include "keyspace/entry_store.h"
-#include "keyspace/eviction.h"
+#include "keyspace/compression/compressor.h"
+#include "keyspace/defrag/defrag.h"
+#include "keyspace/defrag/value_defrag.h"
+#include "keyspace/eviction/eviction.h"
+#include "keyspace/expiry/wheel.h"
 #include "keyspace/keyspace.h"
-#include "keyspace/map_hand.h"
-#include "keyspace/segment_store.h"
-#include "keyspace/shard_maps.h"
-#include "keyspace/table.h"
-#include "keyspace/value_compaction.h"
-#include "keyspace/wheel.h"
+#include "keyspace/maps/map_hand.h"
+#include "keyspace/maps/shard_maps.h"
+#include "keyspace/table/segment_store.h"
+#include "keyspace/table/table.h"
+#include "keyspace/values/entry_store.h"
 
 namespace cobnut {
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "keyspace/cells.h"
-#include "keyspace/compaction.h"
+#include "keyspace/defrag/defrag.h"
+#include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace.h"
 #include "memory/large.h"
 #include "memory/pages.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "keyspace/cells.h"
+#include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {

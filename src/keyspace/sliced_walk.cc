@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "keyspace/scan.h"
+#include "keyspace/table/scan.h"
 
 namespace cobnut {
 

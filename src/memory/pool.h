@@ -15,7 +15,7 @@
 // metadata a span (0.5 %).
 //
 // To empty a thin span, the owner of its blocks retires it, and then moves each block that
-// is_retired(). So the owner has to find its blocks itself (keyspace/compaction.h).
+// is_retired(). So the owner has to find its blocks itself (keyspace/defrag/defrag.h).
 //
 // With the option `allocator standard` there are no pages: each block comes from malloc. A handle
 // then names 64 KiB of addresses that malloc uses, and the place of the block in them. So at() is

@@ -8,7 +8,7 @@
 #include "base/ticks.h"
 #include "cluster/migrate/slot_control.h"
 #include "executor/admission/client_memory.h"
-#include "executor/background_eviction.h"
+#include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
 #include "memory/discarded.h"
 

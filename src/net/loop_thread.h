@@ -18,11 +18,11 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "executor/background/defrag_pace.h"
+#include "executor/background/gap_guard.h"
 #include "executor/executor.h"
 #include "loop/loop.h"
-#include "net/compaction_pace.h"
 #include "net/connection.h"
-#include "net/gap_guard.h"
 #include "net/metadata_watch.h"
 
 namespace cobnut {

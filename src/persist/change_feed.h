@@ -19,7 +19,7 @@
 #include "command/change_listeners.h"
 #include "command/effects.h"
 #include "command/record_content.h"
-#include "persist/log/log_stream.h"
+#include "persist/log/writer/log_stream.h"
 #include "process/server.h"
 
 namespace cobnut::data_log {

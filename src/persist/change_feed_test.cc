@@ -4,7 +4,7 @@
 
 #include "executor/held_shards.h"
 #include "executor/testing.h"
-#include "persist/log/log_format.h"
+#include "persist/log/files/log_format.h"
 
 namespace cobnut::data_log {
 namespace {

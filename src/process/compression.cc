@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "compression/learner.h"
-#include "keyspace/compressed_values.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/compression/compressed_values.h"
+#include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 
 namespace cobnut {

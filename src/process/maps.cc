@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "compression/learner.h"
 #include "config/map_fields.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 #include "resp/request_encoder.h"
 

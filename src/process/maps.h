@@ -1,7 +1,7 @@
 // Puts the maps of the options into force, and sums up what the shards count for each of them.
 //
 // A map keeps its number for as long as it exists. The number of a deleted map is free again when
-// every shard has taken it out of its entries (M1 of keyspace/shard_maps.h).
+// every shard has taken it out of its entries (M1 of keyspace/maps/shard_maps.h).
 //
 // A master publishes a digest of its definitions as a group record. So a replica can tell that a
 // failover would change how keys behave.
@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "config/options.h"
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
 #include "metrics/map_facts.h"
 
 namespace cobnut {

@@ -1,4 +1,4 @@
-// Whether recency or frequency serves the load better (keyspace/ages.h), for the *-lru policies.
+// Whether recency or frequency serves the load better (keyspace/eviction/ages.h), for the *-lru policies.
 // One shard always favours recency and one frequency. All others favour frequency while that shard
 // has to evict less, and misses less, because less of what it has evicted comes back. Keys that are
 // written once and read while they are young, such as sessions, never come back: then recency is
@@ -11,7 +11,7 @@
 #include <cstdint>
 
 #include "base/mutex.h"
-#include "keyspace/ages.h"
+#include "keyspace/eviction/ages.h"
 
 namespace cobnut {
 

@@ -46,7 +46,7 @@ class SideData {
     Bytes command = {};
     bool has_keys = false;  // its records have, so each shard holds a part of it
     bool belongs_to_group = false;
-    uint16_t log_format = 1;  // the lowest that has its records (persist/log/log_format.h)
+    uint16_t log_format = 1;  // the lowest that has its records (persist/log/files/log_format.h)
   };
   static constexpr size_t kSliceBytes = 32 << 10;
 

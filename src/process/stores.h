@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "config/options.h"
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
 #include "metrics/store_facts.h"
 #include "shard/fetches.h"
 #include "shard/outbox.h"

@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "base/assert.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "rdb/crc64.h"
 
 namespace cobnut::rdb {

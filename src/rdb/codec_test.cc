@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "memory/pages.h"
 #include "rdb/digest.h"
 #include "rdb/test_packs.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/sha1.h"
-#include "keyspace/entry.h"
+#include "keyspace/values/entry.h"
 
 namespace cobnut::rdb {
 

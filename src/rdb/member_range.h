@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "keyspace/entry.h"
+#include "keyspace/values/entry.h"
 #include "rdb/writer.h"
 
 namespace cobnut::rdb {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/assert.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "memory/pages.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"

@@ -10,7 +10,7 @@
 #include "command/table.h"
 #include "config/option_table.h"
 #include "executor/held_shards.h"
-#include "persist/log/log_format.h"
+#include "persist/log/files/log_format.h"
 #include "rdb/origin.h"
 
 namespace cobnut::replication {

@@ -11,7 +11,7 @@
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
-#include "persist/log/log_report.h"
+#include "persist/log/reader/log_report.h"
 #include "process/user_sources.h"
 #include "server/server.h"
 #include "server/start_obstacles.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "executor/admission/eviction.h"
-#include "executor/background_eviction.h"
+#include "executor/background/background_eviction.h"
 #include "memory/large.h"
 
 namespace cobnut {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "keyspace/awaits.h"
+#include "keyspace/maps/awaits.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "keyspace/entry.h"
+#include "keyspace/values/entry.h"
 
 namespace cobnut {
 

@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "keyspace/keyspace.h"
-#include "keyspace/waits.h"
-#include "keyspace/watches.h"
+#include "keyspace/listeners/waits.h"
+#include "keyspace/listeners/watches.h"
 #include "memory/budget.h"
 #include "shard/awaited_positions.h"
 #include "shard/fetches.h"

@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "executor/remove_key.h"
 #include "executor/stores/outbox_records.h"
+#include "keyspace/maps/shard_maps.h"
 #include "keyspace/nothing_due.h"
-#include "keyspace/shard_maps.h"
 
 namespace cobnut::store {
 namespace {

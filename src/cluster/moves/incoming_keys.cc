@@ -6,9 +6,9 @@
 #include "base/text.h"
 #include "command/request.h"
 #include "command/table.h"
-#include "executor/background_eviction.h"
+#include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
 

@@ -15,7 +15,7 @@
 #include "cluster/moves/socket_link.h"
 #include "command/change_listeners.h"
 #include "command/record.h"
-#include "keyspace/scan_progress.h"
+#include "keyspace/table/scan_progress.h"
 #include "process/server.h"
 #include "replication/converter.h"
 

@@ -8,7 +8,7 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "keyspace/without_map_ttl.h"
 #include "process/server.h"
 #include "rdb/codec.h"

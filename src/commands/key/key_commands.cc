@@ -10,7 +10,7 @@
 #include "commands/map_room.h"
 #include "commands/values.h"
 #include "executor/move_value.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "command/scan_arguments.h"
-#include "keyspace/scan.h"
+#include "keyspace/table/scan.h"
 #include "process/server.h"
 
 namespace cobnut {

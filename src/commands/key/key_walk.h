@@ -1,6 +1,6 @@
 // Walks over the keys of a database with a cursor, some at a time: SCAN and BLESS SCAN.
 //
-// A cursor (keyspace/scan.h) names its shard by its slot, and survives growth, another number of
+// A cursor (keyspace/table/scan.h) names its shard by its slot, and survives growth, another number of
 // shards, and a restart with the same hash seed. 0 begins and 0 ends.
 #pragma once
 

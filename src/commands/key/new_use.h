@@ -1,7 +1,7 @@
 // For commands that replace a key as a whole: RESTORE, COPY and RENAME.
 #pragma once
 
-#include "keyspace/frequency.h"
+#include "keyspace/eviction/frequency.h"
 #include "keyspace/keyspace.h"
 
 namespace cobnut {

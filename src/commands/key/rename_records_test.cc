@@ -3,7 +3,7 @@
 
 #include "commands/test_effects.h"
 #include "executor/replay.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "commands/testing.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
 #include "rdb/reader.h"

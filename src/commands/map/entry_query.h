@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "keyspace/entry.h"
+#include "keyspace/values/entry.h"
 
 namespace cobnut {
 

@@ -8,7 +8,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "config/map_fields.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 
 namespace cobnut {

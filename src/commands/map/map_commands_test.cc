@@ -7,7 +7,7 @@
 #include "commands/test_effects.h"
 #include "commands/test_views.h"
 #include "commands/testing.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

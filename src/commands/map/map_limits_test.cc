@@ -5,7 +5,7 @@
 
 #include "commands/test_requests.h"
 #include "commands/testing.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

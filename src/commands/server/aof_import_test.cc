@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "commands/testing.h"
 #include "persist/dump/dump_file.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
 
 namespace cobnut::testing {
 namespace {

@@ -21,7 +21,7 @@
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
-#include "keyspace/compressor.h"
+#include "keyspace/compression/compressor.h"
 #include "keyspace/nothing_due.h"
 #include "process/server.h"
 #include "rdb/codec.h"

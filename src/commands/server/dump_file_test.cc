@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "commands/testing.h"
 #include "persist/file_bytes.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
 #include "rdb/crc64.h"
 #include "rdb/test_packs.h"
 

@@ -5,8 +5,8 @@
 #include "base/log.h"
 #include "command/record_content.h"
 #include "commands/testing.h"
-#include "persist/log/log_start.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
+#include "persist/log/replay/log_start.h"
 #include "rdb/codec.h"
 
 namespace cobnut::testing {

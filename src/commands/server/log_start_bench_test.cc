@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "commands/testing.h"
-#include "persist/log/log_start.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
+#include "persist/log/replay/log_start.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,12 +1,12 @@
-// The start with a data log (persist/log/log_start.h), whose records are made by commands.
-#include "persist/log/log_start.h"
+// The start with a data log (persist/log/replay/log_start.h), whose records are made by commands.
+#include "persist/log/replay/log_start.h"
 
 #include <doctest/doctest.h>
 
 #include "base/log.h"
 #include "commands/test_effects.h"
 #include "commands/test_requests.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
 
 namespace cobnut::testing {
 namespace {

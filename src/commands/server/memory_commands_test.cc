@@ -3,7 +3,7 @@
 
 #include "base/numbers.h"
 #include "commands/testing.h"
-#include "keyspace/compaction.h"
+#include "keyspace/defrag/defrag.h"
 #include "memory/large.h"
 #include "memory/test_heap.h"
 

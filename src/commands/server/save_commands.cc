@@ -1,5 +1,5 @@
 // Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/dump/dump_saver.h says how.
-// BGREWRITEAOF does the same for the data log (persist/log/log_collector.h), and BACKUP copies
+// BGREWRITEAOF does the same for the data log (persist/log/collector/log_collector.h), and BACKUP copies
 // that.
 #include <algorithm>
 #include <string>

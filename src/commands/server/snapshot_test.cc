@@ -11,7 +11,7 @@
 #include "executor/held_shards.h"
 #include "persist/dump/dump_file.h"
 #include "persist/dump/dump_saver.h"
-#include "persist/log/test_log.h"
+#include "persist/log/files/test_log.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,6 +1,6 @@
-// Large values in parts (persist/log/value_parts.h). The tests stand here because they need real
+// Large values in parts (persist/log/collector/value_parts.h). The tests stand here because they need real
 // commands, whose records are replayed between the parts.
-#include "persist/log/value_parts.h"
+#include "persist/log/collector/value_parts.h"
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@
 #include "commands/test_effects.h"
 #include "commands/testing.h"
 #include "executor/replay.h"
-#include "persist/log/part_merger.h"
+#include "persist/log/replay/part_merger.h"
 
 namespace cobnut::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "commands/testing.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/stream/stream.h"
 
 namespace cobnut::testing {

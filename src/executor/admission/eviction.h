@@ -26,7 +26,7 @@
 
 #include "command/request.h"
 #include "executor/admission/eviction_round.h"
-#include "keyspace/eviction.h"
+#include "keyspace/eviction/eviction.h"
 #include "process/server.h"
 
 namespace cobnut {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "keyspace/eviction.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/eviction/eviction.h"
+#include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/errors.h"
-#include "executor/background_eviction.h"
+#include "executor/background/background_eviction.h"
 #include "executor/testing.h"
 
 namespace cobnut {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
 namespace {

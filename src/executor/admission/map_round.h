@@ -6,7 +6,7 @@
 #include <functional>
 #include <span>
 
-#include "keyspace/map_table.h"
+#include "keyspace/maps/map_table.h"
 #include "process/server.h"
 
 namespace cobnut {

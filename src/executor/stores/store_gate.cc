@@ -10,7 +10,7 @@
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
-#include "keyspace/shard_maps.h"
+#include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
 namespace {

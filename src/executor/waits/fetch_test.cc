@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "executor/waits/signal_waits.h"
-#include "keyspace/test_maps.h"
+#include "keyspace/maps/test_maps.h"
 #include "shard/test_loop.h"
 
 namespace cobnut {

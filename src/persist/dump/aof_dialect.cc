@@ -4,7 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/stream/stream.h"
 
 namespace cobnut {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "keyspace/collection.h"
 #include "keyspace/nothing_due.h"
-#include "keyspace/scan.h"
+#include "keyspace/table/scan.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 namespace {

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "keyspace/keyspace.h"
-#include "keyspace/scan_progress.h"
+#include "keyspace/table/scan_progress.h"
 #include "process/saver.h"
 #include "rdb/key_records.h"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <random>
 
-#include "keyspace/compaction.h"
+#include "keyspace/defrag/defrag.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "rdb/codec.h"

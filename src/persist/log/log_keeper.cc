@@ -14,13 +14,13 @@
 #include "executor/stores/outbox_records.h"
 #include "persist/dump/aof_import.h"
 #include "persist/dump/dump_file.h"
-#include "persist/log/log_backup.h"
-#include "persist/log/log_reload.h"
-#include "persist/log/log_start.h"
-#include "persist/log/log_verify.h"
-#include "persist/log/off_mark.h"
-#include "persist/log/redis_files.h"
-#include "persist/log/unlogged_maps.h"
+#include "persist/log/collector/log_verify.h"
+#include "persist/log/collector/unlogged_maps.h"
+#include "persist/log/files/log_backup.h"
+#include "persist/log/files/off_mark.h"
+#include "persist/log/replay/log_reload.h"
+#include "persist/log/replay/log_start.h"
+#include "persist/log/replay/redis_files.h"
 
 namespace cobnut::data_log {
 namespace {

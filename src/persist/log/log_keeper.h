@@ -13,9 +13,9 @@
 #include "base/mutex.h"
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
-#include "persist/log/log_collector.h"
-#include "persist/log/log_start.h"
-#include "persist/log/log_writer.h"
+#include "persist/log/collector/log_collector.h"
+#include "persist/log/replay/log_start.h"
+#include "persist/log/writer/log_writer.h"
 #include "process/append_only_log.h"
 #include "process/server.h"
 

@@ -3,7 +3,7 @@
 #include <array>
 
 #include "base/random.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/listpack/edit.h"
 #include "types/listpack/entry_blob.h"
 #include "types/member_expiry/living_draws.h"

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/listpack/edit.h"
 #include "types/listpack/string_pack.h"
 

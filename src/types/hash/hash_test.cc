@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "types/hash/hash_builder.h"

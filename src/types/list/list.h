@@ -9,7 +9,7 @@
 
 #include <atomic>
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/list/node_tree.h"
 #include "types/listpack/listpack.h"
 

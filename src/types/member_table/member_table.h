@@ -32,7 +32,7 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/member_table/leaf.h"
 
 namespace cobnut {

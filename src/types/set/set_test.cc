@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 

@@ -1,7 +1,7 @@
 // The part of a Collection that its own building blocks need: its accounted memory.
 #pragma once
 
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 

@@ -23,7 +23,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "keyspace/collection.h"
+#include "keyspace/values/collection.h"
 #include "types/zset/leaf.h"
 #include "types/zset/member_index.h"
 

@@ -1,0 +1,43 @@
+// Counts the compressed values of one shard, and keeps their dictionaries alive (Z2). EntryStore
+// calls it for each such entry that it makes or frees, so the values of a flushed table count until
+// they are freed.
+//
+// Owner: the thread that holds the shard. Any thread may read the Counters.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "compression/dictionary.h"
+#include "keyspace/values/entry.h"
+#include "metrics/counters.h"
+
+namespace cobnut {
+
+class CompressedValues {
+ public:
+  struct Counts {
+    Counter values, stored_bytes, saved_bytes;
+  };
+
+  void add(Bytes compressed);
+  void remove(Bytes compressed);
+
+  const Counts& of(MapNumber map) const { return of_maps_[map]; }  // by the map of the dictionary
+  const Counts& total() const { return total_; }
+
+ private:
+  struct Use {
+    compression::DictionaryPointer dictionary;  // nullptr while `values` is 0
+    uint64_t values = 0;
+  };
+
+  void count(MapNumber map, Bytes compressed, uint64_t sign);
+
+  std::vector<Use> uses_;  // by the id of the dictionary
+  std::array<Counts, kMapNumbers> of_maps_;
+  Counts total_;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,160 @@
+#include "keyspace/defrag/defrag.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/prefetch.h"
+#include "memory/pages.h"
+
+namespace cobnut {
+namespace {
+
+constexpr uint32_t kSpansPerStep = 32;
+constexpr uint32_t kLinesPerStep = 8;  // up to 80 entries
+// A round that gained nothing is tried again after 900 calls of due(), one or two minutes.
+constexpr size_t kForgetting = 4096;
+// What a full span has in blocks. The rest is lost to runs that are not full.
+constexpr size_t kFullBytes = kSpanBytes / 100 * 97;
+
+}  // namespace
+
+bool Compaction::due(const CompactionLimits& limits) {
+  if (phase_ != Phase::kIdle) return true;
+  if (!limits.on || !pool_.compactible()) return false;
+  const size_t waste_now = waste();
+  waste_stays_ = std::min(waste_stays_ - waste_stays_ / kForgetting, waste_now);
+  underway_ = waste_now > (underway_ ? limits.ignore_bytes / 4 : limits.ignore_bytes) &&
+              waste_now > pool_.used_bytes() / 100 * limits.lower_percent &&
+              waste_now > waste_stays_ + waste_stays_ / 4;
+  return underway_;
+}
+
+void Compaction::step(const CompactionLimits& limits) {
+  if (!limits.on && phase_ != Phase::kReopen) begin(Phase::kReopen);
+  switch (phase_) {
+    case Phase::kIdle:
+      held_before_ = pool_.committed_bytes();
+      used_before_ = pool_.used_bytes();
+      retired_ = 0;
+      memset(spans_by_fill_, 0, sizeof(spans_by_fill_));
+      return begin(Phase::kSurvey);
+    case Phase::kSurvey:
+      return survey();
+    case Phase::kRetire:
+      return retire();
+    case Phase::kMove:
+      return move();
+    case Phase::kReopen:
+      return reopen();
+  }
+}
+
+void Compaction::begin(Phase phase) {
+  phase_ = phase;
+  span_ = 0;
+  class_ = 0;
+  segment_ = segments_.count(SegmentClass{0});
+  line_ = 0;
+}
+
+void Compaction::survey() {
+  const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
+  for (; span_ < end; span_++) {
+    const size_t used = pool_.span_used_bytes(span_);
+    if (used > 0) spans_by_fill_[std::min<size_t>(used * kFills / kSpanBytes, kFills - 1)]++;
+  }
+  if (span_ == pool_.span_limit()) choose();
+}
+
+void Compaction::choose() {
+  const size_t held = pool_.committed_bytes() / kSpanBytes;
+  const size_t needed = pool_.used_bytes() / kFullBytes + 1;
+  auto surplus = static_cast<uint32_t>(held - std::min(held, needed));
+  fill_retired_ = 0;
+  while (fill_retired_ < kFills - 1 && spans_by_fill_[fill_retired_] <= surplus) {
+    surplus -= spans_by_fill_[fill_retired_++];
+  }
+  last_retired_ = surplus;
+  begin(Phase::kRetire);
+}
+
+void Compaction::retire() {
+  const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
+  for (; span_ < end; span_++) {
+    const size_t used = pool_.span_used_bytes(span_);
+    const size_t fill = used * kFills / kSpanBytes;
+    if (used == 0 || fill > fill_retired_) continue;
+    if (fill == fill_retired_) {
+      if (last_retired_ == 0) continue;
+      last_retired_--;
+    }
+    pool_.retire(span_);
+    retired_++;
+  }
+  if (span_ == pool_.span_limit()) begin(retired_ > 0 ? Phase::kMove : Phase::kReopen);
+}
+
+void Compaction::move() {
+  const auto segment_class = static_cast<SegmentClass>(class_);
+  if (segment_ > segments_.count(segment_class)) {  // some were released since the last slice
+    segment_ = segments_.count(segment_class);
+    line_ = 0;
+  }
+  if (segment_ == 0) {
+    if (++class_ == kSegmentClasses) return begin(Phase::kReopen);
+    segment_ = segments_.count(static_cast<SegmentClass>(class_));
+    return;
+  }
+  Segment* const segment = segments_.at(segment_class, segment_ - 1);
+  const uint32_t end = std::min(segment->line_count(), line_ + kLinesPerStep);
+  if (!move_lines(segment, line_, end)) return begin(Phase::kReopen);
+  line_ = end;
+  if (end < segment->line_count()) return;
+  line_ = 0;
+  segment_--;
+}
+
+// False: there is no memory.
+bool Compaction::move_lines(Segment* segment, uint32_t begin, uint32_t end) {
+  Handle* moves[kLinesPerStep * kLineSlots + 1];
+  uint32_t count = 0, keys = 0;
+  const auto look_at = [&](Handle* handle) {
+    if (!pool_.is_retired(*handle)) return;
+    moves[count++] = handle;
+    prefetch(pool_.at(*handle));
+    prefetch(pool_.at(*handle) + sizeof(Line));
+    prefetch(pool_.release_hint(*handle));
+  };
+  if (begin == 0 && segment->armed != kNoHandle) look_at(&segment->armed);
+  for (uint32_t l = begin; l < end; l++) {
+    Line& line = segment->lines()[l];
+    for_bits(line.present(), [&](uint32_t i) {
+      look_at(&line.handles[i]);
+      keys++;
+    });
+  }
+  for (uint32_t i = 0; i < count; i++) {
+    const Handle moved = pool_.move(*moves[i]);
+    if (moved == kNoHandle) return false;
+    *moves[i] = moved;
+  }
+  counts_.moved.add(count);
+  counts_.stayed.add(keys - std::min(keys, count));
+  return true;
+}
+
+void Compaction::reopen() {
+  const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
+  for (; span_ < end; span_++) pool_.reopen(span_);
+  if (span_ < pool_.span_limit()) return;
+  // Without a gain the next round would try the same. Spans for new keys do not count. Deletes
+  // merge segments, and the round has missed keys then: another one may gain more.
+  const size_t used = pool_.used_bytes();
+  const size_t grown = std::max(used, used_before_) - used_before_;
+  const bool gained = pool_.committed_bytes() + retired_ * kSpanBytes / 4 < held_before_ + grown;
+  const bool missed = used < used_before_ - used_before_ / 64;
+  waste_stays_ = gained || missed ? 0 : waste();
+  phase_ = Phase::kIdle;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,85 @@
+// Moves entries out of thin spans, so that these spans go back to the system. Deletes leave most
+// spans of the pool with a few entries, and a span can only be given back when it is empty.
+//
+// A round looks at how full each span is. It retires the thinnest ones: as many as would be empty
+// if the others were full. Then it walks over the segments of all tables, whose lines have the
+// handles, and moves each block that lies in a retired span. So nothing is looked up or hashed.
+// Segments may move, split and merge between two slices, and the round may miss some keys then.
+// The spans that still hold something are reopened at the end, and the next round has its turn.
+//
+// Between two slices nobody has a pointer to an entry, except for LastFound, which Keyspace
+// forgets. The expiry wheel and SCAN name positions, not handles. Besides entries the pool holds
+// only the armed ticks of segments (cells.h), and the header of the segment has their handle.
+//
+// Owner: the thread that holds the shard. Cost: a key takes 2 ns to pass and about 150 ns to move.
+#pragma once
+
+#include <cstdint>
+
+#include "keyspace/table/segment_store.h"
+#include "memory/pool.h"
+#include "metrics/counters.h"
+
+namespace cobnut {
+
+// From which waste on compaction begins. The waste is what the spans have beyond their blocks. Then
+// rounds follow until a quarter of ignore_bytes is left, or until they gain nothing.
+struct CompactionLimits {
+  bool on = true;              // false: a round that has begun is given up
+  size_t ignore_bytes = 0;     // of the shard's pool
+  uint64_t lower_percent = 0;  // of the bytes in use
+  size_t heap_gaps = 0;        // bytes, if the heap has more gaps than that (value_compaction.h)
+};
+
+struct CompactionCounts {
+  Counter moved;   // entries, and armed ticks
+  Counter stayed;  // keys that a round has passed
+};
+
+class Compaction {
+ public:
+  Compaction(Pool& pool, SegmentStore& segments) : pool_(pool), segments_(segments) {}
+  Compaction(const Compaction&) = delete;
+  Compaction& operator=(const Compaction&) = delete;
+
+  // True: a round has begun, or is worth it.
+  bool due(const CompactionLimits& limits);
+  // About 10 us of a round. REQUIRES: due().
+  void step(const CompactionLimits& limits);
+
+  CompactionCounts& counts() { return counts_; }
+
+ private:
+  enum class Phase : uint8_t { kIdle, kSurvey, kRetire, kMove, kReopen };
+  static constexpr uint32_t kFills = 64;
+
+  size_t waste() const { return pool_.committed_bytes() - pool_.used_bytes(); }
+  void begin(Phase phase);
+  void survey();
+  void choose();
+  void retire();
+  void move();
+  bool move_lines(Segment* segment, uint32_t begin, uint32_t end);
+  void reopen();
+
+  Pool& pool_;
+  SegmentStore& segments_;
+  CompactionCounts counts_;
+  Phase phase_ = Phase::kIdle;
+  bool underway_ = false;   // rounds follow each other
+  size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks
+  size_t used_before_ = 0;
+  size_t waste_stays_ = 0;  // so much a round could not mend; falls with time, for another try
+
+  uint32_t span_ = 0;               // where survey(), retire() and reopen() go on
+  uint32_t spans_by_fill_[kFills];  // in 64ths of a span
+  uint32_t fill_retired_ = 0;       // emptier spans are retired, and of this fill so many more:
+  uint32_t last_retired_ = 0;
+  uint32_t retired_ = 0;
+
+  uint32_t class_ = 0;    // where move() goes on: from the last segment of a class to the first
+  uint32_t segment_ = 0;  // the one before this
+  uint32_t line_ = 0;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,48 @@
+// Moves long strings together, so that the heap gets free pages, which go back to the system.
+// Strings of more than 2 KiB have blocks of the heap (memory/large.h). Up to eight of them share
+// some pages, and these are free only when all of them are gone. After many evictions or deletes
+// most pages have one or two left.
+//
+// A round walks over the segments of all tables, and asks the heap for each long string whether it
+// should move. Segments may move between two slices, and the round may miss some strings then.
+// Rounds follow each other until one moves few. Compaction (compaction.h) does the same for the
+// pool, and what it says about pointers holds here too. Large collections stay where they are.
+//
+// Owner: the thread that holds the shard. Cost: a long string takes 0.2 us to pass and 1 us to
+// move.
+#pragma once
+
+#include <cstdint>
+
+#include "keyspace/defrag/defrag.h"
+#include "keyspace/table/segment_store.h"
+#include "keyspace/values/entry_store.h"
+
+namespace cobnut {
+
+class ValueCompaction {
+ public:
+  ValueCompaction(EntryStore& entries, SegmentStore& segments, CompactionCounts& counts)
+      : entries_(entries), segments_(segments), counts_(counts) {}
+
+  // True: a round has begun, or is worth it.
+  bool due(const CompactionLimits& limits);
+  // The strings of one line. REQUIRES: due().
+  void step(const CompactionLimits& limits);
+
+ private:
+  void look_at(const Line& line);
+
+  EntryStore& entries_;
+  SegmentStore& segments_;
+  CompactionCounts& counts_;
+  bool underway_ = false;
+  size_t gaps_stay_ = 0;  // so much the last round could not mend; falls with time, for another try
+  uint64_t looked_at_ = 0, moved_ = 0;  // in this round
+
+  uint32_t class_ = 0;  // where the round goes on
+  uint32_t segment_ = 0;
+  uint32_t line_ = 0;
+};
+
+}  // namespace cobnut

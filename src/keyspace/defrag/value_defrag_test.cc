@@ -1,0 +1,65 @@
+#include "keyspace/defrag/value_defrag.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "keyspace/keyspace.h"
+#include "memory/pages.h"
+
+namespace cobnut {
+namespace {
+
+constexpr int64_t kNow = 1'700'000'000'000;
+constexpr int64_t kForever = 1'000'000'000;  // us
+constexpr int kKeys = 8000;
+
+struct LongStrings {
+  PagePool pages;
+  Keyspace keyspace{0, kSlots, 1, pages, large_allocator(AllocatorKind::kPooled), kNow};
+
+  static std::string text(int i) { return std::string(3000, 'v') + std::to_string(i); }
+  // Blocks of this size share their pages with three others. One of four keys stays.
+  LongStrings() {
+    for (int i = 0; i < kKeys; i++) {
+      const std::string name = std::to_string(i), value = text(i);
+      REQUIRE(keyspace.put(0, Key(name), {}, string_value(value), kNoExpiry, Event::kSet) ==
+              Written::kOk);
+    }
+    for (int i = 0; i < kKeys; i++) {
+      const std::string name = std::to_string(i);
+      if (i % 4 != 0) keyspace.remove(0, Key(name), keyspace.edit(0, Key(name)), Event::kDel);
+    }
+  }
+  void check() {
+    for (int i = 0; i < kKeys; i += 4) {
+      const std::string name = std::to_string(i);
+      REQUIRE(keyspace.find(0, Key(name))->bytes() == text(i));
+    }
+  }
+};
+
+}  // namespace
+
+TEST_CASE("long strings whose neighbours are gone move together") {
+  LongStrings s;
+  const size_t before = heap_stats().active;
+  if (before == 0) return;  // the heap of a sanitizer
+  const size_t used = s.keyspace.entry_bytes();
+  CHECK(!s.keyspace.compact({.heap_gaps = heap_gaps().bytes}, kForever));
+  CHECK(before - heap_stats().active > kKeys * 3000 / 2);
+  CHECK(s.keyspace.entry_bytes() == used);
+  s.check();
+}
+
+TEST_CASE("long strings stay while the heap has few gaps, and where nothing may move") {
+  LongStrings s;
+  const size_t before = heap_stats().active;
+  CHECK(!s.keyspace.compact({}, kForever));
+  CHECK(!s.keyspace.compact({.on = false, .heap_gaps = 1 << 30}, kForever));
+  CHECK(!s.keyspace.compact({.ignore_bytes = 1 << 30, .heap_gaps = 1 << 30}, kForever));
+  CHECK(heap_stats().active + (1 << 20) >= before);
+  s.check();
+}
+
+}  // namespace cobnut

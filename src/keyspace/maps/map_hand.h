@@ -1,0 +1,59 @@
+// Chooses the keys that one map evicts in one shard. A hand walks over the lines of the table, as
+// that of the server does (eviction.h), and collects the next ten keys of the map. The coldest of
+// them go. So a map needs no queue, and its keys need no link.
+//
+// Only an entry tells which map it is in, so the hand reads all entries of a line. When it has
+// passed a whole segment, it notes there which maps the segment lacks, and skips it from then on.
+//
+// An entry knows its last use in seconds. The eviction byte of its slot tells apart the keys of one
+// second: it holds the round of this hand in which the key was last used.
+//
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+
+#include "keyspace/eviction/eviction.h"
+#include "keyspace/maps/map_table.h"
+#include "keyspace/table/segment_store.h"
+#include "keyspace/values/entry_store.h"
+
+namespace cobnut {
+
+class MapHand {
+ public:
+  static constexpr size_t kSampleKeys = 10;
+  struct Candidate {
+    Segment* segment;
+    Spot spot;
+    int64_t coldness;
+  };
+  // A line may add all of its keys to a sample that lacks only one.
+  using Sample = std::array<Candidate, kSampleKeys - 1 + kLineSlots>;
+
+  struct Search {
+    SegmentStore& segments;
+    const EntryStore& entries;
+    MapNumber map;
+    const MapPolicy& policy;
+    uint64_t candidates;  // of the map in this shard
+  };
+  // The candidates that it has put into `sample`, the coldest first. A long search ends with fewer
+  // than ten, or with none, and the next one goes on from there.
+  std::span<Candidate> search(const Search& search, Sample& sample);
+
+  void note_use(Spot spot) const;
+
+ private:
+  static constexpr uint32_t kLinesPerSearch = 2048;  // about 100 us
+
+  Segment* segment_at_hand(SegmentStore& segments);
+  int64_t coldness_of(const Search& search, const Entry& entry, uint8_t byte) const;
+
+  uint32_t class_ = 0, segment_ = 0, line_ = 0;  // the line to look at next
+  uint8_t round_ = 0;                            // modulo 128
+};
+
+}  // namespace cobnut

@@ -1,0 +1,29 @@
+// What some keys of a map amount to. Differences wrap around modulo 2^64.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "keyspace/values/entry.h"
+
+namespace cobnut {
+
+struct MapWeight {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  uint64_t evictable = 0;  // keys that STICK has not marked
+  uint64_t expiring = 0;   // of those, the keys with a TTL
+
+  MapWeight operator+(const MapWeight& other) const {
+    return {keys + other.keys, bytes + other.bytes, evictable + other.evictable,
+            expiring + other.expiring};
+  }
+  MapWeight operator-(const MapWeight& other) const {
+    return {keys - other.keys, bytes - other.bytes, evictable - other.evictable,
+            expiring - other.expiring};
+  }
+  bool operator==(const MapWeight&) const = default;
+};
+using MapWeights = std::array<MapWeight, kMapNumbers>;
+
+}  // namespace cobnut

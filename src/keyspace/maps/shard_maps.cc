@@ -1,0 +1,79 @@
+#include "keyspace/maps/shard_maps.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cobnut {
+
+void ShardMaps::set_table(MapTablePointer table) {
+  const MapTablePointer old = std::exchange(table_, std::move(table));
+  for (Counter* sum : {&keys_with_own_hand, &expiring_with_own_hand, &evicted_first, &evicted_last})
+    sum->clear();
+  logged_whole.clear();
+  for (MapNumber map = 1; map < kMapNumbers; map++) {
+    const MapPolicy &before = (*old)[map], &after = (*table_)[map];
+    const bool is_new = before.name != after.name;
+    if (is_new || before.max_idle_s == 0 || before.order != after.order)
+      restarted_s_[map] = clock_s();
+    if (is_new) stats_[map].reset();
+    stats_[map].candidates.clear();
+    publish(map, weights_[map]);
+  }
+}
+
+void ShardMaps::add(MapNumber map, const MapWeight& difference) {
+  weights_[map] = weights_[map] + difference;
+  stats_[map].keys.set(weights_[map].keys);
+  stats_[map].bytes.set(weights_[map].bytes);
+  publish(map, difference);
+}
+
+// Adds to the figures that depend on the table.
+void ShardMaps::publish(MapNumber map, const MapWeight& difference) {
+  const MapTable::Sets& sets = table_->sets();
+  if (!(sets.own_hand & map_bit(map))) return;
+  keys_with_own_hand.add(difference.keys);
+  expiring_with_own_hand.add(difference.expiring);
+  const MapPolicy& policy = (*table_)[map];
+  const uint64_t evictable = policy.only_expiring ? difference.expiring : difference.evictable;
+  const uint64_t candidates = policy.evicts() ? evictable : 0;
+  (policy.is_limited() ? evicted_last : evicted_first).add(candidates);
+  // The candidates rise before the load, and fall after it. Otherwise another thread could see a
+  // full map without candidates, and refuse a write.
+  const bool falls = static_cast<int64_t>(candidates) < 0;
+  if (!falls) stats_[map].candidates.add(candidates);
+  MapTable::Load& load = table_->load(map);
+  if (policy.max_keys > 0 && difference.keys != 0)
+    load.keys.fetch_add(static_cast<int64_t>(difference.keys), std::memory_order_relaxed);
+  if (policy.max_bytes > 0)
+    load.bytes.fetch_add(static_cast<int64_t>(difference.bytes), std::memory_order_relaxed);
+  if (falls) stats_[map].candidates.add(candidates);
+}
+
+void ShardMaps::resume_idling() {
+  ASSERT_OP(pauses_, >, 0u);
+  pauses_--;
+  restarted_s_.fill(clock_s());
+}
+
+uint32_t ShardMaps::idle_seconds(int db, const Entry& entry) const {
+  const MapNumber map = of(db, entry);
+  const uint32_t idle_s = entry.idle_seconds(now_.clock_ms);
+  return (*table_)[map].max_idle_s == 0 ? idle_s : std::min(idle_s, clock_s() - restarted_s_[map]);
+}
+
+// Times of use are whole seconds, so a key goes in the second after max-idle: late, never early.
+int64_t ShardMaps::idle_deadline_ms(int db, const Entry& entry) const {
+  if (!(table_->sets().idling & map_bit(entry.map()))) return INT64_MAX;
+  const int64_t max_idle_s = (*table_)[of(db, entry)].max_idle_s;
+  if (max_idle_s == 0) return INT64_MAX;
+  const bool idles = pauses_ == 0 && now_.unix_ms != 0;  // at 0 nothing is due (nothing_due.h)
+  const int64_t idle_s = idles ? idle_seconds(db, entry) : 0;
+  return now_.unix_ms - now_.clock_ms % 1000 + (max_idle_s + 1 - idle_s) * 1000 - 1;
+}
+
+int64_t ShardMaps::next_deadline_ms(int db, const Entry& entry) const {
+  return std::min(entry.next_deadline_ms(), idle_deadline_ms(db, entry));
+}
+
+}  // namespace cobnut

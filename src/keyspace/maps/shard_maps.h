@@ -1,0 +1,92 @@
+// What one shard knows of its maps: what each of them weighs here, and when a key has idled too
+// long. keyspace_maps.cc keeps it up to date.
+//
+//   M1  An entry holds the number of its map, so a lookup matches no prefix. After a change of the
+//       maps, a walk gives old entries their new number. Until it has ended, of() matches the
+//       prefix, and every decision about a key asks of(). Only the weights go by the old number.
+//   M2  The weight of a map is the exact sum over its entries. A Collection counts with the size
+//       that it had when its last change was committed.
+//   M3  An idle time never counts from before the last restart: reads leave no record, so a key
+//       that was loaded or replicated looks older than it is. During a pause nothing idles.
+//
+// Owner: the thread that holds the shard. Any thread may read the Counters.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+#include "base/clock.h"
+#include "keyspace/maps/map_table.h"
+#include "keyspace/maps/map_weight.h"
+#include "metrics/counters.h"
+
+namespace cobnut {
+
+struct MapStats {
+  Counter keys, bytes;
+  Counter candidates;  // keys that the map's policy may evict
+  Counter hits, misses, evicted, expired;
+
+  void reset() {
+    for (Counter* each : {&hits, &misses, &evicted, &expired}) each->clear();
+  }
+};
+
+class ShardMaps {
+ public:
+  const MapTable& table() const { return *table_; }
+  void set_table(MapTablePointer table);
+
+  // -- M1
+  MapNumber of(int db, const Entry& entry) const {
+    return is_sorting() ? table_->match(db, entry.key()) : entry.map();
+  }
+  bool is_sorting() const { return keys_to_sort.get() != 0; }
+  Counter keys_to_sort;  // about so many are left for the walk
+
+  // -- M2
+  void add(MapNumber map, const MapWeight& difference);
+  const MapWeight& weight(MapNumber map) const { return weights_[map]; }
+  MapStats& stats(MapNumber map) { return stats_[map]; }
+  const MapStats& stats(MapNumber map) const { return stats_[map]; }
+  // Sums over the MapTable::Sets of these names: the keys of own_hand, those of them with a TTL,
+  // and the candidates of the other two.
+  Counter keys_with_own_hand, expiring_with_own_hand, evicted_first, evicted_last;
+
+  // The large values among MapTable::refilled() that the log has got whole since the last change of
+  // the maps, by database.
+  std::set<std::pair<int, Position>> logged_whole;
+
+  // The keys that were loaded for the request that runs now. Its reads of them count as misses.
+  std::unordered_set<Position> just_loaded;
+
+  // -- M3
+  void set_time(const Moment& now) { now_ = now; }
+  void pause_idling() { pauses_++; }
+  void resume_idling();  // once for each pause. It restarts all idle times
+  // Whether the wheel has to look at the key at some time.
+  bool has_timer(const Entry& entry) const {
+    return entry.may_be_due() &&
+           (entry.has_deadline() || (table_->sets().idling & map_bit(entry.map())) != 0);
+  }
+  uint32_t idle_seconds(int db, const Entry& entry) const;  // as max-idle counts them
+  // The last Unix millisecond of a key that nobody uses from now on; INT64_MAX: there is none.
+  int64_t idle_deadline_ms(int db, const Entry& entry) const;
+  int64_t next_deadline_ms(int db, const Entry& entry) const;  // of any kind
+
+ private:
+  uint32_t clock_s() const { return static_cast<uint32_t>(now_.clock_ms / 1000); }
+  void publish(MapNumber map, const MapWeight& difference);
+
+  MapTablePointer table_ = std::make_shared<const MapTable>();
+  Moment now_;
+  uint32_t pauses_ = 0;
+  std::array<uint32_t, kMapNumbers> restarted_s_{};  // monotonic
+  MapWeights weights_;
+  std::array<MapStats, kMapNumbers> stats_;
+};
+
+}  // namespace cobnut

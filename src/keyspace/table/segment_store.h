@@ -1,0 +1,49 @@
+// The memory for the segments of one shard. The segments of each class stand in spans of 64 KiB
+// without a gap: when one is freed, the last of its class moves into its place, and its owner is
+// told. All segments of a table grow at about the same time, so without this the places of the
+// smaller ones would stay unused: 11 to 15 bytes a key instead of 7.4 to 9.2. Owner: the thread
+// that holds the shard.
+#pragma once
+
+#include <vector>
+
+#include "keyspace/table/segment.h"
+#include "memory/pages.h"
+
+namespace cobnut {
+
+class SegmentStore {
+ public:
+  explicit SegmentStore(PagePool& pages) : pages_(pages) {}
+  ~SegmentStore();
+  SegmentStore(const SegmentStore&) = delete;
+  SegmentStore& operator=(const SegmentStore&) = delete;
+
+  // Empty lines, no owner; the newest of its class until it is published. nullptr: no memory.
+  Segment* allocate(SegmentClass segment_class);
+  // Moves the last segment of the class into its place. REQUIRES: `segment` is in no root any more,
+  // and the segment that is moved is published, or is `segment` itself. If two segments of one
+  // class go, the one with the higher index must go first.
+  void release(Segment* segment);
+
+  // For a walk over all segments. They stand in no order, and move when one is released.
+  uint32_t count(SegmentClass segment_class) const {
+    return classes_[static_cast<uint32_t>(segment_class)].count;
+  }
+  Segment* at(SegmentClass segment_class, uint32_t index) const;  // REQUIRES: index < count()
+  uint64_t lines() const;                                         // of all segments
+
+  size_t used_bytes() const;       // segments in use
+  size_t committed_bytes() const;  // spans held
+
+ private:
+  struct Class {
+    std::vector<char*> spans;
+    uint32_t count = 0;
+  };
+
+  PagePool& pages_;
+  Class classes_[kSegmentClasses];
+};
+
+}  // namespace cobnut

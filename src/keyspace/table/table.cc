@@ -1,0 +1,341 @@
+// The root, lookups and changes.
+//
+// A lookup goes from the position of a key to its slot's place in the root, and from there to a
+// segment. The position also names the key's home line in that segment. The key is in the home
+// line, or as a guest in the next line, or in the stash, where hints of the home line lead. Each
+// line compares the tags of all its keys at once, so that other entries are seldom read.
+//
+// insert() puts the key into one of these three. If none has room, grow() builds larger segments
+// (rebuild.h) and publishes them in one step. If there is no memory for that, nothing has changed.
+#include "keyspace/table/table.h"
+
+#include <cstdlib>
+
+#include "keyspace/table/rebuild.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kDirectoryAlign = 64;  // SegmentRef keeps the size in the low bits of the pointer
+
+SegmentRef* allocate_directory(uint32_t bits) {
+  const size_t bytes = std::max(sizeof(SegmentRef) << bits, kDirectoryAlign);
+  return static_cast<SegmentRef*>(std::aligned_alloc(kDirectoryAlign, bytes));
+}
+
+// Calls f(position) for each key of a segment.
+template <typename F>
+void for_positions(const EntryStore& entries, SegmentRef ref, F f) {
+  for (uint32_t l = 0; l < ref.segment()->line_count(); l++) {
+    const Line& line = ref.lines()[l];
+    for_bits(line.present(), [&](uint32_t i) { f(entries.position_of(line.handles[i])); });
+  }
+}
+
+}  // namespace
+
+Table::Table(const TableParts& parts, uint32_t id, int db) : parts_(parts), id_(id), db_(db) {
+  ASSERT(std::has_single_bit(parts.slot_count));
+  ASSERT_EQ(parts.first_slot % parts.slot_count, 0u);
+  ASSERT_OP(id, <, kTablesMax);
+  root_.assign(1, SegmentRef::empty(top_depth()));
+  slot_keys_.assign(1, 0);
+  parts_.table_bytes += metadata_bytes();
+}
+
+Table::~Table() {
+  detach();
+  while (clear_step()) {
+  }
+  ASSERT_EQ(keys_, size_t{0});
+  ASSERT_EQ(segment_bytes_, size_t{0});
+  parts_.table_bytes -= metadata_bytes();
+  if (parts_.last.table != this) return;
+  settle();
+  parts_.last.table = nullptr;
+}
+
+bool Table::in_shard(Position position) const {
+  const uint32_t slot = slot_of(position);
+  return slot >= parts_.first_slot && slot - parts_.first_slot < parts_.slot_count;
+}
+
+uint32_t Table::top_depth() const {
+  return static_cast<uint32_t>(kSlotBits - std::countr_zero(parts_.slot_count));
+}
+
+Position Table::leaf_end(Position position, uint32_t depth) const {
+  return depth == 0 ? 0 : base_of(position, depth) + (Position{1} << (64 - depth));
+}
+
+size_t Table::metadata_bytes() const {
+  return sizeof(Table) + root_.size() * (sizeof(SegmentRef) + sizeof(uint32_t)) + directory_bytes_;
+}
+
+// -- account
+
+void Table::settle() const {
+  const auto change = static_cast<int64_t>(parts_.entries.take_change());
+  if (parts_.last.table != nullptr) parts_.last.table->entry_bytes_ += change;
+}
+
+[[gnu::noinline]] void Table::charge_anew() const {
+  settle();
+  parts_.last = {0, this, {}};
+}
+
+size_t Table::entry_bytes() const {
+  settle();
+  return static_cast<size_t>(std::max<int64_t>(entry_bytes_, 0));
+}
+
+// -- root
+
+// Each slot gets a place of its own.
+void Table::widen_root() {
+  if (root_.size() == parts_.slot_count) return;
+  parts_.table_bytes -= metadata_bytes();
+  const SegmentRef all = root_[0];
+  root_.assign(parts_.slot_count, all);
+  slot_keys_.assign(parts_.slot_count, 0);
+  root_mask_ = parts_.slot_count - 1;
+  parts_.table_bytes += metadata_bytes();
+  if (!all) return;
+  for_positions(parts_.entries, all,
+                [this](Position position) { slot_keys_[root_index(position)]++; });
+}
+
+uint32_t Table::keys_in_slot(uint32_t slot) const {
+  if (root_.size() == parts_.slot_count) return slot_keys_[slot & root_mask_];
+  if (!root_[0]) return 0;
+  uint32_t count = 0;
+  for_positions(parts_.entries, root_[0],
+                [&](Position position) { count += slot_of(position) == slot; });
+  return count;
+}
+
+void Table::add_directory_bytes(size_t bytes) {  // modulo 2^64
+  directory_bytes_ += bytes;
+  parts_.table_bytes += bytes;
+}
+
+void Table::drop_directory(uint32_t slot_index) {
+  const SegmentRef ref = root_[slot_index];
+  if (!ref.is_directory()) return;
+  add_directory_bytes(0 - (sizeof(SegmentRef) << ref.depth()));
+  std::free(ref.directory());
+}
+
+// After this publish() of a leaf of that depth at `base` cannot fail.
+bool Table::reserve_directory(Position base, uint32_t depth) {
+  if (depth > top_depth()) widen_root();
+  if (depth <= kSlotBits) return true;
+  const uint32_t slot_index = root_index(base);
+  const SegmentRef old = root_[slot_index];
+  const uint32_t bits = depth - kSlotBits;
+  const uint32_t old_bits = old.is_directory() ? old.depth() : 0;
+  if (bits <= old_bits) return true;
+  // With a keyed hash the leaves of a slot differ by a few in depth; what asks for much more is
+  // refused, not paid for.
+  if (bits > static_cast<uint32_t>(std::bit_width(slot_keys_[slot_index] / 256)) + 8) return false;
+  SegmentRef* entries = allocate_directory(bits);
+  if (entries == nullptr) return false;
+  for (uint64_t i = 0; i < uint64_t{1} << bits; i++) {
+    entries[i] = old.is_directory() ? old.directory()[i >> (bits - old_bits)] : old;
+  }
+  drop_directory(slot_index);
+  add_directory_bytes(sizeof(SegmentRef) << bits);
+  root_[slot_index] = SegmentRef::directory_of(entries, bits);
+  return true;
+}
+
+void Table::publish(Position base, uint32_t depth, SegmentRef ref) {
+  forget_last();
+  const uint32_t slot_index = root_index(base);
+  if (depth <= kSlotBits) {
+    const uint32_t slots = std::min(1u << (kSlotBits - depth), root_mask_ + 1);
+    for (uint32_t i = slot_index; i < slot_index + slots; i++) {
+      drop_directory(i);
+      root_[i] = ref;
+    }
+    return;
+  }
+  const SegmentRef root = root_[slot_index];
+  ASSERT(root.is_directory() && root.depth() + kSlotBits >= depth);
+  const uint64_t first = (base << kSlotBits) >> (64 - root.depth());
+  const uint64_t count = uint64_t{1} << (root.depth() + kSlotBits - depth);
+  for (uint64_t i = first; i < first + count; i++) root.directory()[i] = ref;
+}
+
+void Table::segment_moved(Segment* segment) {
+  publish(segment->base, segment->depth, SegmentRef::of(segment));
+}
+
+void Table::release_segment(Segment* segment) {
+  if (segment->armed != kNoHandle) parts_.entries.pool().release(segment->armed);
+  segment_bytes_ -= cobnut::segment_bytes(segment->segment_class);
+  parts_.segments.release(segment);
+}
+
+// -- lookups
+
+Found Table::found_at(Spot spot) const {
+  Handle* const slot = &spot.line->handles[spot.index];
+  return {parts_.entries.at(*slot), slot};
+}
+
+Handle Table::handle_of(const Found& found) const { return *found.slot; }
+
+[[gnu::always_inline]] inline Found Table::search(Line* line, uint32_t slots, Bytes key) const {
+  for (; slots != 0; slots &= slots - 1) {
+    Handle* const slot = &line->handles[std::countr_zero(slots)];
+    Entry* const entry = parts_.entries.at(*slot);
+    if (entry->has_key(key)) return {entry, slot};
+  }
+  return {};
+}
+
+// Inlines the comparison of keys, which the compiler would call.
+[[gnu::flatten]] Found Table::find(const Key& key) const {
+  LastFound& last = parts_.last;
+  if (last.position != key.position || last.table != this || !last.found ||
+      !last.found->has_key(key.bytes)) {
+    charge();
+    last = {key.position, this, look_up(key)};
+  }
+  DEBUG_ASSERT(last.found.slot == look_up(key).slot && last.found.entry == look_up(key).entry);
+  return last.found;
+}
+
+[[gnu::always_inline]] inline Found Table::look_up(const Key& key) const {
+  DEBUG_ASSERT(in_shard(key.position));
+  const SegmentRef ref = leaf(key.position);
+  if (!ref) return {};
+  const uint32_t homes = ref.homes();
+  Line* home = ref.lines() + home_of(key.position, ref.depth(), homes);
+  const uint8_t tag = tag_of(key.position, ref.depth());
+  if (Found found = search(home, home->matches(tag) & home->own(), key.bytes)) return found;
+  // After the last home comes the stash, which has no guests.
+  Line* next = home + 1;
+  if (Found found = search(next, next->matches(tag) & next->guests(), key.bytes)) return found;
+  for (uint32_t hints = home->hints(); hints != 0; hints &= hints - 1) {
+    Line* stash = ref.lines() + homes + std::countr_zero(hints);
+    const Found found = search(stash, stash->matches(tag) & stash->present(), key.bytes);
+    if (found) return found;
+  }
+  return {};
+}
+
+// Where a key that is there sits, by its handle.
+Found Table::locate(Position position, Handle handle) const {
+  const SegmentRef ref = leaf(position);
+  Spot spot;
+  for_keys_of_home(ref, home_of(position, ref.depth(), ref.homes()), [&](Spot s, bool) {
+    if (s.line->handles[s.index] == handle) spot = s;
+  });
+  ASSERT(spot.line != nullptr);
+  return found_at(spot);
+}
+
+// -- changes
+
+namespace {
+
+// The room for a large value is made after it is there. It begins a tick younger than other new
+// keys, so that these go first and not the value itself.
+uint8_t age_with(const Entry& entry, const Ages& ages, uint8_t age) {
+  const bool yields = entry.block_bytes() > 0 && ages.favour() == Favour::kFrequency;
+  return yields && age == ages.of_new_key() ? (age + 1) & Ages::kMost : age;
+}
+
+}  // namespace
+
+// A slot keeps its tag when its key goes. If it has the tag of a new key, that one has probably
+// been here before, and goes on as if it had stayed.
+uint8_t Table::first_age(SegmentRef ref, Position position) const {
+  const Ages& ages = parts_.eviction.ages();
+  if (!parts_.eviction.counts_hits() || !ref) return ages.of_new_key();
+  const uint32_t home_index = home_of(position, ref.depth(), ref.homes());
+  const Line* const home = ref.lines() + home_index;
+  const uint8_t tag = tag_of(position, ref.depth());
+  for (const Line* line = home; line <= home + (home_index + 1 < ref.homes()); line++) {
+    for (uint32_t left = line->matches(tag) & line->free(); left != 0; left &= left - 1) {
+      const int i = std::countr_zero(left);
+      if (line->handles[i] == 0) continue;  // never used
+      parts_.returned.add();
+      return ages.of_returning_key(line->eviction[i]);
+    }
+  }
+  return ages.of_new_key();
+}
+
+bool Table::insert(Position position, Handle handle, Found* found) {
+  DEBUG_ASSERT(in_shard(position));
+  forget_last();
+  const Entry* entry = parts_.entries.at(handle);
+  const SegmentRef ref = leaf(position);
+  const bool expires = parts_.maps.has_timer(*entry);
+  const uint8_t age = age_with(*entry, parts_.eviction.ages(), first_age(ref, position));
+  const auto eviction = static_cast<uint8_t>(age | (expires ? kTtlBit : uint8_t{0}));
+  const Spot spot = ref ? place_key(ref, position, handle, eviction) : Spot{};
+  if (spot) {
+    ref.segment()->keys++;
+    *found = found_at(spot);
+  } else {
+    if (!grow(ref, position, handle, eviction)) return false;
+    *found = locate(position, handle);
+  }
+  keys_++;
+  slot_keys_[root_index(position)]++;
+  if (!expires) return true;
+  if (entry->has_expiry()) expiring_keys_++;
+  if (arm(position, parts_.maps.next_deadline_ms(db_, *entry))) return true;
+  erase(position, *found);
+  return false;
+}
+
+bool Table::grow(SegmentRef full, Position position, Handle handle, uint8_t eviction) {
+  const uint32_t depth = full.depth();
+  const Position base = base_of(position, depth);
+  if (full && full.segment_class() == SegmentClass::kSmall) {
+    Rebuild larger(*this);
+    larger.gather_for(full, depth, SegmentClass::kBig);
+    larger.add(position, handle, eviction);
+    if (larger.fill_one(base, depth, SegmentClass::kBig)) return larger.publish();
+  }
+  Rebuild rebuild(*this);
+  if (full) rebuild.gather(full);
+  rebuild.add(position, handle, eviction);
+  const bool fits =
+      full ? rebuild.split(base, depth) : rebuild.fill(base, depth, SegmentClass::kSmall);
+  return fits && rebuild.publish();
+}
+
+void Table::replace(Found* found, Handle handle) {
+  forget_last();
+  *found->slot = handle;
+  found->entry = parts_.entries.at(handle);
+}
+
+void Table::note_expiry(const Found& found, bool had_expiry) {
+  const Spot spot = Spot::of(found.slot);
+  uint8_t& eviction = spot.line->eviction[spot.index];
+  const bool has_timer = parts_.maps.has_timer(*found.entry);
+  eviction = static_cast<uint8_t>((eviction & ~kTtlBit) | (has_timer ? kTtlBit : 0));
+  expiring_keys_ += found->has_expiry();
+  expiring_keys_ -= had_expiry;
+}
+
+void Table::erase(Position position, const Found& found) {
+  forget_last();
+  const SegmentRef ref = leaf(position);
+  const Spot spot = Spot::of(found.slot);
+  if ((spot.line->eviction[spot.index] & kTtlBit) && found->has_expiry()) expiring_keys_--;
+  clear_key(ref, position, spot);
+  ref.segment()->keys--;
+  slot_keys_[root_index(position)]--;
+  keys_--;
+  erased_++;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,222 @@
+// The keys of one database in one shard. The table holds the handles of their entries, which are in
+// the shard's EntryStore.
+//
+//   root       has a place for each slot of the shard, which leads to a segment; or one for all,
+//              as long as one segment is enough
+//   segment    lines with the keys of some neighbouring slots (segment.h)
+//   directory  leads to the segments of one slot, if that has more keys than a segment takes
+//
+// Keys stand in the order of their positions, from the root down to the lines. Lookups, SCAN,
+// ranges of slots and expiry all use this order. A plain extendible hash table would need a
+// directory of 2^28 places for 10M keys with one hash tag.
+//
+// The table grows by one segment at a time: from 64 lines to 93, then to two of 64, which takes at
+// most 20 us for 900 keys. It shrinks the same way in background slices.
+//
+//   table.cc    the root, lookups and changes      scan.cc     cursors
+//   rebuild.cc  growth                             shrink.cc   merging and freeing
+//   expiry.cc   which segments have deadlines
+//
+// Owner: the thread that holds the shard. Cost: 7.3 to 9.1 bytes a key; 4 KB, and with
+// more than one segment 12 bytes for each slot of the shard.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "keyspace/eviction/eviction.h"
+#include "keyspace/expiry/wheel.h"
+#include "keyspace/maps/shard_maps.h"
+#include "keyspace/table/segment_store.h"
+#include "keyspace/values/entry_store.h"
+#include "metrics/counters.h"
+
+namespace cobnut {
+
+// What the tables of a shard have in common.
+struct TableParts {
+  EntryStore& entries;
+  SegmentStore& segments;
+  Wheel& wheel;
+  const Eviction& eviction;
+  const ShardMaps& maps;
+  LastFound& last;
+  size_t& table_bytes;  // sum of metadata_bytes() of the shard's tables, kept by them
+  Counter& returned;    // KeyspaceStats::returned
+  uint32_t first_slot;  // of the shard; a multiple of slot_count
+  uint32_t slot_count;  // a power of two
+};
+
+// An item of the wheel names its table in the bits of a position that place nothing.
+constexpr uint32_t kTablesMax = 1u << kUnplacedBits;
+
+class Table final : public SegmentOwner {
+ public:
+  // `id` is unique among the living tables of the shard.
+  Table(const TableParts& parts, uint32_t id, int db);
+  ~Table();
+  Table(const Table&) = delete;
+  Table& operator=(const Table&) = delete;
+
+  uint32_t id() const { return id_; }
+  int db() const { return db_; }  // where it is mounted, -1 when detached
+  void mount(int db) { db_ = db; }
+  void detach() {
+    db_ = -1;
+    walking_ = false;
+    forget_last();
+  }
+
+  // -- lookups
+  Found find(const Key& key) const;
+  Found found_at(Spot spot) const;
+  Handle handle_of(const Found& found) const;
+  [[gnu::always_inline]] void prefetch_root(Position position) const;
+  [[gnu::always_inline]] void prefetch_line(Position position) const;
+  [[gnu::always_inline]] Handle likely_entry(Position position) const;
+
+  // -- changes. An entry with an expiry is armed on the way in.
+  // REQUIRES: the key is not there. False: there is no memory, or the segment is full of keys that
+  // cannot be separated. Nothing changed then.
+  bool insert(Position position, Handle handle, Found* found);
+  // The entry is in another block now. The caller frees the old one.
+  void replace(Found* found, Handle handle);
+  // Call arm() before the entry gets a deadline (false: no memory), and note_expiry() afterwards.
+  // `had_expiry`: whether the key itself had one before.
+  bool arm(Position position, int64_t deadline_ms);
+  void note_expiry(const Found& found, bool had_expiry);
+  // Takes the key out, and moves no other key. The caller frees the entry.
+  void erase(Position position, const Found& found);
+
+  // -- counts
+  size_t keys() const { return keys_; }
+  size_t expiring_keys() const { return expiring_keys_; }
+  uint32_t keys_in_slot(uint32_t slot) const;
+  // The root and the directories. The pool counts the armed ticks.
+  size_t metadata_bytes() const;
+  size_t segment_bytes() const { return segment_bytes_; }
+  // What the entries take. It is not counted entry by entry. Instead, each change of the store's
+  // account belongs to the table that was looked into last. So a change in place counts for another
+  // table if no lookup in this one came before it.
+  size_t entry_bytes() const;
+  void charge() const {  // from now on changes belong to this table
+    if (parts_.last.table != this) [[unlikely]]
+      charge_anew();
+  }
+
+  // What each map has in this table, so that a flush can subtract it. nullptr: no map had a key.
+  std::unique_ptr<MapWeights> map_weights;
+  void note_map(Position position, MapNumber map) {  // it has a key there now
+    leaf(position).segment()->lacks_maps &= ~map_bit(map);
+  }
+
+  // -- expiry. fire() looks through the cell that an item of the wheel names, and calls `due` for
+  // each key that has expired or has members that have. `due` removes them, and returns true if the
+  // entry is still there.
+  using Due = std::function<bool(Position position, const Found& found)>;
+  void fire(Position cell_start, Tick tick, int64_t now_ms, const Due& due);
+
+  // -- walks
+  using Visit = std::function<void(const Entry& entry)>;
+  // See keyspace.h. Visits about `count` keys or 10 * count lines.
+  uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
+  // Visits the keys from a position to the end of its segment, which are at most 920. Returns the
+  // position after them; 0: the shard ends there. Positions only rise, so a walk by this function
+  // meets no key twice, however the table changes between the calls. `visit` may change what an
+  // entry holds and arm it, but must neither add nor remove a key.
+  Position visit_segment(Position from, const std::function<void(Found)>& visit) const;
+  // Uniform over all keys. REQUIRES: keys() > 0.
+  const Entry* random_entry(uint64_t random) const;
+
+  // -- background. One step of a few microseconds to 40; false: nothing (more) to do.
+  bool shrink_step();
+  bool clear_step();  // frees the keys of a detached table
+
+  void segment_moved(Segment* segment) override;
+
+ private:
+  friend class Rebuild;
+
+  // 64 - kUnplacedBits - log2(kCells): deeper segments would have no bits left for cells.
+  static constexpr uint32_t kDepthMax = 46;
+
+  SegmentRef leaf(Position position) const;
+  Position leaf_end(Position position, uint32_t depth) const;  // 0: after the last slot of all
+  bool in_shard(Position position) const;
+  uint32_t top_depth() const;  // of a segment for the whole shard
+  uint32_t root_index(Position position) const { return slot_of(position) & root_mask_; }
+  void widen_root();
+  void publish(Position base, uint32_t depth, SegmentRef ref);
+  bool reserve_directory(Position base, uint32_t depth);
+  void drop_directory(uint32_t slot_index);
+  void add_directory_bytes(size_t bytes);
+  bool grow(SegmentRef full, Position position, Handle handle, uint8_t eviction);
+  uint8_t first_age(SegmentRef ref, Position position) const;
+  void charge_anew() const;
+  void settle() const;
+  Found look_up(const Key& key) const;
+  void forget_last() { parts_.last.found = {}; }
+  Found search(Line* line, uint32_t slots, Bytes key) const;
+  Found locate(Position position, Handle handle) const;
+  bool merge_buddies(Position base, SegmentRef left);
+  bool shrink_segment(Position base, SegmentRef ref);
+  void release_segment(Segment* segment);
+
+  Tick tick_of(int64_t deadline_ms) const;
+  uint32_t* armed_ticks(const Segment* segment) const;
+  bool reserve_armed(Segment* segment);
+
+  TableParts parts_;
+  const uint32_t id_;
+  int db_;
+  uint32_t root_mask_ = 0;           // 0: one place for all slots, else slot_count - 1
+  std::vector<SegmentRef> root_;     // by root_index()
+  std::vector<uint32_t> slot_keys_;  // by root_index()
+  size_t keys_ = 0;
+  size_t expiring_keys_ = 0;
+  size_t directory_bytes_ = 0;
+  size_t segment_bytes_ = 0;
+  mutable int64_t entry_bytes_ = 0;  // as of the last settle()
+  Position walk_ = 0;                // where shrink_step() or clear_step() goes on
+  bool walking_ = false;
+  size_t erased_ = 0;  // keys since the last shrink walk
+};
+
+[[gnu::always_inline]] inline SegmentRef Table::leaf(Position position) const {
+  const SegmentRef ref = root_[root_index(position)];
+  if (!ref.is_directory()) [[likely]]
+    return ref;
+  return ref.directory()[(position << kSlotBits) >> (64 - ref.depth())];
+}
+
+inline void Table::prefetch_root(Position position) const {
+  prefetch(&root_[root_index(position)]);
+}
+
+inline void Table::prefetch_line(Position position) const {
+  const SegmentRef ref = leaf(position);
+  if (!ref) return;
+  const Line* home = ref.lines() + home_of(position, ref.depth(), ref.homes());
+  prefetch(home);
+  prefetch(home + 1);
+}
+
+inline Handle Table::likely_entry(Position position) const {
+  const SegmentRef ref = leaf(position);
+  if (!ref) return kNoHandle;
+  const Line* home = ref.lines() + home_of(position, ref.depth(), ref.homes());
+  const uint8_t tag = tag_of(position, ref.depth());
+  const uint32_t here = home->matches(tag) & home->own();
+  if (here != 0) return home->handles[std::countr_zero(here)];
+  // After the last home comes the stash, which has no guests.
+  const uint32_t next = home[1].matches(tag) & home[1].guests();
+  if (next != 0) return home[1].handles[std::countr_zero(next)];
+  for_bits(home->hints(), [&](uint32_t s) { prefetch(ref.lines() + ref.homes() + s); });
+  // What insert() counts in.
+  prefetch(ref.segment());
+  prefetch(&slot_keys_[root_index(position)]);
+  return kNoHandle;
+}
+
+}  // namespace cobnut

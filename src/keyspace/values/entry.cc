@@ -1,0 +1,90 @@
+#include "keyspace/values/entry.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/numbers.h"
+#include "compression/dictionary.h"
+#include "keyspace/eviction/frequency.h"
+#include "keyspace/values/collection.h"
+
+namespace cobnut {
+
+EntryOutside Entry::outside_at(size_t offset) const {
+  EntryOutside outside;
+  memcpy(&outside, raw() + offset, sizeof(outside));
+  return outside;
+}
+
+Bytes Entry::long_key() const {
+  if (flags() & kLargeKey) {
+    const EntryOutside outside = outside_at(key_offset());
+    return {outside.block, outside.bytes};
+  }
+  return {raw() + key_offset(), key_stored_bytes()};
+}
+
+size_t Entry::long_key_stored_bytes() const {
+  if (flags() & kLargeKey) return sizeof(EntryOutside);
+  uint16_t rest;
+  memcpy(&rest, raw() + sizeof(Entry), sizeof(rest));
+  return key_length_ | static_cast<size_t>(rest) << 8;
+}
+
+size_t Entry::long_value_length() const {
+  uint32_t rest = 0;
+  memcpy(&rest, raw() + sizeof(Entry) + (flags() & kWideKey ? 2 : 0),
+         flags() & kValueLength2 ? 1 : 3);
+  return value_length_ | static_cast<size_t>(rest) << 8;
+}
+
+int64_t Entry::expiry_ms() const {
+  if (!has_expiry()) return kNoExpiry;
+  const size_t bytes = flags() & kExpiry6 ? 6 : 8;
+  int64_t expiry = 0;
+  memcpy(&expiry, raw() + key_offset() - bytes, bytes);
+  return expiry;
+}
+
+int64_t Entry::next_deadline_ms() const {
+  const int64_t own = has_expiry() ? expiry_ms() : INT64_MAX;
+  const Collection* members = flags() & kMembersExpire ? collection() : nullptr;
+  return members == nullptr ? own : std::min(own, members->next_expiry_ms());
+}
+
+int64_t Entry::integer() const {
+  DEBUG_ASSERT(encoding() == Encoding::kInt);
+  int64_t value;
+  memcpy(&value, raw() + value_offset(), sizeof(value));
+  return value;
+}
+
+size_t Entry::plain_size() const {
+  return is_compressed() ? compression::plain_size(stored()) : value_length();
+}
+
+Bytes Entry::text(TextBuffer& buffer) const {
+  if (stores_text()) return stored();
+  if (encoding() == Encoding::kInt) {
+    char* const digits = buffer.room_for(kIntTextMax);
+    return {digits, format_int(integer(), digits)};
+  }
+  const size_t size = plain_size();
+  char* const text = buffer.room_for(size);
+  compression::decompress(stored(), text);
+  return {text, size};
+}
+
+size_t Entry::text_size() const {
+  char digits[kIntTextMax];
+  return encoding() == Encoding::kInt ? format_int(integer(), digits) : plain_size();
+}
+
+uint32_t Entry::idle_seconds(int64_t clock_ms) const {
+  const auto clock_s = static_cast<uint32_t>(clock_ms / 1000);
+  if (!(flags() & kCountsUses)) return (clock_s - access()) & kAccessMask;
+  const uint32_t minutes = FrequencyRule::minutes_since(access(), clock_s / 60);
+  return minutes == 0 ? 0 : (minutes - 1) * 60 + clock_s % 60;  // since that minute has ended
+}
+
+}  // namespace cobnut
