@@ -32,8 +32,8 @@ namespace cobnut {
 
 class Collection;
 class CollectionHeap;
-struct CompactionCounts;
-struct CompactionLimits;
+struct DefragCounts;
+struct DefragLimits;
 class CompressedValues;
 class LargeAllocator;
 class MapTable;
@@ -86,7 +86,8 @@ struct KeyspaceStats {
     Counter expiring;  // Keyspace::expiring_size()
   };
   std::vector<Database> databases;
-  Counter pool_used, pool_held;  // bytes, as of the last compact(): blocks, and the spans for them
+  Counter pool_used,
+      pool_held;     // bytes, as of the last defragment(): blocks, and the spans for them
   Counter returned;  // new keys that found the tag which they had left (Table::first_age())
   Counter repacks;   // 1 while the walk of repack_slice() runs
 };
@@ -264,7 +265,7 @@ class Keyspace {
   bool free_piece();
   // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
   // True: more is due. Costs nothing to speak of when nothing is.
-  bool compact(const CompactionLimits& limits, int64_t budget_us);
+  bool defragment(const DefragLimits& limits, int64_t budget_us);
   int64_t next_expiry_ms() const;  // when background() wants to run for expiry, or INT64_MAX
   // CLIENT PAUSE: keys that have expired are not removed until clock_ms() is this (0: pause no
   // longer). Reads do not find them all the same.
@@ -342,7 +343,7 @@ class Keyspace {
   // What a key takes: its block, the parts outside of the block, and its place in the table.
   size_t memory_of(int db, const Found& found) const;
   const Pool& pool() const;  // for reports
-  CompactionCounts& compaction_counts() const;
+  DefragCounts& defrag_counts() const;
   const KeyspaceStats& stats() const { return stats_; }
   KeyspaceStats& stats() { return stats_; }
   // What was deleted or flushed and waits for background() to free it counts only as committed, so

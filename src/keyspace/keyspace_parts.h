@@ -20,8 +20,8 @@ struct Keyspace::Parts {
   SegmentStore segments;
   Wheel wheel;
   Eviction eviction{segments, entries};
-  Compaction compaction{entries.pool(), segments};
-  ValueCompaction value_compaction{entries, segments, compaction.counts()};
+  Defrag defrag{entries.pool(), segments};
+  ValueDefrag value_defrag{entries, segments, defrag.counts()};
   size_t table_bytes = 0;  // the tables' own, without segments
   ShardMaps maps;
   std::array<MapHand, kMapNumbers> hands;

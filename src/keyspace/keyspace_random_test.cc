@@ -65,7 +65,7 @@ class World {
     model_.resize(kDatabases);
   }
 
-  void compact_meanwhile() { compacts_ = true; }
+  void defragment_meanwhile() { defragments_ = true; }
   uint64_t moved() const { return moved_; }
 
   void run(int operations) {
@@ -76,7 +76,7 @@ class World {
       step(set_share);
       if (pick(64) == 0) scan_step();
       if (pick(3000) == 0) background();
-      if (compacts_ && pick(4) == 0) compact();
+      if (defragments_ && pick(4) == 0) defragment();
       if (i % (operations / 5) == 0) compare_all();
     }
     compare_all();
@@ -246,14 +246,14 @@ class World {
   }
 
   // Now and then a round is given up in the middle.
-  void compact() {
-    const CompactionLimits limits{.on = pick(2000) != 0, .heap_gaps = 1 + pick(1 << 30)};
+  void defragment() {
+    const DefragLimits limits{.on = pick(2000) != 0, .heap_gaps = 1 + pick(1 << 30)};
     for (auto& shard : shards_) {
-      const uint64_t before = shard->compaction_counts().moved.get();
+      const uint64_t before = shard->defrag_counts().moved.get();
       const size_t used = shard->used_bytes() - shard->metadata_bytes();
-      shard->compact(limits, 1);
+      shard->defragment(limits, 1);
       REQUIRE_OFTEN(shard->used_bytes() - shard->metadata_bytes() == used);
-      moved_ += shard->compaction_counts().moved.get() - before;
+      moved_ += shard->defrag_counts().moved.get() - before;
     }
   }
 
@@ -336,7 +336,7 @@ class World {
   std::vector<Database> model_;
   int64_t now_ms_ = kStart;
 
-  bool compacts_ = false;
+  bool defragments_ = false;
   uint64_t moved_ = 0;  // entries
 
   bool scanning_ = false;
@@ -362,10 +362,10 @@ TEST_CASE("random operations: 4000 keys a hash tag") {
 TEST_CASE("random operations: one hash tag for all") {
   World({"one tag", 1'000'000}, 16, 20'000, 5).run(kOperations);
 }
-TEST_CASE("random operations: compaction between them") {
+TEST_CASE("random operations: defragmentation between them") {
   for (uint32_t seed = 7; seed < 9; seed++) {
-    World world({"compaction", 0}, 2, 30'000, seed);
-    world.compact_meanwhile();
+    World world({"defragmentation", 0}, 2, 30'000, seed);
+    world.defragment_meanwhile();
     world.run(kOperationsOnTwoShards);
     CHECK(world.moved() > 10'000);
   }

@@ -312,24 +312,24 @@ bool Keyspace::shrink_slice(int64_t deadline_us) {
   return false;
 }
 
-bool Keyspace::compact(const CompactionLimits& limits, int64_t budget_us) {
+bool Keyspace::defragment(const DefragLimits& limits, int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
-  const auto run = [&](auto& compaction) {
-    bool more = compaction.due(limits);
+  const auto run = [&](auto& defrag) {
+    bool more = defrag.due(limits);
     if (more) last_found_.found = {};  // it may move
     while (more && monotonic_clock_us() < deadline_us) {
-      compaction.step(limits);
-      more = compaction.due(limits);
+      defrag.step(limits);
+      more = defrag.due(limits);
     }
     return more;
   };
-  const bool more = run(parts_->compaction) || run(parts_->value_compaction);
+  const bool more = run(parts_->defrag) || run(parts_->value_defrag);
   stats_.pool_used.set(pool().used_bytes());
   stats_.pool_held.set(pool().committed_bytes());
   return more;
 }
 
-CompactionCounts& Keyspace::compaction_counts() const { return parts_->compaction.counts(); }
+DefragCounts& Keyspace::defrag_counts() const { return parts_->defrag.counts(); }
 
 const Pool& Keyspace::pool() const { return parts_->entries.pool(); }
 

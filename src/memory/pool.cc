@@ -366,7 +366,7 @@ void Pool::unlist_span(uint32_t span) {
   }
 }
 
-// -- compaction
+// -- defragmentation
 
 // Moves all runs of the span to other numbers of their classes, and so to other lists.
 void Pool::change_runs(uint32_t span, int classes) {
@@ -385,7 +385,7 @@ void Pool::change_runs(uint32_t span, int classes) {
 }
 
 void Pool::retire(uint32_t span) {
-  ASSERT(compactible() && infos_[span] != nullptr && !infos_[span]->retired);
+  ASSERT(can_defrag() && infos_[span] != nullptr && !infos_[span]->retired);
   unlist_span(span);
   infos_[span]->retired = true;
   list_span(span);

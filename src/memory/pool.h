@@ -68,7 +68,7 @@ class Pool {
   size_t committed_bytes() const;                    // spans held
   size_t metadata_bytes() const;                     // span table and run headers
 
-  // -- for compaction
+  // -- for defragmentation
   static uint32_t span_of(Handle handle) { return handle >> 12; }
   uint32_t span_limit() const { return span_limit_; }  // every span's index is below it
   size_t span_used_bytes(uint32_t span) const;         // 0: no such span
@@ -80,7 +80,7 @@ class Pool {
   }
   // Returns where the block is from now on. kNoHandle: no memory, it has not moved.
   Handle move(Handle handle);
-  bool compactible() const { return heap_ == nullptr; }
+  bool can_defrag() const { return heap_ == nullptr; }
 
   // -- for reports and tests
   struct ClassUse {

@@ -39,10 +39,10 @@ struct alignas(64) LoopCounters {
   Counter query_buffer_limit_disconnections;
   Counter output_buffer_limit_disconnections;
   Counter accepts_failed;
-  // compaction (executor/background/defrag_pace.h)
-  Counter compaction_us;        // spent
-  Counter compaction_percent;   // of the loop's time it may take now; 0: nothing is due
-  Counter compaction_since_ms;  // monotonic: when it became due; 0: it is not
+  // defragmentation (executor/background/defrag_pace.h)
+  Counter defrag_us;        // spent
+  Counter defrag_percent;   // of the loop's time it may take now; 0: nothing is due
+  Counter defrag_since_ms;  // monotonic: when it became due; 0: it is not
 };
 
 }  // namespace cobnut

@@ -88,8 +88,8 @@ struct MetricFacts {
   uint64_t keyspace_hits = 0, keyspace_misses = 0, expired_keys = 0, evicted_keys = 0;
   uint64_t changes = 0, clients_evicted = 0, returned_keys = 0;
   int64_t exceeded_ms = 0, exceeded_total_ms = 0;  // more than maxmemory: now, and in all
-  uint64_t blocks_moved = 0, keys_not_moved = 0, compaction_us = 0, compaction_percent = 0;
-  int64_t compaction_now_ms = 0;  // since when it has been running
+  uint64_t blocks_moved = 0, keys_not_moved = 0, defrag_us = 0, defrag_percent = 0;
+  int64_t defrag_now_ms = 0;  // since when it has been running
   uint64_t values_waiting_to_be_freed = 0, values_freed_in_slices = 0;
 
   // persistence

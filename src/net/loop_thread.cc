@@ -41,7 +41,7 @@ LoopThread::LoopThread(Server& server, size_t index)
       index_(index),
       loop_(*this),
       executor_(server, index, *this, *this),
-      compaction_(server.counters[index]) {
+      defrag_(server.counters[index]) {
   loop_.set_timer(kTickIdleMs);
 }
 
@@ -147,7 +147,7 @@ void LoopThread::sample_rates() {
 // Background work for each shard of this loop that is free. A busy one has its turn the next time.
 void LoopThread::run_background() {
   int64_t period_ms = kTickIdleMs;
-  compaction_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
+  defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
   for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size()) {
     HeldShards held(server_, server_.shards.all().subspan(i, 1), this);
     if (!held.entered()) {
@@ -161,13 +161,13 @@ void LoopThread::run_background() {
       period_ms = std::min(period_ms, kTickArmedMs);
     }
     if (server_.compression.repack_slice(keyspace)) period_ms = kTickOverdueMs;
-    if (compaction_.run(keyspace)) period_ms = kTickOverdueMs;
+    if (defrag_.run(keyspace)) period_ms = kTickOverdueMs;
     if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
       period_ms = kTickOverdueMs;
     server_.tracking.tend(i);
     server_.shards[i]->fetches.sweep(keyspace.clock_ms());
   }
-  compaction_.end();
+  defrag_.end();
   if (free_discarded()) period_ms = kTickOverdueMs;
   const int64_t eviction_us =
       server_.holds.has(Hold::kEvictionBehind) ? kSliceForWritersUs : kSliceUs;

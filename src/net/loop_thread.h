@@ -87,7 +87,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   std::atomic<size_t> connections_{0};  // assigned to this loop, on their way here too
 
   // this loop
-  CompactionPace compaction_;
+  DefragPace defrag_;
   GapGuard gaps_{server_, *this};
   MetadataWatch metadata_;
   Connection* first_ = nullptr;

@@ -1,9 +1,9 @@
-// Whether recency or frequency serves the load better (keyspace/eviction/ages.h), for the *-lru policies.
-// One shard always favours recency and one frequency. All others favour frequency while that shard
-// has to evict less, and misses less, because less of what it has evicted comes back. Keys that are
-// written once and read while they are young, such as sessions, never come back: then recency is
-// right. Each of the two counts can mislead: a few large victims make room for many small keys, and
-// clients may go on asking for a key that never was. Any thread.
+// Whether recency or frequency serves the load better (keyspace/eviction/ages.h), for the *-lru
+// policies. One shard always favours recency and one frequency. All others favour frequency while
+// that shard has to evict less, and misses less, because less of what it has evicted comes back.
+// Keys that are written once and read while they are young, such as sessions, never come back: then
+// recency is right. Each of the two counts can mislead: a few large victims make room for many
+// small keys, and clients may go on asking for a key that never was. Any thread.
 #pragma once
 
 #include <atomic>

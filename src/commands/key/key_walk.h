@@ -1,7 +1,7 @@
 // Walks over the keys of a database with a cursor, some at a time: SCAN and BLESS SCAN.
 //
-// A cursor (keyspace/table/scan.h) names its shard by its slot, and survives growth, another number of
-// shards, and a restart with the same hash seed. 0 begins and 0 ends.
+// A cursor (keyspace/table/scan.h) names its shard by its slot, and survives growth, another number
+// of shards, and a restart with the same hash seed. 0 begins and 0 ends.
 #pragma once
 
 #include <cstddef>

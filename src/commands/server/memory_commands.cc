@@ -115,8 +115,8 @@ void cmd_memory_stats(Context& cx, Args) {
 
 // -- MEMORY DOCTOR
 
-std::string remedy(const std::string& what, bool compacting) {
-  return compacting
+std::string remedy(const std::string& what, bool defragments) {
+  return defragments
              ? what + " are being moved together now.\n"
              : "CONFIG SET activedefrag yes moves " + what + " together, above its thresholds.\n";
 }
@@ -146,12 +146,12 @@ std::string doctor_report(const MetricFacts& facts) {
   if (gaps.bytes > kWorthwhile && gaps.percent > kGapsPercent)
     report += "- The heap has " + human_bytes(gaps.bytes) +
               " of gaps between long strings, and between parts of large collections: " +
-              remedy("the strings", facts.compaction_percent > 0);
+              remedy("the strings", facts.defrag_percent > 0);
   if (facts.pool_held > facts.pool_used + kWorthwhile &&
       ratio(facts.pool_held, facts.pool_used) > kFragmented)
     report += "- The pools hold " + human_bytes(facts.pool_held) + " for " +
               human_bytes(facts.pool_used) +
-              " of entries: " + remedy("these", facts.compaction_percent > 0);
+              " of entries: " + remedy("these", facts.defrag_percent > 0);
   const uint64_t metadata = beyond(facts.keyspace_bytes, facts.entry_bytes);
   const double metadata_percent = ratio(metadata, facts.maxmemory) * 100;
   if (facts.metadata_percent_allowed > 0 && metadata_percent > facts.metadata_percent_allowed)

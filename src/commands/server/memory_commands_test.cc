@@ -97,7 +97,7 @@ TEST_CASE("MEMORY DOCTOR tells gaps in the pools once, and not as gaps in the he
     if (i % 5 != 0) server.run({"del", std::to_string(i)});
   }
   for (Shard* shard : server.server.shards) {
-    shard->keyspace.compact({.on = false}, 0);  // moves nothing, but counts
+    shard->keyspace.defragment({.on = false}, 0);  // moves nothing, but counts
     shard->publish_all_memory();
   }
   const std::string report = server.run("memory doctor");

@@ -292,14 +292,13 @@ void gather_loops(const Server& server, MetricFacts& facts) {
   facts.batches = server.sum(&LoopCounters::batches);
 }
 
-void gather_compaction(const Server& server, MetricFacts& facts) {
-  facts.compaction_us = server.sum(&LoopCounters::compaction_us);
+void gather_defrag(const Server& server, MetricFacts& facts) {
+  facts.defrag_us = server.sum(&LoopCounters::defrag_us);
   const int64_t now_ms = monotonic_clock_ms();
   for (const LoopCounters& loop : server.counters) {
-    facts.compaction_percent = std::max(facts.compaction_percent, loop.compaction_percent.get());
-    const auto since_ms = static_cast<int64_t>(loop.compaction_since_ms.get());
-    if (since_ms != 0)
-      facts.compaction_now_ms = std::max(facts.compaction_now_ms, now_ms - since_ms);
+    facts.defrag_percent = std::max(facts.defrag_percent, loop.defrag_percent.get());
+    const auto since_ms = static_cast<int64_t>(loop.defrag_since_ms.get());
+    if (since_ms != 0) facts.defrag_now_ms = std::max(facts.defrag_now_ms, now_ms - since_ms);
   }
 }
 
@@ -311,9 +310,9 @@ void gather_shards(const Server& server, MetricFacts& facts) {
     facts.shards_repacking += stats.repacks.get();
     facts.pool_used += stats.pool_used.get();
     facts.pool_held += stats.pool_held.get();
-    const CompactionCounts& compaction = shard->keyspace.compaction_counts();
-    facts.blocks_moved += compaction.moved.get();
-    facts.keys_not_moved += compaction.stayed.get();
+    const DefragCounts& defrag = shard->keyspace.defrag_counts();
+    facts.blocks_moved += defrag.moved.get();
+    facts.keys_not_moved += defrag.stayed.get();
     facts.watches += shard->watches.size();
     facts.keys_waited_for += shard->waits.keys();
     facts.keys_waited_for_or_gone += shard->waits.keys_minding_absence();
@@ -388,7 +387,7 @@ MetricFacts gather_metric_facts(Server& server) {
   gather_shards(server, facts);
   gather_maps(server.maps, facts);
   gather_memory(server, facts);
-  gather_compaction(server, facts);
+  gather_defrag(server, facts);
   gather_options(server, facts);
   gather_clients(server, facts);
   gather_commands(server, facts);
@@ -419,7 +418,7 @@ void reset_metrics(Server& server) {
           &LoopCounters::net_output_bytes, &LoopCounters::query_buffer_limit_disconnections,
           &LoopCounters::output_buffer_limit_disconnections, &LoopCounters::turns,
           &LoopCounters::batches, &LoopCounters::reads, &LoopCounters::writes,
-          &LoopCounters::compaction_us}) {
+          &LoopCounters::defrag_us}) {
       (loop.*counter).clear();
     }
   }
@@ -432,8 +431,8 @@ void reset_metrics(Server& server) {
     for (Counter* counter :
          {&stats.hits, &stats.misses, &stats.expired, &stats.evicted, &stats.returned})
       counter->clear();
-    shard->keyspace.compaction_counts().moved.clear();
-    shard->keyspace.compaction_counts().stayed.clear();
+    shard->keyspace.defrag_counts().moved.clear();
+    shard->keyspace.defrag_counts().stayed.clear();
     shard->keyspace.heap().freed_in_slices().freed.clear();
   }
 }

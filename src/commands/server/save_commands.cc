@@ -1,6 +1,6 @@
 // Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/dump/dump_saver.h says how.
-// BGREWRITEAOF does the same for the data log (persist/log/collector/log_collector.h), and BACKUP copies
-// that.
+// BGREWRITEAOF does the same for the data log (persist/log/collector/log_collector.h), and BACKUP
+// copies that.
 #include <algorithm>
 #include <string>
 

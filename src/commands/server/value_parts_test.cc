@@ -1,5 +1,5 @@
-// Large values in parts (persist/log/collector/value_parts.h). The tests stand here because they need real
-// commands, whose records are replayed between the parts.
+// Large values in parts (persist/log/collector/value_parts.h). The tests stand here because they
+// need real commands, whose records are replayed between the parts.
 #include "persist/log/collector/value_parts.h"
 
 #include <doctest/doctest.h>

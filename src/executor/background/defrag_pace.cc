@@ -13,7 +13,7 @@ constexpr int64_t kTickMost = 500;  // us: for so long the loop's own clients ma
 
 }  // namespace
 
-void CompactionPace::begin(const Options& options, size_t shards, bool full) {
+void DefragPace::begin(const Options& options, size_t shards, bool full) {
   lower_ = options.active_defrag_threshold_lower / (full ? 4 : 1);
   limits_ = {.on = options.activedefrag,
              .ignore_bytes = options.active_defrag_ignore_bytes / shards,
@@ -34,12 +34,12 @@ void CompactionPace::begin(const Options& options, size_t shards, bool full) {
   wasted_most_ = -1;
 }
 
-bool CompactionPace::run(Keyspace& keyspace) {
+bool DefragPace::run(Keyspace& keyspace) {
   const int64_t begin_us = monotonic_clock_us();
-  if (!keyspace.compact(limits_, credit_us_ > 0 ? slice_us_ : 0)) return false;
+  if (!keyspace.defragment(limits_, credit_us_ > 0 ? slice_us_ : 0)) return false;
   const int64_t spent_us = monotonic_clock_us() - begin_us;
   credit_us_ -= spent_us;
-  counters_.compaction_us.add(static_cast<uint64_t>(spent_us));
+  counters_.defrag_us.add(static_cast<uint64_t>(spent_us));
   const uint64_t used = std::max<uint64_t>(keyspace.stats().pool_used.get(), 1);
   const uint64_t held = keyspace.stats().pool_held.get();
   const uint64_t wasted = std::max(held > used ? (held - used) * 100 / used : 0, heap_percent_);
@@ -47,18 +47,18 @@ bool CompactionPace::run(Keyspace& keyspace) {
   return true;
 }
 
-void CompactionPace::end() {
+void DefragPace::end() {
   percent_ = 0;
   if (wasted_most_ >= 0) {
     const int64_t range = std::max<int64_t>(upper_ - lower_, 1);
     const int64_t above = std::clamp<int64_t>(wasted_most_ - lower_, 0, range);
     percent_ = cycle_min_ + (cycle_max_ - cycle_min_) * above / range;
   }
-  counters_.compaction_percent.set(static_cast<uint64_t>(percent_));
+  counters_.defrag_percent.set(static_cast<uint64_t>(percent_));
   if (percent_ == 0) {
-    counters_.compaction_since_ms.set(0);
-  } else if (counters_.compaction_since_ms.get() == 0) {
-    counters_.compaction_since_ms.set(static_cast<uint64_t>(monotonic_clock_ms()));
+    counters_.defrag_since_ms.set(0);
+  } else if (counters_.defrag_since_ms.get() == 0) {
+    counters_.defrag_since_ms.set(static_cast<uint64_t>(monotonic_clock_ms()));
   }
 }
 

@@ -1,6 +1,6 @@
-// How much of its time a loop gives to compaction (keyspace/defrag/defrag.h), by the active-defrag-*
-// options: from cycle-min to cycle-max percent, the more the more its shards waste. A shard is held
-// for active-defrag-cycle-us at a time. Owner: the loop's thread.
+// How much of its time a loop gives to defragmentation (keyspace/defrag/defrag.h), by the
+// active-defrag-* options: from cycle-min to cycle-max percent, the more the more its shards waste.
+// A shard is held for active-defrag-cycle-us at a time. Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace cobnut {
 
 class Keyspace;
 
-class CompactionPace {
+class DefragPace {
  public:
-  explicit CompactionPace(LoopCounters& counters) : counters_(counters) {}
+  explicit DefragPace(LoopCounters& counters) : counters_(counters) {}
 
   // Once before the shards of the loop have their turns. `shards`: of the process. `full`: its data
   // are close to maxmemory, and a quarter of the waste that is usually ignored is too much.
@@ -26,7 +26,7 @@ class CompactionPace {
 
  private:
   LoopCounters& counters_;
-  CompactionLimits limits_;
+  DefragLimits limits_;
   int64_t slice_us_ = 0;
   int64_t lower_ = 0, upper_ = 0, cycle_min_ = 0, cycle_max_ = 0;  // percent
   int64_t began_us_ = 0;                                           // monotonic

@@ -22,12 +22,12 @@ constexpr size_t kHaste = 8;        // times as many slices in the last quarter 
 constexpr size_t kSlicesMax = 256;  // of one look
 
 // Frees what was deleted, and moves entries together. False: nothing more is due.
-bool empty_spans_of(Keyspace& keyspace, const CompactionLimits& limits) {
+bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
   const int64_t deadline_us = monotonic_clock_us() + kGuardSliceUs;
   while (keyspace.free_piece()) {
     if (monotonic_clock_us() >= deadline_us) return true;
   }
-  return keyspace.compact(limits, kGuardSliceUs);
+  return keyspace.defragment(limits, kGuardSliceUs);
 }
 
 }  // namespace
@@ -51,8 +51,8 @@ void GapGuard::look(int64_t now_ms) {
 // A shard gets slices until its work is done, since spans become empty only late in a round.
 void GapGuard::empty_spans(size_t gaps_kept, size_t slices) {
   const size_t count = server_.shards.size();
-  const CompactionLimits limits{.on = server_.options.current().activedefrag,
-                                .ignore_bytes = gaps_kept / count};
+  const DefragLimits limits{.on = server_.options.current().activedefrag,
+                            .ignore_bytes = gaps_kept / count};
   for (size_t passed = 0; passed < count && slices > 0;) {
     const HeldShards held(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
     if (held.entered() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {

@@ -1,7 +1,7 @@
 // Keeps a process with a maxmemory from growing while it has memory that nobody uses.
 //
 // Values of one size leave gaps that values of another size cannot use. Background work gives these
-// back at a leisurely pace (compaction_pace.h, server/memory_tender.h), and clients can write
+// back at a leisurely pace (defrag_pace.h, server/memory_tender.h), and clients can write
 // faster than that. So each loop looks at the resident memory between its turns. If that has grown,
 // and is close to what docs/MEMORY.md promises, the loop gives gaps back before it reads on. The
 // work is proportional to the growth, so writers are slowed down to the pace at which memory comes

@@ -18,9 +18,9 @@ constexpr size_t kFullBytes = kSpanBytes / 100 * 97;
 
 }  // namespace
 
-bool Compaction::due(const CompactionLimits& limits) {
+bool Defrag::due(const DefragLimits& limits) {
   if (phase_ != Phase::kIdle) return true;
-  if (!limits.on || !pool_.compactible()) return false;
+  if (!limits.on || !pool_.can_defrag()) return false;
   const size_t waste_now = waste();
   waste_stays_ = std::min(waste_stays_ - waste_stays_ / kForgetting, waste_now);
   underway_ = waste_now > (underway_ ? limits.ignore_bytes / 4 : limits.ignore_bytes) &&
@@ -29,7 +29,7 @@ bool Compaction::due(const CompactionLimits& limits) {
   return underway_;
 }
 
-void Compaction::step(const CompactionLimits& limits) {
+void Defrag::step(const DefragLimits& limits) {
   if (!limits.on && phase_ != Phase::kReopen) begin(Phase::kReopen);
   switch (phase_) {
     case Phase::kIdle:
@@ -49,7 +49,7 @@ void Compaction::step(const CompactionLimits& limits) {
   }
 }
 
-void Compaction::begin(Phase phase) {
+void Defrag::begin(Phase phase) {
   phase_ = phase;
   span_ = 0;
   class_ = 0;
@@ -57,7 +57,7 @@ void Compaction::begin(Phase phase) {
   line_ = 0;
 }
 
-void Compaction::survey() {
+void Defrag::survey() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) {
     const size_t used = pool_.span_used_bytes(span_);
@@ -66,7 +66,7 @@ void Compaction::survey() {
   if (span_ == pool_.span_limit()) choose();
 }
 
-void Compaction::choose() {
+void Defrag::choose() {
   const size_t held = pool_.committed_bytes() / kSpanBytes;
   const size_t needed = pool_.used_bytes() / kFullBytes + 1;
   auto surplus = static_cast<uint32_t>(held - std::min(held, needed));
@@ -78,7 +78,7 @@ void Compaction::choose() {
   begin(Phase::kRetire);
 }
 
-void Compaction::retire() {
+void Defrag::retire() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) {
     const size_t used = pool_.span_used_bytes(span_);
@@ -94,7 +94,7 @@ void Compaction::retire() {
   if (span_ == pool_.span_limit()) begin(retired_ > 0 ? Phase::kMove : Phase::kReopen);
 }
 
-void Compaction::move() {
+void Defrag::move() {
   const auto segment_class = static_cast<SegmentClass>(class_);
   if (segment_ > segments_.count(segment_class)) {  // some were released since the last slice
     segment_ = segments_.count(segment_class);
@@ -115,7 +115,7 @@ void Compaction::move() {
 }
 
 // False: there is no memory.
-bool Compaction::move_lines(Segment* segment, uint32_t begin, uint32_t end) {
+bool Defrag::move_lines(Segment* segment, uint32_t begin, uint32_t end) {
   Handle* moves[kLinesPerStep * kLineSlots + 1];
   uint32_t count = 0, keys = 0;
   const auto look_at = [&](Handle* handle) {
@@ -143,7 +143,7 @@ bool Compaction::move_lines(Segment* segment, uint32_t begin, uint32_t end) {
   return true;
 }
 
-void Compaction::reopen() {
+void Defrag::reopen() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) pool_.reopen(span_);
   if (span_ < pool_.span_limit()) return;

@@ -22,32 +22,32 @@
 
 namespace cobnut {
 
-// From which waste on compaction begins. The waste is what the spans have beyond their blocks. Then
-// rounds follow until a quarter of ignore_bytes is left, or until they gain nothing.
-struct CompactionLimits {
+// From which waste on defragmentation begins. The waste is what the spans have beyond their blocks.
+// Then rounds follow until a quarter of ignore_bytes is left, or until they gain nothing.
+struct DefragLimits {
   bool on = true;              // false: a round that has begun is given up
   size_t ignore_bytes = 0;     // of the shard's pool
   uint64_t lower_percent = 0;  // of the bytes in use
-  size_t heap_gaps = 0;        // bytes, if the heap has more gaps than that (value_compaction.h)
+  size_t heap_gaps = 0;        // bytes, if the heap has more gaps than that (value_defrag.h)
 };
 
-struct CompactionCounts {
+struct DefragCounts {
   Counter moved;   // entries, and armed ticks
   Counter stayed;  // keys that a round has passed
 };
 
-class Compaction {
+class Defrag {
  public:
-  Compaction(Pool& pool, SegmentStore& segments) : pool_(pool), segments_(segments) {}
-  Compaction(const Compaction&) = delete;
-  Compaction& operator=(const Compaction&) = delete;
+  Defrag(Pool& pool, SegmentStore& segments) : pool_(pool), segments_(segments) {}
+  Defrag(const Defrag&) = delete;
+  Defrag& operator=(const Defrag&) = delete;
 
   // True: a round has begun, or is worth it.
-  bool due(const CompactionLimits& limits);
+  bool due(const DefragLimits& limits);
   // About 10 us of a round. REQUIRES: due().
-  void step(const CompactionLimits& limits);
+  void step(const DefragLimits& limits);
 
-  CompactionCounts& counts() { return counts_; }
+  DefragCounts& counts() { return counts_; }
 
  private:
   enum class Phase : uint8_t { kIdle, kSurvey, kRetire, kMove, kReopen };
@@ -64,7 +64,7 @@ class Compaction {
 
   Pool& pool_;
   SegmentStore& segments_;
-  CompactionCounts counts_;
+  DefragCounts counts_;
   Phase phase_ = Phase::kIdle;
   bool underway_ = false;   // rounds follow each other
   size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks

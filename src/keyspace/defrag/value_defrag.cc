@@ -6,8 +6,8 @@
 
 namespace cobnut {
 
-bool ValueCompaction::due(const CompactionLimits& limits) {
-  constexpr size_t kForgetting = 4096;  // as in compaction.cc: another try after a minute or two
+bool ValueDefrag::due(const DefragLimits& limits) {
+  constexpr size_t kForgetting = 4096;  // as in defrag.cc: another try after a minute or two
   if (!limits.on || limits.heap_gaps == 0 || entries_.long_value_bytes() <= limits.ignore_bytes) {
     underway_ = false;
     return false;
@@ -21,7 +21,7 @@ bool ValueCompaction::due(const CompactionLimits& limits) {
   return true;
 }
 
-void ValueCompaction::step(const CompactionLimits& limits) {
+void ValueDefrag::step(const DefragLimits& limits) {
   const auto segment_class = static_cast<SegmentClass>(class_);
   if (segment_ < segments_.count(segment_class)) {
     Segment* const segment = segments_.at(segment_class, segment_);
@@ -37,7 +37,7 @@ void ValueCompaction::step(const CompactionLimits& limits) {
   gaps_stay_ = moved_ > looked_at_ / 16 ? 0 : limits.heap_gaps;
 }
 
-void ValueCompaction::look_at(const Line& line) {
+void ValueDefrag::look_at(const Line& line) {
   for_bits(line.present(), [&](uint32_t i) { prefetch(entries_.at(line.handles[i])); });
   for_bits(line.present(), [&](uint32_t i) {
     if (!entries_.has_long_value(line.handles[i])) return;

@@ -5,7 +5,7 @@
 //
 // A round walks over the segments of all tables, and asks the heap for each long string whether it
 // should move. Segments may move between two slices, and the round may miss some strings then.
-// Rounds follow each other until one moves few. Compaction (compaction.h) does the same for the
+// Rounds follow each other until one moves few. Defrag (defrag.h) does the same for the
 // pool, and what it says about pointers holds here too. Large collections stay where they are.
 //
 // Owner: the thread that holds the shard. Cost: a long string takes 0.2 us to pass and 1 us to
@@ -20,22 +20,22 @@
 
 namespace cobnut {
 
-class ValueCompaction {
+class ValueDefrag {
  public:
-  ValueCompaction(EntryStore& entries, SegmentStore& segments, CompactionCounts& counts)
+  ValueDefrag(EntryStore& entries, SegmentStore& segments, DefragCounts& counts)
       : entries_(entries), segments_(segments), counts_(counts) {}
 
   // True: a round has begun, or is worth it.
-  bool due(const CompactionLimits& limits);
+  bool due(const DefragLimits& limits);
   // The strings of one line. REQUIRES: due().
-  void step(const CompactionLimits& limits);
+  void step(const DefragLimits& limits);
 
  private:
   void look_at(const Line& line);
 
   EntryStore& entries_;
   SegmentStore& segments_;
-  CompactionCounts& counts_;
+  DefragCounts& counts_;
   bool underway_ = false;
   size_t gaps_stay_ = 0;  // so much the last round could not mend; falls with time, for another try
   uint64_t looked_at_ = 0, moved_ = 0;  // in this round

@@ -143,7 +143,7 @@ TEST_CASE("moment: what was flushed is freed when it ends") {
   CHECK(t.keyspace.committed_bytes() > before + (10 << 20) - (1 << 20));
   moment.end();
   t.keyspace.background(1'000'000);
-  t.keyspace.compact({}, 1'000'000);
+  t.keyspace.defragment({}, 1'000'000);
   CHECK(t.keyspace.committed_bytes() < before + (1 << 20));
 }
 

@@ -1,8 +1,8 @@
 // What one walk finds in the files of the log: how much of each is alive, and which whole records
 // of the older ones count. These are the marks, which a start reads back (marked_records.h).
 //
-// It also turns the number of a place (keyspace/values/log_place.h) into a record of a file. Owner: the
-// collector's thread.
+// It also turns the number of a place (keyspace/values/log_place.h) into a record of a file. Owner:
+// the collector's thread.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
-// DEBUG LOG-VERIFY: checks what the collector relies on (keyspace/values/log_place.h). Each file has as
-// many whole records as were counted for it. The place of each key is a record of that key. If the
-// value has not changed since, that record alone gives the value in an empty server.
+// DEBUG LOG-VERIFY: checks what the collector relies on (keyspace/values/log_place.h). Each file
+// has as many whole records as were counted for it. The place of each key is a record of that key.
+// If the value has not changed since, that record alone gives the value in an empty server.
 #pragma once
 
 #include "base/result.h"
