@@ -6,6 +6,7 @@
 #include <set>
 
 #include "commands/testing.h"
+#include "keyspace/eviction/evictor.h"
 
 namespace cobnut::testing {
 namespace {
@@ -299,7 +300,7 @@ TEST_CASE("RESTORE with FREQ or IDLETIME says which keys go first") {
       const std::string name = (i % 2 == 0 ? "hot:" : "cold:") + std::to_string(i);
       server.run("restore " + name + " 0 " + dump + (i % 2 == 0 ? test.stays : test.goes));
     }
-    for (int i = 0; i < 1500; i++) server.server.shards[0]->keyspace.evict();
+    for (int i = 0; i < 1500; i++) server.server.shards[0]->keyspace.evictor().evict();
     int hot = 0;
     for (int i = 0; i < 4000; i += 2) hot += server.run("exists hot:" + std::to_string(i)) == ":1";
     CHECK(hot > 1900);

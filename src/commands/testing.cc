@@ -12,6 +12,7 @@
 #include "clients/transaction.h"
 #include "command/effects.h"
 #include "executor/call.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "persist/outbox_data.h"
 
@@ -159,9 +160,9 @@ void TestServer::run_background() {
   Effects effects;
   effects.begin(server.change_listeners, server.shards.all());
   for (Shard* shard : server.shards) {
-    while (shard->keyspace.background(1'000'000)) {
+    while (shard->keyspace.upkeep().run(1'000'000)) {
     }
-    while (server.compression.repack_slice(shard->keyspace)) {
+    while (shard->sorter.run(INT64_MAX) || server.compression.repack_slice(*shard)) {
     }
   }
   effects.finish();

@@ -26,6 +26,7 @@
 #include "executor/replay.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/maps/test_maps.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut::testing {
 namespace {
@@ -151,7 +152,7 @@ class TwinTest {
     REQUIRE(server_.run({"config", "set", "compression", "yes", "compression-sample",
                          std::to_string(kSample)}) == "+OK");
     for (uint32_t i = 0; i < kSample; i++) ask({"set", "sample", record_of_shape(i)});
-    for (Shard* shard : server_.server.shards) shard->keyspace.compress_loaded();
+    for (Shard* shard : server_.server.shards) shard->repacker.compress_loaded();
     Compressor::set_compresses_all(true);
     ask({"set", "sample", "x"});
     REQUIRE(found_in(server_, "sample")->is_compressed());
@@ -265,11 +266,9 @@ class TwinTest {
     }
     for (const auto& [db, key] : keys) compare(db, key);
   }
-  void set_touching(bool touching) {
-    for (Shard* shard : server_.server.shards) shard->keyspace.set_touching(touching);
-  }
   void compare(int db, const std::string& key) {
-    set_touching(false);  // a look at time 0 would make the key seem idle
+    ModeScope untouched(Keyspace::kUntouched);  // a look at time 0 would make the key seem idle
+    for (Shard* shard : server_.server.shards) untouched.add(shard->keyspace);
     for (Twin& twin : twins_) {
       const int64_t now_ms = server_.now_ms;
       server_.now_ms = twin.server.now_ms = twin.time_to_compare(now_ms);
@@ -279,7 +278,6 @@ class TwinTest {
       REQUIRE_MESSAGE(got == wanted, asked_ << "\n  database " << db << ", " << key << " is " << got
                                             << "\n  and not " << wanted);
     }
-    set_touching(true);
   }
   // After all that is due has gone, with the keys that no record named.
   void compare_all() {

@@ -9,6 +9,7 @@
 #include "executor/stores/store_changes.h"
 #include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut {
 
@@ -56,10 +57,7 @@ Outcome Call::perform_recorded(Function function) {
   return Outcome::kRan;
 }
 
-// BGSAVE saves a key before it changes.
-Outcome Call::perform_saved() {
-  if ((request_.spec->flags & kWrite) && server_.write_guards.has(WriteGuard::kSaver))
-    server_.saving.saver->before_write(request_, keys);
+Outcome Call::perform_command() {
   return perform_recorded([this](Context& cx) {
     cx.spec.run(cx, request_.args);
     if (keys.effects() != nullptr && keys.effects()->restarts_ttls())
@@ -74,7 +72,7 @@ Outcome Call::perform_saved() {
   if (verdict == StoreGate::Verdict::kWaits) return Outcome::kWaits;
   if (verdict == StoreGate::Verdict::kRefused)
     return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
-  const Outcome outcome = perform_saved();
+  const Outcome outcome = perform_command();
   gate.close();
   return outcome;
 }
@@ -83,12 +81,11 @@ Outcome Call::perform_saved() {
   if (server_.write_guards.has(WriteGuard::kStores) && !client_.replays &&
       !needs_no_store(request_, keys, server_))
     return perform_with_stores(script, wait);
-  return perform_saved();
+  return perform_command();
 }
 
 [[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, StoreWait* wait) {
-  if (keys.effects() != nullptr ||
-      server_.write_guards.has_either(WriteGuard::kSaver, WriteGuard::kStores)) [[unlikely]]
+  if (keys.effects() != nullptr || server_.write_guards.has(WriteGuard::kStores)) [[unlikely]]
     return perform_watched(script, wait);
   Context cx = context();
   cx.spec.run(cx, request_.args);
@@ -103,14 +100,13 @@ Outcome Call::run() {
 }
 
 // The commands that EXEC and scripts call do it for themselves, since TOUCH marks its keys anyway.
-void Call::set_touching(bool touching) {
+void Call::add_own_shards(ModeScope& scope) {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kQueued || (spec.flags & kRests)) return;
-  for (size_t i = 0; i < request_.args.key_count(); i++)
-    keys.at(request_.args.key(i)).set_touching(touching);
+  for (size_t i = 0; i < request_.args.key_count(); i++) scope.add(keys.at(request_.args.key(i)));
   if (spec.route != Route::kCustom || keys.held() == nullptr) return;
   for (Shard* shard : server_.shards) {
-    if (keys.holds(shard->lock.id())) shard->keyspace.set_touching(touching);
+    if (keys.holds(shard->lock.id())) scope.add(shard->keyspace);
   }
 }
 
@@ -118,11 +114,9 @@ Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
   Admission* const admission = script != nullptr ? script->admission : nullptr;
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
-  const bool touches = !client_.no_touch || touches_anyway(request_.spec);
-  if (!touches) set_touching(false);
-  outcome_ = perform(script, wait);
-  if (!touches) set_touching(true);
-  return outcome_;
+  ModeScope untouched(Keyspace::kUntouched);
+  if (client_.no_touch && !touches_anyway(request_.spec)) add_own_shards(untouched);
+  return outcome_ = perform(script, wait);
 }
 
 Outcome Call::run_timed(Way way, const ScriptRights* script, StoreWait* wait) {
@@ -132,20 +126,12 @@ Outcome Call::run_timed(Way way, const ScriptRights* script, StoreWait* wait) {
   return outcome_;
 }
 
-// The shards of the other keys that the client waits for are not held.
-void Call::save_served_keys(const KeyTaker& taker, size_t key) {
-  for (size_t i = 0; i < request_.args.key_count(); i++) {
-    if (i == key || i >= taker.sources) server_.saving.saver->before_change(request_.args.key(i));
-  }
-}
-
 Outcome Call::serve(const KeyTaker& taker, size_t key) {
   const uint64_t begin = ticks();
   const Bytes error = refusal(Way::kServe, {request_, client_, server_, &keys});
   if (!error.empty()) {
     refuse(Way::kServe, error);
   } else {
-    if (server_.write_guards.has(WriteGuard::kSaver)) save_served_keys(taker, key);
     perform_recorded([&](Context& cx) { taker.take(cx, request_.args, key); });
   }
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());

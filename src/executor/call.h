@@ -11,6 +11,7 @@
 
 namespace cobnut {
 
+class ModeScope;
 class CommandClock;
 struct KeyTaker;
 struct StoreWait;
@@ -62,11 +63,10 @@ class Call {
   Outcome perform_recorded(Function function);
   Outcome perform_watched(const ScriptRights* script, StoreWait* wait);
   Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait);
-  Outcome perform_saved();
-  void save_served_keys(const KeyTaker& taker, size_t key);
+  Outcome perform_command();
   Awaits awaits_of_keys(const Effects& effects) const;
   Context context();
-  void set_touching(bool touching);
+  void add_own_shards(ModeScope& scope);
 
   Server& server_;
   const Request& request_;

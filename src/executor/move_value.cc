@@ -31,8 +31,9 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
   if (has_map_ttl) to.home.set_map_ttl(to.db, to.key, true);
   const bool has_block_moved = value.block_bytes > 0 && to.home.has_taken_block(to.db, to.key);
   const Found moved = from.home.peek(from.db, from.key);  // put() has invalidated the entry
-  if (value.collection != nullptr || has_block_moved) from.home.forget_value(from.db, moved);
-  from.home.remove(from.db, from.key, moved, event);
+  value.collection != nullptr || has_block_moved
+      ? from.home.remove_moved(from.db, from.key, moved, event)
+      : from.home.remove(from.db, from.key, moved, event);
   return Written::kOk;
 }
 

@@ -13,7 +13,7 @@
 #include "command/table.h"
 #include "executor/call.h"
 #include "executor/move_value.h"
-#include "keyspace/without_map_ttl.h"
+#include "keyspace/scopes.h"
 #include "rdb/codec.h"
 
 namespace cobnut {
@@ -51,15 +51,6 @@ bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
   if (spec.name == "getex") return has(2, "ex") || has(2, "px");
   return spec.group == "stream" || spec.name == "expire" || spec.name == "pexpire" ||
          spec.name == "setex" || spec.name == "psetex";
-}
-
-// As WithoutMapTtl, for all shards that the request may write to.
-void set_applies_map_ttl(const Request& request, Keys& keys, bool applies) {
-  if (request.spec->route != Route::kKeys) {
-    for (Shard* shard : keys.shards()) shard->keyspace.set_applies_map_ttl(applies);
-  }
-  for (size_t i = 0; i < request.args.key_count(); i++)
-    keys.at(request.args.key(i)).set_applies_map_ttl(applies);
 }
 
 std::string text_of(const Output& output) {
@@ -154,8 +145,8 @@ Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64
 }
 
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
-  keyspace.set_time({keyspace.clock_ms(), 0});  // a due value is there until it is removed
-  const WithoutMapTtl as_recorded(keyspace);
+  const NothingDue still(keyspace);  // a due value is there until it is removed
+  const ModeScope as_recorded(Keyspace::kWithoutMapTtl, keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
     return Error{"the value of " + printable(key.bytes, kNameShown) + " is malformed"};
@@ -179,14 +170,13 @@ Status Replay::rename(const Record& record) {
   Keyspace& target = server_.shards.of(to.position).keyspace;
   const int highest_db = std::max(record.db, rename.to_db);
   if (Status known = check_database(highest_db, source.databases()); !known.ok()) return known;
-  for (Keyspace* each : {&source, &target})
-    each->set_time({each->clock_ms(), 0});  // nothing is due
+  const NothingDue still_in_source(source), still_in_target(target);
   if (!source.peek(record.db, from)) {
     if (const Found old = target.peek(rename.to_db, to))
       target.remove(rename.to_db, to, old, Event::kNone);
     return Ok{};
   }
-  const WithoutMapTtl as_recorded(target);
+  const ModeScope as_recorded(Keyspace::kWithoutMapTtl, target);
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
       Written::kOk)
     return Error{"no memory for the value of " + printable(to.bytes, kNameShown)};
@@ -200,7 +190,7 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
     return Error{shown(record) + " names another key than its record"};
   }
   if (record.flags & Record::kGone) {
-    keyspace.set_time({keyspace.clock_ms(), 0});  // nothing is due
+    const NothingDue still(keyspace);
     const Found found = keyspace.peek(record.db, key);
     if (found) keyspace.remove(record.db, key, found, Event::kNone);
     return Ok{};
@@ -214,9 +204,9 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
     return Error{shown(record) + " names another key than its record"};
   Args args(record.words);
   args.set_keys(&key.position, 1, range.first, range.step);
-  if (removes_members(*spec)) now_ms = 0;
-  keyspace.set_time({keyspace.clock_ms(), nothing_due_ ? 0 : now_ms});
-  if (nothing_due_ && !stores_present(*spec, record.words)) now_ms = 0;
+  if (removes_members(*spec)) now_ms = kNothingDue;
+  const AtTime then(keyspace, nothing_due_ ? kNothingDue : now_ms);
+  if (nothing_due_ && !stores_present(*spec, record.words)) now_ms = kNothingDue;
   return run(*spec, args, record, server_.shards.all(), now_ms);
 }
 
@@ -260,9 +250,10 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     positions.push_back(key_position(words[range.first + i * range.step]));
   Args args(words);
   args.set_keys(positions.data(), range.count, range.first, range.step);
-  for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), 0});
-  // At 0, a deadline that has passed is kept like any other: a later request may prolong it.
-  const int64_t now_ms = stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : 0;
+  for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), kNothingDue});
+  // A deadline that has passed is kept like any other: a later request may prolong it.
+  const int64_t now_ms =
+      stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : kNothingDue;
   return execute_here(*spec, args, db, now_ms, server_.shards.all(), effects);
 }
 
@@ -307,9 +298,12 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
     const Request request{nullptr, &spec, args};
     Call call(server_, request, client_, {now_ms, nullptr, effects}, output);
     call.keys.narrow(shards);
-    set_applies_map_ttl(request, call.keys, false);
+    ModeScope as_recorded(Keyspace::kWithoutMapTtl);
+    if (spec.route != Route::kKeys) {
+      for (Shard* shard : shards) as_recorded.add(shard->keyspace);
+    }
+    for (size_t i = 0; i < args.key_count(); i++) as_recorded.add(call.keys.at(args.key(i)));
     const Outcome outcome = call.run(Way::kReplay);
-    set_applies_map_ttl(request, call.keys, true);
     output.close();
     if (client_.in_script || outcome != Outcome::kRan || call.reply.failed())
       reply = text_of(output);

@@ -23,8 +23,7 @@ SlicedCommand::SlicedCommand(Context& cx, Args args, int first_db, int end_db)
       first_db_(first_db),
       end_db_(end_db),
       role_(cx.server.replication.epoch.load()),
-      lease_losses_(cx.server.cluster.lease_losses.load()),
-      db_(first_db) {
+      lease_losses_(cx.server.cluster.lease_losses.load()) {
   runs_on = &home_.port;
   for (uint32_t slot = 0; slot < kSlots; slot++) slots_[slot] = serves(slot);
 }
@@ -124,28 +123,20 @@ void SlicedCommand::run_slice() {
 // Visits one key, or chooses those of one segment.
 void SlicedCommand::step(Keyspace& keyspace) {
   if (const Bytes reason = reason_to_end(); !reason.empty()) return fail(reason);
-  const Position first = Position{keyspace.first_slot()} << kHashBits;
-  // SWAPDB may have brought keys to a database that is done.
-  if (!swaps_ || (end_db_ - first_db_ > 1 && swaps_ != keyspace.swaps())) {
+  if (!walk_ || (end_db_ - first_db_ > 1 && walk_->has_met_swap())) {
     begin_shard(*server().shards[shard_]);
-    swaps_ = keyspace.swaps();
-    db_ = first_db_;
-    from_ = first;
+    walk_.emplace(keyspace, SlicedWalk::Expired::kSkipped, first_db_, end_db_);
     names_.clear();
   }
+  const auto choose = [&](Found found) {
+    if (chooses(walk_->db(), found->key(), *found.entry)) names_.emplace_back(found->key());
+  };
   if (!names_.empty()) {
     const Key key(names_.back());
-    const Found found = slots_[slot_of(key.position)] ? keyspace.peek(db_, key) : Found();
-    if (found) visit(db_, key, *found.entry);
+    const Found found = slots_[slot_of(key.position)] ? keyspace.peek(walk_->db(), key) : Found();
+    if (found) visit(walk_->db(), key, *found.entry);
     if (!waits_for_store_) names_.pop_back();
-  } else if (from_) {
-    const Position next = keyspace.visit_segment(db_, *from_, [&](Bytes key, const Entry& entry) {
-      if (chooses(db_, key, entry)) names_.emplace_back(key);
-    });
-    from_ = next == 0 ? std::nullopt : std::optional(next);
-  } else if (++db_ < end_db_) {
-    from_ = first;
-  } else {
+  } else if (!walk_->step(choose)) {
     leave_shard(keyspace);
   }
 }
@@ -157,7 +148,7 @@ void SlicedCommand::leave_shard(const Keyspace& keyspace) {
         (!serves(slot) || server().cluster.slots.state(slot) == SlotState::kMigrating))
       return fail("ERR slot " + std::to_string(slot) + " has left this node, or is migrating");
   }
-  swaps_.reset();
+  walk_.reset();
   is_over_ = ++shard_ == server().shards.size();
 }
 

@@ -2,7 +2,7 @@
 // the loop of its client and holds one shard at a time, for about 250 us. Others run in between.
 //
 //   - It visits a key that exists from its start to its end exactly once, however the tables grow
-//     or shrink (Keyspace::visit_segment()). In a cluster it keeps to the slots that the node
+//     or shrink (SlicedWalk). In a cluster it keeps to the slots that the node
 //     served at its start.
 //   - Each slice waits and is admitted as the command itself was. Each key gets a request of its
 //     own, so records, WATCH, blocked clients and BGSAVE see nothing new.
@@ -23,6 +23,7 @@
 #include "executor/call.h"
 #include "executor/home_loop.h"
 #include "executor/stores/store_wait.h"
+#include "keyspace/sliced_walk.h"
 
 namespace cobnut {
 
@@ -81,9 +82,7 @@ class SlicedCommand : private MultiShardJob {
 
   // where the walk stands
   size_t shard_ = 0;
-  int db_;
-  std::optional<Position> from_;    // nothing: the table of db_ is done, except for names_
-  std::optional<uint64_t> swaps_;   // of the shard, when the walk came to it
+  std::optional<SlicedWalk> walk_;  // of that shard, once it was entered
   std::vector<std::string> names_;  // chosen in one segment, and not yet visited
 
   // the current slice

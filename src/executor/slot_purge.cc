@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "keyspace/scopes.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -45,12 +46,12 @@ bool SlotPurge::step(Server& server, Effects* effects) {
   if (ranges_.empty()) return false;
   Range& range = ranges_.back();
   Keyspace& keyspace = server.shards[server.shards.index_of_slot(range.first)]->keyspace;
-  keyspace.set_time({keyspace.clock_ms(), 0});  // no key counts as expired
+  const NothingDue still(keyspace);
   bool has_more = false;
   for (int db = 0; db < keyspace.databases(); db++) {
     std::vector<std::string> names;
-    keyspace.for_each_in_slot(db, range.first, kPurgedAtOnce,
-                              [&](Bytes name, const Entry&) { names.emplace_back(name); });
+    keyspace.reader(db).for_each_in_slot(
+        range.first, kPurgedAtOnce, [&](Bytes name, const Entry&) { names.emplace_back(name); });
     for (const std::string& name : names) remove_key(server, db, Key(name), effects, notifies_);
     has_more |= names.size() == kPurgedAtOnce;
   }

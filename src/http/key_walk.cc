@@ -49,10 +49,8 @@ bool KeyWalk::slice() {
     if (!held.entered()) return false;
     has_more = read_slice(server_.shards[shard_]->keyspace);
   }
-  for (const Seen& key : seen_) {
-    if (key.bytes > 0)
-      found_.add(Bytes(names_).substr(key.at, key.size), key.db, key.type, key.bytes);
-  }
+  for (const Seen& key : seen_)
+    found_.add(Bytes(names_).substr(key.at, key.size), key.db, key.type, key.bytes);
   seen_.clear();
   names_.clear();
   if (!has_more) walk_.reset();
@@ -60,23 +58,15 @@ bool KeyWalk::slice() {
   return state_ == State::kRuns;
 }
 
-// False: the shard has no more keys. The keys are copied, because peek() may remove one.
+// False: the shard has no more keys.
 bool KeyWalk::read_slice(Keyspace& keyspace) {
-  const auto note = [&](int db, Bytes key, const Entry& entry) {
-    seen_.push_back({names_.size(), key.size(), db, type_name(entry.type())});
-    names_ += key;
-  };
-  size_t weighed = 0;
-  const auto weigh = [&] {
-    for (; weighed < seen_.size(); weighed++) {
-      Seen& key = seen_[weighed];
-      const Found found = keyspace.peek(key.db, Key(Bytes(names_).substr(key.at, key.size)));
-      if (found) key.bytes = keyspace.memory_of(key.db, found);
-    }
-    return true;
-  };
-  if (!walk_) walk_.emplace(keyspace);
-  return walk_->slice(keyspace, note, weigh);
+  if (!walk_) walk_.emplace(keyspace, SlicedWalk::Expired::kSkipped);
+  return walk_->step([&](Found found) {
+    const int db = walk_->db();
+    seen_.push_back({names_.size(), found->key().size(), db, type_name(found->type()),
+                     keyspace.memory_of(db, found)});
+    names_ += found->key();
+  });
 }
 
 }  // namespace cobnut::http

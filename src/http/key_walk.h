@@ -1,4 +1,4 @@
-// The walk over all keys that finds the largest ones. It holds a shard for about 50 us at a time,
+// The walk over all keys that finds the largest ones. It holds a shard for one segment at a time,
 // never waits for one, and takes about 1 % of a core. It counts no key as used.
 // Owner: the thread of the HTTP port.
 #pragma once
@@ -36,7 +36,7 @@ class KeyWalk {
     size_t at, size;  // of the key in names_
     int db;
     Bytes type;
-    uint64_t bytes = 0;  // 0: the key has expired
+    uint64_t bytes;
   };
 
   bool slice();

@@ -1,5 +1,6 @@
-// Lookups and changes of single keys. Whole databases and the background slice: keyspace_whole.cc.
-// What maps and compression add: keyspace_maps.cc and keyspace_compression.cc.
+// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc. What maps,
+// compression and the log add is in keyspace_maps.cc, keyspace_compression.cc and
+// keyspace_places.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
@@ -53,22 +54,49 @@ void Keyspace::change_time(const Moment& now) {
   parts_->maps.set_time(now);
 }
 
-// As Redis: a key lives through the millisecond of its deadline.
-bool Keyspace::due(int db, const Entry& entry) const {
-  if (entry.has_expiry() && now_ms_ > entry.expiry_ms()) return true;
-  const ShardMaps& maps = parts_->maps;
-  return (maps.table().sets().idling & map_bit(entry.map())) != 0 &&
-         now_ms_ > maps.idle_deadline_ms(db, entry);
+void Keyspace::set_unix_time(int64_t unix_ms) {
+  now_ms_ = unix_ms;
+  parts_->maps.set_time({.clock_ms = clock_ms_, .unix_ms = unix_ms});
+}
+
+void Keyspace::toggle(Mode mode) {
+  modes_ ^= mode;
+  if (mode == kUntouched) parts_->entries.set_touching(!is_in(kUntouched));
+  if (mode == kUnheard) look_for_listeners();
+}
+
+void Keyspace::look_for_listeners() {
+  has_listeners_ = !listeners_.empty() && !is_in(kUnheard);
+  heard_ =
+      has_listeners_ || ((has_maps_ || has_places_ || recorder_ != nullptr) && !is_in(kUnheard));
+  is_put_plain_ = !has_maps_ && !compresses_ && !has_listeners_;
+}
+
+// -- listeners
+
+[[gnu::always_inline]] inline void Keyspace::before_change(int db, const Key& key) {
+  if (has_listeners_) [[unlikely]]
+    tell_before(db, key, ChangedBy::kCaller);
+}
+
+[[gnu::cold, gnu::noinline]] void Keyspace::tell_before(int db, const Key& key, ChangedBy by) {
+  const Entry* const entry = stored(db, key).entry;
+  for (MutationListener* listener : listeners_) listener->before_change(db, key, entry, by);
 }
 
 // -- reads
 
+Found Keyspace::stored(int db, const Key& key) {
+  return table(db) == nullptr ? Found() : table(db)->find(key);
+}
+
+// KeyReader::find(), except that the table keeps the result, and that a key which is due goes.
 [[gnu::always_inline]] inline Found Keyspace::live(int db, const Key& key) {
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
-  if (found && found->may_expire() && due(db, *found.entry)) [[unlikely]] {
-    if (!expiry_paused()) take_out(*t, key, found, Event::kExpired);
+  if (found && found->may_expire() && reader(db).is_due(*found.entry)) [[unlikely]] {
+    if (!expiry_paused()) drop(*t, key, found, Event::kExpired);
     return {};
   }
   return found;
@@ -76,10 +104,7 @@ bool Keyspace::due(int db, const Entry& entry) const {
 
 // What live() left because expiry is paused must not stay beside a new entry of the key.
 void Keyspace::remove_due(int db, const Key& key) {
-  Table* t = table(db);
-  if (t == nullptr) return;
-  const Found found = t->find(key);
-  if (found) take_out(*t, key, found, Event::kExpired);
+  if (const Found found = stored(db, key)) drop(*table(db), key, found, Event::kExpired);
 }
 
 // For eviction and for the statistics of maps, or not at all.
@@ -111,7 +136,37 @@ void Keyspace::remove_due(int db, const Key& key) {
   if (!write) stats_.hits.add(1);
 }
 
-void Keyspace::set_touching(bool touching) { parts_->entries.set_touching(touching); }
+bool Keyspace::counts_uses(const Entry& entry) const { return parts_->entries.counts_uses(entry); }
+
+uint32_t Keyspace::frequency(const Entry& entry) const { return parts_->entries.frequency(entry); }
+
+void Keyspace::set_past_use(Found found, const PastUse& use) {
+  constexpr int64_t kIdleMax = (1u << 24) - 1;  // what an entry can tell
+  const Spot spot = Spot::of(found.slot);
+  uint8_t& byte = spot.line->eviction[spot.index];
+  const Ages& ages = parts_->eviction.ages();
+  if (map_table()[found->map()].max_idle_s > 0) {
+    parts_->entries.begin_use(found.entry);  // M3
+  } else if (counts_uses(*found.entry)) {
+    if (use.frequency < 0) return;
+    const auto frequency = static_cast<uint32_t>(use.frequency);
+    parts_->entries.set_frequency(found.entry, frequency);
+    byte = ages.of_frequency(frequency, byte);
+  } else if (use.idle_seconds >= 0) {
+    const auto seconds = static_cast<uint32_t>(std::min(use.idle_seconds, kIdleMax));
+    parts_->entries.set_idle_seconds(found.entry, seconds);
+    byte = ages.after_idling(seconds, byte);
+  }
+}
+
+void Keyspace::set_stays(int db, const Key& key, Found found, bool stays) {
+  before_change(db, key);
+  {
+    const Reweigh reweigh(*this, *table(db), found);
+    parts_->entries.set_stays(*found.slot, stays);
+  }
+  committed(db, key, stays ? Event::kBless : Event::kUnbless);
+}
 
 void Keyspace::tell_outdated(int db, const Key& key) {
   if (heard_) tell({Mutation::Kind::kRemoved, Event::kOutdated, static_cast<uint16_t>(db), key});
@@ -136,8 +191,14 @@ Found Keyspace::find(int db, const Key& key) {
   return found;
 }
 
+Found Keyspace::find_to_edit(int db, const Key& key) {
+  before_change(db, key);
+  return find(db, key);
+}
+
 // One test of the entry serves all kinds of deadlines, so that SET pays for only one.
 Found Keyspace::edit(int db, const Key& key) {
+  before_change(db, key);
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
@@ -151,8 +212,8 @@ Found Keyspace::edit(int db, const Key& key) {
 // Removes what is due before a write. False: the key is gone, or counts as gone.
 [[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
                                                       const Found& found) {
-  if (due(t.db(), *found.entry)) {
-    if (!expiry_paused()) take_out(t, key, found, Event::kExpired);
+  if (reader(t.db()).is_due(*found.entry)) {
+    if (!expiry_paused()) drop(t, key, found, Event::kExpired);
     return false;
   }
   const Collection* members = recorder_ != nullptr ? found->collection() : nullptr;
@@ -160,6 +221,32 @@ Found Keyspace::edit(int db, const Key& key) {
     if (!reap_members(t, key, found)) return false;
   }
   return true;
+}
+
+// True: the key is still there.
+bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
+  constexpr size_t kReapedAtOnce = 256;
+  Collection* collection = found->collection();
+  if (has_listeners_ && collection->next_expiry_ms() < now_ms_)
+    tell_before(t.db(), key, ChangedBy::kKeyspace);
+  std::vector<std::string> members;
+  Collection::Reaped note;
+  if (recorder_ != nullptr) note = [&](Bytes member) { members.emplace_back(member); };
+  const size_t reaped = collection->reap(now_ms_, kReapedAtOnce, note);
+  if (reaped == 0) return true;
+  const Event event = row_of(found->type()).members_expired;
+  stats_.dirty.add(1);
+  if (has_maps_) commit_with_maps(t.db(), key, false);
+  if (heard_) {
+    tell({.kind = Mutation::Kind::kPut,
+          .event = event,
+          .db = static_cast<uint16_t>(t.db()),
+          .key = key,
+          .members = members});
+  }
+  if (collection->elements() > 0) return true;
+  drop(t, key, found, Event::kDel);
+  return false;
 }
 
 Found Keyspace::peek(int db, const Key& key) { return live(db, key); }
@@ -212,6 +299,7 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
       mutation.kind == Mutation::Kind::kPut || mutation.kind == Mutation::Kind::kExpiry;
   if (has_places_ && is_change) note_change_of_place(mutation);
   if (recorder_ != nullptr) recorder_->on_mutation(mutation);
+  if (has_listeners_ && is_change) mutation.entry = stored(mutation.db, mutation.key).entry;
   for (MutationListener* listener : listeners_) listener->on_mutation(mutation);
 }
 
@@ -235,6 +323,12 @@ void Keyspace::publish_counts(int db) {
   if (event == Event::kEvicted) stats_.evicted.add(1);
   emit(Mutation::Kind::kRemoved, event, t.db(), key);
   parts_->entries.destroy(handle);
+}
+
+// For expiry and eviction.
+void Keyspace::drop(Table& t, const Key& key, const Found& found, Event event) {
+  if (has_listeners_) tell_before(t.db(), key, ChangedBy::kKeyspace);
+  take_out(t, key, found, event);
 }
 
 [[gnu::noinline]] Written Keyspace::insert(int db, const Key& key, Found* found,
@@ -314,7 +408,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
 Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
                       Event event) {
   DEBUG_ASSERT(value.encoding != Encoding::kCompressed);
-  if (has_policies_) [[unlikely]]
+  if (!is_put_plain_) [[unlikely]]
     return put_by_policy(db, key, found, value, expiry_ms, event);
   return store(db, key, found, content_to_put(key, found, value, expiry_ms), event);
 }
@@ -322,6 +416,7 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
 [[gnu::noinline]] Written Keyspace::put_by_policy(int db, const Key& key, Found found,
                                                   const Value& value, int64_t expiry_ms,
                                                   Event event) {
+  before_change(db, key);
   const int64_t final_ms = has_maps_ ? expiry_with_maps(db, found.entry, expiry_ms) : expiry_ms;
   EntryContent content = content_to_put(key, found, value, final_ms);
   content.has_map_ttl |= final_ms != expiry_ms;
@@ -331,6 +426,7 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
 }
 
 char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes) {
+  before_change(db, key);
   EntryStore& entries = parts_->entries;
   if (!found) {
     const EntryContent content{.key = key.bytes, .value_bytes = bytes};
@@ -414,11 +510,6 @@ Written Keyspace::arm_members(int db, const Key& key, Found found) {
   return Written::kOk;
 }
 
-void Keyspace::forget_value(int db, Found found) {
-  const Reweigh reweigh(*this, *table(db), found);
-  parts_->entries.forget_value(table(db)->handle_of(found));
-}
-
 char* Keyspace::new_block(size_t bytes) { return parts_->entries.allocate_block(bytes); }
 
 bool Keyspace::takes_blocks_of(const LargeAllocator& allocator) const {
@@ -454,6 +545,7 @@ void Keyspace::announce(int db, const Key& key, Event event) {
 Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
                              bool is_map_ttl) {
   ASSERT(found);
+  before_change(db, key);
   Table& t = *table(db);
   if (expiry_ms != kNoExpiry && !t.arm(key.position, expiry_ms)) return Written::kNoMemory;
   const bool had_expiry = found->has_expiry();
@@ -472,6 +564,16 @@ Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry
 
 void Keyspace::remove(int db, const Key& key, Found found, Event event) {
   ASSERT(found);
+  before_change(db, key);
+  take_out(*table(db), key, found, event);
+}
+
+void Keyspace::remove_moved(int db, const Key& key, Found found, Event event) {
+  before_change(db, key);
+  {
+    const Reweigh reweigh(*this, *table(db), found);
+    parts_->entries.forget_value(table(db)->handle_of(found));
+  }
   take_out(*table(db), key, found, event);
 }
 

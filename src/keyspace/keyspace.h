@@ -1,6 +1,10 @@
 // The keys of one shard, in all databases. The databases share one memory pool and one expiry
 // wheel. Commands find and change keys only through this class; the table, the layout of entries
-// and the allocator stay behind it.
+// and the allocator stay behind it. Other work has classes of its own:
+//
+//   KeyReader    looks at keys without any effect     Upkeep     expires, frees and defragments
+//   SlicedWalk   visits all keys in steps             Evictor    chooses and removes victims
+//   MapSorter    follows a change of the maps         Repacker   follows one of the dictionaries
 //
 // Owner: the thread that holds the shard (I1). Nothing here waits, and the only system calls are
 // for memory (I2). An Entry* and every view into it are void after the next change of the same
@@ -22,6 +26,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "keyspace/key_reader.h"
 #include "keyspace/mutation.h"
 #include "keyspace/table/scan.h"
 #include "keyspace/values/entry.h"
@@ -32,20 +37,17 @@ namespace cobnut {
 
 class Collection;
 class CollectionHeap;
-struct DefragCounts;
-struct DefragLimits;
 class CompressedValues;
+class Compressor;
+class Evictor;
 class LargeAllocator;
 class MapTable;
 class PagePool;
 class ShardMaps;
-class Table;
-struct EvictionSettings;
+class Upkeep;
+struct EntryContent;
+struct KeyspaceParts;
 struct MapWeight;
-enum class Favour : uint8_t;
-namespace compression {
-class Squeezer;
-}
 
 // A value that put() is to store. put() copies the bytes; they may be a view into this keyspace.
 struct Value {
@@ -58,7 +60,7 @@ struct Value {
   Collection* collection = nullptr;
   // If not 0, `bytes` is not copied: it lies at the beginning of a block of so many bytes, and the
   // keyspace may take the block over: has_taken_block() tells. The block comes from new_block(), or
-  // from another entry, on which the caller then calls forget_value(). REQUIRES: more than
+  // from another entry, on which the caller then calls remove_moved(). REQUIRES: more than
   // kInlineValueMax bytes.
   size_t block_bytes = 0;
 };
@@ -78,7 +80,7 @@ enum class Written : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed;
 struct KeyspaceStats {
   Counter hits, misses;  // of find()
   Counter expired;       // keys removed because they were due, lazily or by the wheel
-  Counter evicted;       // keys removed by evict()
+  Counter evicted;       // keys removed by the Evictor
   Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
   Counter keys;   // there now, over all databases
   struct Database {
@@ -89,7 +91,6 @@ struct KeyspaceStats {
   Counter pool_used,
       pool_held;     // bytes, as of the last defragment(): blocks, and the spans for them
   Counter returned;  // new keys that found the tag which they had left (Table::first_age())
-  Counter repacks;   // 1 while the walk of repack_slice() runs
 };
 
 class Keyspace {
@@ -120,12 +121,15 @@ class Keyspace {
     recorder_ = recorder;
     look_for_listeners();
   }
-  // With true, nobody hears of changes. They must be undone before the shard is left.
-  void set_silent(bool silent) {
-    look_for_listeners();
-    heard_ &= !silent;
-  }
   bool has_recorder() const { return recorder_ != nullptr; }
+
+  enum Mode : uint8_t {  // for a ModeScope (scopes.h)
+    kUnheard = 1,        // nobody hears of changes. They must be undone before the shard is left
+    kUntouched = 2,      // CLIENT NO-TOUCH: find() and edit() do not count as a use of the key
+    // No key gets the TTL of its map. Keys that come from a file, a master or a slot migration have
+    // the expiry that they had there, or none.
+    kWithoutMapTtl = 4,
+  };
 
   // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
   // back; the monotonic clock never does (base/clock.h).
@@ -145,9 +149,14 @@ class Keyspace {
   // a reader that ignores deadlines sees them go before the write, and repeats it on the same value
   // (command/effects.h). That takes O(n) for n such members; without a recorder they stay for the
   // wheel.
+  // A collection or an integer may be changed in place only after edit() or find_to_edit(), since
+  // these tell the listeners that a change is coming.
   Found find(int db, const Key& key);
   Found edit(int db, const Key& key);
+  Found find_to_edit(int db, const Key& key);  // counts as find() does
   Found peek(int db, const Key& key);
+  Found stored(int db, const Key& key);  // as peek(), but a key that has expired is found too
+  KeyReader reader(int db) const { return {*this, table(db), db, now_ms_}; }
 
   // -- batches. These only fetch memory into the cache and have no other effect. They are called in
   // this order, since each needs what the one before has fetched. Call prefetch_line(), and each
@@ -193,9 +202,6 @@ class Keyspace {
   // To be called when a member of the Collection got a deadline. When the time comes,
   // Collection::reap() removes the members that have expired, and the key goes with the last one.
   Written arm_members(int db, const Key& key, Found found);
-  // For RENAME and MOVE: another entry has taken over the Collection or the block. The caller
-  // removes this entry next.
-  void forget_value(int db, Found found);
   // For Value::block_bytes, uninitialized. nullptr: no memory.
   char* new_block(size_t bytes);
   // Whether the put() that has just returned kOk took the block. It does not if it compresses.
@@ -213,6 +219,8 @@ class Keyspace {
   Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
                      bool is_map_ttl = false);
   void remove(int db, const Key& key, Found found, Event event);
+  // For RENAME and MOVE: another entry has taken over the Collection or the block of this one.
+  void remove_moved(int db, const Key& key, Found found, Event event);
   // Tells the listeners that an absent key may have a new row in its store.
   void tell_outdated(int db, const Key& key);
   void remove_due(int db, const Key& key);  // one that is left because expiry is paused
@@ -221,52 +229,31 @@ class Keyspace {
   // Whether the policy of the key goes by how often it is used, and not by when.
   bool counts_uses(const Entry& entry) const;
   // How often the key is used, 0 to 255, as Redis counts it (frequency.h). REQUIRES: counts_uses().
-  uint32_t frequency(Found found) const;
-  // Whether evict() spares the key.
+  uint32_t frequency(const Entry& entry) const;
+  // Whether eviction spares the key.
   void set_stays(int db, const Key& key, Found found, bool stays);
 
   // -- whole databases
   size_t size(int db) const;           // keys, those included that have expired and are still there
   size_t expiring_size(int db) const;  // keys with an expiry
-  void flush(int db);  // empty at once, without events; background() frees the memory in slices
+  void flush(int db);  // empty at once, without events; Upkeep frees the memory in slices
   void flush_all();    // the same for all databases
   void swap(int db_a, int db_b);
-  // SCAN over the slots of this shard; scan.h says what a cursor is. Visits about `count` keys, but
-  // none that has expired. Returns the next cursor, whose scan_cursor_slot() may be in the next
-  // shard, or kScanEnd after slot 16383. `visit` must not change the keyspace.
-  using Visit = std::function<void(Bytes key, const Entry& entry)>;
-  uint64_t scan(int db, uint64_t cursor, size_t count, const Visit& visit);
-  void for_each(int db, const Visit& visit);  // KEYS
-  void for_each_in_slot(int db, uint32_t slot, size_t limit,
-                        const Visit& visit);  // CLUSTER GETKEYSINSLOT
-  // Visits the keys from a position to the end of its segment, and returns the position after them;
-  // 0: the shard ends there. Unlike scan(), a walk by this function meets no key twice.
-  Position visit_segment(int db, Position from, const Visit& visit);
   uint64_t swaps() const { return swaps_; }  // how often swap() was called
-  // A random key; each has the same chance. It may have expired: then the caller asks again.
-  bool random_key(int db, uint64_t random, std::string* key);
-  uint32_t keys_in_slot(int db, uint32_t slot) const;
+  // Table::visit_segment(), with the keys that have expired. SlicedWalk builds on it.
+  Position visit_segment(int db, Position from, const std::function<void(Found)>& visit);
 
-  // -- the tables of one moment (persist/dump/moment.h). hold_tables() holds the tables of all
-  // databases as they are. From then on they are found by the database that they were in, though
-  // swap() moves them and flush() takes their place. A held table that is flushed is freed after
-  // release_tables(). Keys that have expired are not found.
-  void hold_tables();
-  void release_tables();
-  size_t held_size(int db) const;
-  Found peek_held(int db, const Key& key) const;
-  uint64_t scan_held(int db, uint64_t cursor, size_t count, const Visit& visit) const;
+  // -- the tables of a snapshot (persist/dump/moment.h). pin_tables() pins those of all databases.
+  // From then on they are found by the database that they were in, though swap() moves them and
+  // flush() takes their place. A pinned table that is flushed is freed after unpin_tables().
+  void pin_tables();
+  void unpin_tables();
+  KeyReader pinned_reader(int db_then) const;
+  std::optional<int> pinned_as(int db) const;  // where its table was then; nothing: it is newer
 
-  // -- background work, for about `budget_us`: removes keys that have expired, frees what was
-  // flushed and makes tables smaller. Any thread that holds the shard may do it. True: more is due.
-  bool background(int64_t budget_us);
-  // Frees a piece of what was flushed or deleted, about 40 us. True: more may be left. For a
-  // write under maxmemory, so that new data does not come in faster than old data goes.
-  bool free_piece();
-  // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
-  // True: more is due. Costs nothing to speak of when nothing is.
-  bool defragment(const DefragLimits& limits, int64_t budget_us);
-  int64_t next_expiry_ms() const;  // when background() wants to run for expiry, or INT64_MAX
+  // -- expiry and eviction
+  Upkeep& upkeep() const;
+  Evictor& evictor() const;
   // CLIENT PAUSE: keys that have expired are not removed until clock_ms() is this (0: pause no
   // longer). Reads do not find them all the same.
   void pause_expiry(int64_t until_ms) { expiry_paused_until_ms_ = until_ms; }
@@ -274,27 +261,6 @@ class Keyspace {
   // meanwhile.
   void hold_expiry(bool holds);
   bool expiry_paused() const { return holds_expiry_ || clock_ms_ < expiry_paused_until_ms_; }
-  // CLIENT NO-TOUCH: with false, find() and edit() do not count as a use of the key. The caller
-  // sets it to true again before it leaves the shard.
-  void set_touching(bool touching);
-  // DEBUG SET-ACTIVE-EXPIRE. Reads still remove keys that have expired.
-  void set_active_expire(bool active) { active_expire_ = active; }
-  bool active_expire() const { return active_expire_; }
-
-  // -- eviction (eviction.h)
-  const EvictionSettings& eviction() const;
-  void set_eviction(const EvictionSettings& settings);
-  void set_favour(Favour favour);
-  // Removes the key that is worth least, but none of a map with a limit. kNotYet: the search takes
-  // longer, call again. kNone: no key may go. `spared`: the positions of keys that stay, sorted.
-  enum class Evicted : uint8_t { kYes, kNotYet, kNone };
-  Evicted evict(std::span<const Position> spared = {});
-  // The same for the largest of these maps that has a key to give. A large map gives up to three.
-  // REQUIRES: each has a hand of its own (map_table.h).
-  Evicted evict_from_maps(MapSet maps, std::span<const Position> spared = {});
-  // At most so many keys may go by evict(). Any thread.
-  uint64_t eviction_candidates(const EvictionSettings& of_server) const;
-  void expire_due(int64_t budget_us);  // removes keys that have expired, if there may be some
 
   // -- maps (shard_maps.h)
   // REQUIRES: all shards are held, and all get this table.
@@ -302,8 +268,10 @@ class Keyspace {
   const MapTable& map_table() const;
   ShardMaps& maps();
   const ShardMaps& maps() const;
-  // With false, no key gets the TTL of its map (without_map_ttl.h). Returns what was set before.
-  bool set_applies_map_ttl(bool applies) { return std::exchange(applies_map_ttl_, applies); }
+  // For MapSorter: gives the key the number and the timer that its map asks for. True: it had
+  // another number.
+  bool sort_into_map(int db, Found found);
+  void end_sorting();
   // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
   void restart_ttl(int db, const Key& key);
   // Sets Entry::has_map_ttl() of a key that has just got its expiry from another key, a file or
@@ -315,19 +283,10 @@ class Keyspace {
 
   // -- compression (compression/README.md)
   const CompressedValues& compressed_values() const;
-  // Whether the values of a map may grow. kSoon: once eviction has made room.
-  enum class Room : uint8_t { kYes, kSoon, kNo };
-  using RoomOf = std::function<Room(MapNumber map)>;
-  // Background work for about `budget_us`: compresses the values that are older than their map's
-  // dictionary, and takes values away from dictionaries that have to go. True: more is due.
-  bool repack_slice(int64_t budget_us, const RoomOf& room_of);
-  // A loader calls this between two keys. It trains as soon as a sample is full, and finishes the
-  // walk, so that plain values do not pile up. Only this function waits, despite I2.
-  void compress_loaded() {
-    if (compresses_) compress_all_now();
-  }
-  // Compresses the compressed values of these maps harder. It goes on as visit_segment() does.
-  Position squeeze(int db, Position from, MapSet maps, compression::Squeezer& squeezer);
+  bool compresses() const { return compresses_; }  // some map does, or the keys outside of maps
+  Compressor& compressor();
+  // For Repacker: stores the same string in another form (Z5). False: no memory, nothing changed.
+  bool change_form(int db, Found found, const EntryContent& content);
 
   // -- places in the log (log_place.h). While they are kept, new entries have room for one, and
   // each change of a key marks its place as changed.
@@ -336,17 +295,14 @@ class Keyspace {
   LogPlaces& places() { return places_; }
   // Sets the place, also of an entry that has no room for it yet. That entry may move.
   void place(int db, Found& found, LogPlace place);
-  // As visit_segment(), with the keys that have expired. `visit` may only call Entry::set_place().
-  Position visit_entries(int db, Position from, const std::function<void(Found)>& visit);
 
   // -- memory
   // What a key takes: its block, the parts outside of the block, and its place in the table.
   size_t memory_of(int db, const Found& found) const;
   const Pool& pool() const;  // for reports
-  DefragCounts& defrag_counts() const;
   const KeyspaceStats& stats() const { return stats_; }
   KeyspaceStats& stats() { return stats_; }
-  // What was deleted or flushed and waits for background() to free it counts only as committed, so
+  // What was deleted or flushed and waits for Upkeep to free it counts only as committed, so
   // that there is room for new keys at once.
   size_t entry_bytes() const;      // blocks of entries
   size_t used_bytes() const;       // blocks of entries and all metadata: what maxmemory limits
@@ -354,26 +310,26 @@ class Keyspace {
   size_t committed_bytes() const;  // what is taken from PagePool, LargeAllocator and the heap
 
  private:
-  struct Parts;
+  friend class AtTime;
+  friend class Evictor;
+  friend class ModeScope;
+  friend class Upkeep;
   class Reweigh;
-  struct Detached {  // a flushed table, and what it still takes
-    std::unique_ptr<Table> table;
-    size_t entry_bytes = 0;
-    size_t metadata_bytes = 0;
-  };
 
-  void look_for_listeners() {
-    heard_ = has_maps_ || has_places_ || recorder_ != nullptr || !listeners_.empty();
-  }
+  bool is_in(Mode mode) const { return (modes_ & mode) != 0; }
+  void toggle(Mode mode);
+  void look_for_listeners();
   void change_time(const Moment& now);
+  void set_unix_time(int64_t unix_ms);
+  void before_change(int db, const Key& key);
+  void tell_before(int db, const Key& key, ChangedBy by);
   Found live(int db, const Key& key);
   bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
   Written put_by_policy(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
                         Event event);
-  Written store(int db, const Key& key, Found found, const struct EntryContent& content,
-                Event event);
+  Written store(int db, const Key& key, Found found, const EntryContent& content, Event event);
   Written insert(int db, const Key& key, Found* found, const EntryContent& content);
   Written insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
                        MapNumber map);
@@ -382,26 +338,17 @@ class Keyspace {
   [[gnu::cold, gnu::noinline]] void tell_miss(int db, const Key& key);
   void count_use(Found found, bool write);
   void take_out(Table& table, const Key& key, const Found& found, Event event);
+  void drop(Table& table, const Key& key, const Found& found, Event event);
   void publish_counts(int db);
   void emit(Mutation::Kind kind, Event event, int db, const Key& key);
   void tell(Mutation mutation);
   void tell_committed(Mutation::Kind kind, Event event, int db, const Key& key);
   void note_change_of_place(const Mutation& mutation);
   void drop_keys(int db);
-  void detach_table(int db);
-  uint64_t scan(const Table* table, uint64_t cursor, size_t count, const Visit& visit) const;
-  void drop_needless_items();
-  bool expire_slice(int64_t deadline_us);
-  bool free_slice(int64_t deadline_us);
-  bool clear_step(Detached& detached);
-  void weigh(Detached& detached);
+  void retire_table(int db);
   size_t all_metadata_bytes() const;
-  bool shrink_slice(int64_t deadline_us);
-  bool due(int db, const Entry& entry) const;
   bool reap_members(Table& table, const Key& key, const Found& found);
-  Evicted evict_by_server_policy(std::span<const Position> spared);
-  Evicted end_search();
-  uint64_t candidates_of_server(const EvictionSettings& settings) const;
+  void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
 
   // -- keyspace_maps.cc
   void follow_maps();
@@ -415,19 +362,6 @@ class Keyspace {
   void count_removal(Table& table, const Found& found, Event event);
   void subtract_weights(const Table& table);
   void begin_sorting();
-  bool sort_slice(int64_t deadline_us);
-  bool sort_into_map(Table& table, const Found& found);
-  MapNumber largest_evictable(MapSet maps) const;
-  Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
-
-  // -- keyspace_compression.cc
-  void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
-  bool change_form(Table& table, Found found, const EntryContent& content);
-  void want_repacking();
-  bool begin_repacking(const RoomOf& room_of);
-  bool find_keys_to_repack();
-  bool repack(int db, const Key& key, const RoomOf& room_of);
-  void compress_all_now();
 
   // One cache line with the first of the stats. Every batch writes to this line, to the lock, and
   // else only to what its commands change.
@@ -438,33 +372,23 @@ class Keyspace {
   int64_t now_ms_ = 0;
   int64_t clock_ms_ = 0;
   int64_t expiry_paused_until_ms_ = 0;  // by clock_ms_
-  int64_t evicted_ms_ = INT64_MIN / 2;  // clock_ms_ of the last evict()
-  bool active_expire_ = true;
   bool holds_expiry_ = false;
-  bool has_maps_ = false;      // or entries that still hold the number of one
-  bool compresses_ = false;    // some map does, or the keys outside of maps
-  bool has_policies_ = false;  // has_maps_ or compresses_
+  bool has_maps_ = false;  // or entries that still hold the number of one
+  bool compresses_ = false;
   bool has_places_ = false;
-  bool heard_ = false;  // has_maps_ or has_places_, or there is a listener or a recorder
-  bool applies_map_ttl_ = true;
+  uint8_t modes_ = 0;
+  // look_for_listeners() derives these three, so that a write tests one flag.
+  bool has_listeners_ = false;
+  bool heard_ = false;        // has_listeners_, has_maps_ or has_places_, or there is a recorder
+  bool is_put_plain_ = true;  // neither has_listeners_, has_maps_ nor compresses_
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
   bool sets_expiry_ = false;                            // the same
   uint64_t swaps_ = 0;
-  size_t detached_entry_bytes_ = 0;  // sums over both kinds of detached tables
-  size_t detached_metadata_bytes_ = 0;
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<KeyspaceParts> parts_;
   std::vector<std::unique_ptr<Table>> tables_;  // by database; nullptr: no keys
-  std::vector<Table*> held_;                    // by database, then; empty: none are held
-  std::vector<Detached> detached_and_held_;
-  std::vector<Detached> detached_;   // freed in slices
-  std::vector<Table*> table_by_id_;  // of wheel items; nullptr: free or detached
   std::vector<MutationListener*> listeners_;
   MutationListener* recorder_ = nullptr;
   std::optional<Position> inserted_;  // a new key whose change is not told yet; only if heard_
-  uint64_t search_began_at_ = 0;      // `dirty` when eviction began to search all keys
-  bool searches_again_ = false;       // because a key had changed during the search before
-  // `dirty`, plus 1, when such a search found no key that may go. So it is until a key changes.
-  Counter none_to_evict_at_;
   LogPlaces places_;
 };
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {
@@ -35,11 +34,10 @@ void Keyspace::follow_maps() {
   const MapTable::Sets& sets = map_table().sets();
   has_maps_ = sets.all != 0 || parts_->maps.is_sorting();
   compresses_ = sets.compressed != 0;
-  has_policies_ = has_maps_ || compresses_;
   look_for_listeners();
   Eviction& eviction = parts_->eviction;
   eviction.pass_over(sets.own_hand);
-  none_to_evict_at_.clear();
+  parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
   parts_->entries.count_uses(of_server | sets.by_frequency, has_maps_ || eviction.counts_hits(),
                              eviction.settings().frequency);
@@ -51,7 +49,7 @@ void Keyspace::follow_maps() {
 int64_t Keyspace::expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms) {
   sets_expiry_ = expiry_ms != kKeepExpiry;
   const bool is_given = expiry_ms != kNoExpiry && expiry_ms != kKeepExpiry;
-  if (entry == nullptr || is_given || !applies_map_ttl_) return expiry_ms;
+  if (entry == nullptr || is_given || is_in(kWithoutMapTtl)) return expiry_ms;
   const MapPolicy& policy = map_table()[parts_->maps.of(db, *entry)];
   if (policy.ttl_ms == 0 || (expiry_ms == kKeepExpiry && !policy.ttl_on_write)) return expiry_ms;
   map_ttl_ = Mutation::MapTtl::kApplied;
@@ -61,7 +59,7 @@ int64_t Keyspace::expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms
 Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryContent content) {
   const MapNumber map = map_table().match(db, key.bytes);
   const int64_t ttl_ms = map_table()[map].ttl_ms;
-  const bool gets_ttl = ttl_ms > 0 && applies_map_ttl_ && content.expiry_ms == kNoExpiry;
+  const bool gets_ttl = ttl_ms > 0 && !is_in(kWithoutMapTtl) && content.expiry_ms == kNoExpiry;
   if (gets_ttl) content.expiry_ms = now_ms_ + ttl_ms;
   content.has_map_ttl |= gets_ttl;
   const Written written = insert_entry(db, key, found, content, map);
@@ -72,23 +70,24 @@ Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryCo
   table(db)->note_map(key.position, map);
   const MapWeight weight = weight_of(*found);
   add_weight(*table(db), map, weight);
-  parts_->note_weight(db, *found->entry, weight.bytes);
+  parts_->evictor.note_weight(db, *found->entry, weight.bytes);
   return written;
 }
 
 // After a change in place. The command may still use the entry, so a TTL that would move it waits.
 void Keyspace::commit_with_maps(int db, const Key& key, bool is_write) {
-  const Found found = table(db) == nullptr ? Found() : table(db)->find(key);
+  const Found found = stored(db, key);
   if (!found) return;
   if (Collection* collection = found->collection();
       collection != nullptr && found->map() != kNoMap) {
     const uint64_t before = collection->counted_bytes();
     collection->count_bytes();
     add_weight(*table(db), found->map(), {.bytes = collection->counted_bytes() - before});
-    parts_->note_weight(db, *found.entry, weight_of(found).bytes);
+    parts_->evictor.note_weight(db, *found.entry, weight_of(found).bytes);
   }
   const MapSet restarting = map_table().sets().ttl_on_write;
-  if (is_write && restarting != 0 && applies_map_ttl_ && map_ttl_ == Mutation::MapTtl::kNone &&
+  if (is_write && restarting != 0 && !is_in(kWithoutMapTtl) &&
+      map_ttl_ == Mutation::MapTtl::kNone &&
       (restarting & map_bit(parts_->maps.of(db, *found.entry))))
     map_ttl_ = Mutation::MapTtl::kOwed;
 }
@@ -104,7 +103,7 @@ void Keyspace::restart_ttl(int db, const Key& key) {
 }
 
 void Keyspace::set_map_ttl(int db, const Key& key, bool is_map_ttl) {
-  const Found found = table(db) == nullptr ? Found() : table(db)->find(key);
+  const Found found = stored(db, key);
   if (found) parts_->entries.set_map_ttl(found.entry, is_map_ttl);
 }
 
@@ -135,12 +134,12 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
   parts_->maps.add(map, difference);
 }
 
-void Keyspace::begin_reweighing(const Found& found) { parts_->before_change = weight_of(found); }
+void Keyspace::begin_reweighing(const Found& found) { parts_->weight_before = weight_of(found); }
 
 void Keyspace::end_reweighing(Table& t, const Found& found) {
   const MapWeight weight = weight_of(found);
-  add_weight(t, found->map(), weight - parts_->before_change);
-  parts_->note_weight(t.db(), *found.entry, weight.bytes);
+  add_weight(t, found->map(), weight - parts_->weight_before);
+  parts_->evictor.note_weight(t.db(), *found.entry, weight.bytes);
 }
 
 void Keyspace::count_removal(Table& t, const Found& found, Event event) {
@@ -156,17 +155,21 @@ void Keyspace::subtract_weights(const Table& t) {
     parts_->maps.add(map, MapWeight{} - (*t.map_weights)[map]);
 }
 
-// ---- the walk of M1
+// ---- M1
 
 void Keyspace::begin_sorting() {
-  parts_->sorting = {.db = 0, .from = Position{first_slot_} << kHashBits};
+  parts_->maps.sortings++;
   parts_->maps.keys_to_sort.set(stats_.keys.get());
-  want_repacking();  // Z3
 }
 
-// Gives the key the number and the timer that its map asks for. True: it had another number.
-bool Keyspace::sort_into_map(Table& t, const Found& found) {
-  const MapNumber before = found->map(), map = map_table().match(t.db(), found->key());
+void Keyspace::end_sorting() {
+  parts_->maps.keys_to_sort.set(0);
+  follow_maps();
+}
+
+bool Keyspace::sort_into_map(int db, Found found) {
+  Table& t = *table(db);
+  const MapNumber before = found->map(), map = map_table().match(db, found->key());
   const bool idles = (map_table().sets().idling & map_bit(map)) != 0;
   if (map != before) {
     if (before != kNoMap) add_weight(t, before, MapWeight{} - weight_of(found));
@@ -180,29 +183,8 @@ bool Keyspace::sort_into_map(Table& t, const Found& found) {
   const Position position = parts_->entries.position_of(*found.slot);
   t.note_map(position, map);
   // Without memory for the timer, only a lookup or eviction removes the key.
-  if (idles) t.arm(position, parts_->maps.idle_deadline_ms(t.db(), *found.entry));
+  if (idles) t.arm(position, parts_->maps.idle_deadline_ms(db, *found.entry));
   return map != before;
-}
-
-bool Keyspace::sort_slice(int64_t deadline_us) {
-  Counter& left = parts_->maps.keys_to_sort;
-  if (left.get() == 0) return false;
-  auto& [db, from] = parts_->sorting;
-  while (db < databases()) {
-    Table* const t = table(db);
-    uint64_t sorted = 0;
-    const auto sort = [&](Found found) {
-      sort_into_map(*t, found);
-      sorted++;
-    };
-    from = t == nullptr ? 0 : t->visit_segment(from, sort);
-    left.set(left.get() - std::min(sorted, left.get() - 1));  // 0 only at the end
-    if (from == 0) parts_->sorting = {db + 1, Position{first_slot_} << kHashBits};
-    if (sorted > 0 && monotonic_clock_us() >= deadline_us) return true;
-  }
-  left.set(0);
-  follow_maps();
-  return false;
 }
 
 }  // namespace cobnut

@@ -145,7 +145,7 @@ TEST_CASE("sorting: the walk reaches every key, while keys come and go") {
   const Counter& left = store.keyspace.maps().keys_to_sort;
   CHECK(left.get() == 6000);
   int slices = 0;
-  for (; store.keyspace.background(0); slices++) {
+  for (; store.sorter.run(0); slices++) {
     if (slices >= 5) continue;
     store.fill("ab-" + std::to_string(slices) + "-", 1000);
     store.remove("a" + std::to_string(slices));

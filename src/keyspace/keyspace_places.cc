@@ -11,8 +11,8 @@ void Keyspace::keep_places(bool keeps) {
 
 // P2. The key may be gone already, or be new and have no place.
 void Keyspace::note_change_of_place(const Mutation& mutation) {
-  if (mutation.made || table(mutation.db) == nullptr) return;
-  if (const Found found = table(mutation.db)->find(mutation.key))
+  if (mutation.made) return;
+  if (const Found found = stored(mutation.db, mutation.key))
     found.entry->set_place(found->place().changed());
 }
 
@@ -27,10 +27,6 @@ void Keyspace::place(int db, Found& found, LogPlace place) {
     if (now != kNoHandle && now != old) t.replace(&found, now);
   }
   found.entry->set_place(place);
-}
-
-Position Keyspace::visit_entries(int db, Position from, const std::function<void(Found)>& visit) {
-  return table(db) == nullptr ? 0 : table(db)->visit_segment(from, visit);
 }
 
 }  // namespace cobnut

@@ -14,6 +14,7 @@
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 
@@ -88,7 +89,7 @@ class World {
     CHECK(scans_ > 0);
     for (auto& shard : shards_) {
       for (int db = 0; db < kDatabases; db++) shard->flush(db);
-      CHECK(!shard->background(kForever));
+      CHECK(!shard->upkeep().run(kForever));
       CHECK(shard->stats().keys.get() == 0);
       CHECK(shard->used_bytes() == shard->metadata_bytes());
     }
@@ -229,7 +230,7 @@ class World {
   }
 
   void background() {
-    for (auto& shard : shards_) REQUIRE(!shard->background(kForever));
+    for (auto& shard : shards_) REQUIRE(!shard->upkeep().run(kForever));
     for (int db = 0; db < kDatabases; db++) {
       size_t live = 0, may_be_left = 0;  // what fell due within the running tick may be there
       for (const auto& [text, held] : model_[db]) {
@@ -249,11 +250,11 @@ class World {
   void defragment() {
     const DefragLimits limits{.on = pick(2000) != 0, .heap_gaps = 1 + pick(1 << 30)};
     for (auto& shard : shards_) {
-      const uint64_t before = shard->defrag_counts().moved.get();
+      const uint64_t before = shard->upkeep().defrag_counts().moved.get();
       const size_t used = shard->used_bytes() - shard->metadata_bytes();
-      shard->defragment(limits, 1);
+      shard->upkeep().defragment(limits, 1);
       REQUIRE_OFTEN(shard->used_bytes() - shard->metadata_bytes() == used);
-      moved_ += shard->defrag_counts().moved.get() - before;
+      moved_ += shard->upkeep().defrag_counts().moved.get() - before;
     }
   }
 
@@ -279,7 +280,7 @@ class World {
       if (it != must_.end() && it->second++ > 0) twice_++;
     };
     do {
-      cursor_ = shard_of(scan_cursor_slot(cursor_)).scan(0, cursor_, count, visit);
+      cursor_ = shard_of(scan_cursor_slot(cursor_)).reader(0).scan(cursor_, count, visit);
     } while (visited == 0 && cursor_ != kScanEnd);
     REQUIRE(cursor_ < (uint64_t{1} << 53));
     if (cursor_ != kScanEnd) return;
@@ -301,7 +302,7 @@ class World {
       }
       size_t visited = 0;
       for (auto& shard : shards_) {
-        shard->for_each(db, [&](Bytes, const Entry&) { visited++; });
+        shard->reader(db).for_each([&](Bytes, const Entry&) { visited++; });
       }
       REQUIRE(visited == live);
       size_t keys = 0;
@@ -313,13 +314,13 @@ class World {
           saw_all = false;
           continue;
         }
-        const uint32_t there = shard_of(slot).keys_in_slot(db, slot);
+        const uint32_t there = shard_of(slot).reader(db).keys_in_slot(slot);
         keys += there;
         if (slot % 997 != 0 && there < 1000) continue;
         const auto it = slots.find(slot);
         size_t in_slot = 0;
-        shard_of(slot).for_each_in_slot(db, slot, SIZE_MAX,
-                                        [&](Bytes, const Entry&) { in_slot++; });
+        shard_of(slot).reader(db).for_each_in_slot(slot, SIZE_MAX,
+                                                   [&](Bytes, const Entry&) { in_slot++; });
         const size_t in_model = it == slots.end() ? 0 : it->second;
         REQUIRE_OFTEN(in_slot == in_model);
       }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "memory/test_heap.h"
@@ -160,7 +161,7 @@ TEST_CASE("a key lives through the millisecond of its deadline, then is gone for
   s.recorder.seen.clear();
   const auto visited = [&] {
     size_t count = 0;
-    s.keyspace.for_each(0, [&](Bytes, const Entry&) { count++; });
+    s.keyspace.reader(0).for_each([&](Bytes, const Entry&) { count++; });
     return count;
   };
   CHECK(visited() == 1);
@@ -170,7 +171,7 @@ TEST_CASE("a key lives through the millisecond of its deadline, then is gone for
   SUBCASE("peek") { CHECK(!s.keyspace.peek(0, Key("k"))); }
   SUBCASE("the wheel, at the next tick") {
     s.keyspace.set_now_ms(kNow + 101 + 32);
-    CHECK(!s.keyspace.background(1'000'000));
+    CHECK(!s.keyspace.upkeep().run(1'000'000));
   }
   CHECK(s.keyspace.size(0) == 1);
   CHECK(s.keyspace.expiring_size(0) == 0);
@@ -188,28 +189,28 @@ TEST_CASE("the wheel removes what nobody asks for, in the database where it is b
     s.set("k" + std::to_string(i), "v", kNow + 1000 + i % 100 * 10, 0);
     s.set("other" + std::to_string(i), "v", kNoExpiry, 1);
   }
-  CHECK(s.keyspace.next_expiry_ms() <= kNow + 1000 + 32);
-  CHECK(s.keyspace.next_expiry_ms() > kNow);
+  CHECK(s.keyspace.upkeep().next_expiry_ms() <= kNow + 1000 + 32);
+  CHECK(s.keyspace.upkeep().next_expiry_ms() > kNow);
   s.keyspace.swap(0, 1);
   s.recorder.seen.clear();
   s.keyspace.set_now_ms(kNow + 1500);
-  while (s.keyspace.background(100)) {
+  while (s.keyspace.upkeep().run(100)) {
   }
   CHECK(s.keyspace.size(1) <= 5000 / 2 + 250);
   CHECK(s.keyspace.size(1) >= 5000 / 2 - 50);
-  s.keyspace.set_active_expire(false);
-  CHECK(s.keyspace.next_expiry_ms() == INT64_MAX);
+  s.keyspace.upkeep().set_active_expire(false);
+  CHECK(s.keyspace.upkeep().next_expiry_ms() == INT64_MAX);
   s.keyspace.set_now_ms(kNow + 10'000);
   const size_t before = s.keyspace.size(1);
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().run(1'000'000);
   CHECK(s.keyspace.size(1) == before);
-  s.keyspace.set_active_expire(true);
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().set_active_expire(true);
+  s.keyspace.upkeep().run(1'000'000);
   CHECK(s.keyspace.size(1) == 0);
   CHECK(s.keyspace.size(0) == 5000);
   CHECK(s.recorder.seen.size() == 5000);
   for (const auto& seen : s.recorder.seen) REQUIRE(seen.db == 1);
-  CHECK(s.keyspace.next_expiry_ms() == INT64_MAX);
+  CHECK(s.keyspace.upkeep().next_expiry_ms() == INT64_MAX);
 }
 
 TEST_CASE("expiry moves with the key's deadline: later, sooner, away, kept") {
@@ -226,12 +227,12 @@ TEST_CASE("expiry moves with the key's deadline: later, sooner, away, kept") {
   CHECK(s.set("overwritten", "w") == Written::kOk);
   CHECK(s.keyspace.expiring_size(0) == 3);
   s.keyspace.set_now_ms(kNow + 2000);
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().run(1'000'000);
   CHECK(s.keyspace.size(0) == 3);
   CHECK(s.get("kept") == "(nil)");
   CHECK(s.get("sooner") == "(nil)");
   s.keyspace.set_now_ms(kNow + 60'000);
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().run(1'000'000);
   CHECK(s.keyspace.size(0) == 2);
   CHECK(s.get("away") == "v");
   CHECK(s.get("overwritten") == "w");
@@ -243,11 +244,11 @@ TEST_CASE("a deadline beyond the wheel's horizon is met") {
   s.set("k", "v", kNow + 9 * kYear);
   for (int year = 1; year <= 9; year++) {
     s.keyspace.set_now_ms(kNow + year * kYear);
-    CHECK(!s.keyspace.background(1'000'000));
+    CHECK(!s.keyspace.upkeep().run(1'000'000));
     REQUIRE(s.keyspace.size(0) == 1);
   }
   s.keyspace.set_now_ms(kNow + 10 * kYear);
-  CHECK(!s.keyspace.background(1'000'000));
+  CHECK(!s.keyspace.upkeep().run(1'000'000));
   CHECK(s.keyspace.size(0) == 0);
 }
 
@@ -259,7 +260,7 @@ TEST_CASE("after the system's clock was set, keys expire by the new time") {
   const auto pass = [&](int64_t ms) {
     clock_ms += ms;
     s.keyspace.set_time({clock_ms, clock_ms + offset_ms});
-    while (s.keyspace.background(1'000'000)) {
+    while (s.keyspace.upkeep().run(1'000'000)) {
     }
   };
   const auto set_for = [&](const std::string& key, int64_t ttl_ms) {
@@ -398,7 +399,7 @@ TEST_CASE(
   CHECK(s.get("due") == "(nil)");
   CHECK(!s.keyspace.edit(0, Key("due")));
   CHECK(!s.keyspace.peek(0, Key("other")));
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().run(1'000'000);
   CHECK(s.keyspace.size(0) == 2);
   CHECK(s.keyspace.stats().expired.get() == 0);
   CHECK(s.recorder.seen.empty());
@@ -438,16 +439,16 @@ TEST_CASE("flush takes a database away at once, frees it in slices, leaves the o
   CHECK(s.keyspace.stats().dirty.get() == 30'000);
   CHECK(s.get("k0") == "(nil)");
   CHECK(s.set("k0", "again", kNow + 5000) == Written::kOk);
-  CHECK(s.keyspace.background(0));  // more is due
+  CHECK(s.keyspace.upkeep().run(0));  // more is due
   CHECK(s.keyspace.used_bytes() < full * 3 / 4);
   CHECK(s.keyspace.committed_bytes() >= committed);
-  CHECK(!s.keyspace.background(10'000'000));
+  CHECK(!s.keyspace.upkeep().run(10'000'000));
   CHECK(s.keyspace.used_bytes() < full * 3 / 4);
   CHECK(s.keyspace.committed_bytes() < committed);
   CHECK(s.get("k0") == "again");
   CHECK(s.get("k1", 1) == "value");
   s.keyspace.set_now_ms(kNow + 6000);
-  s.keyspace.background(10'000'000);
+  s.keyspace.upkeep().run(10'000'000);
   CHECK(s.keyspace.size(0) == 0);
   CHECK(s.keyspace.size(1) == 0);
   s.keyspace.flush(5);  // one that never was
@@ -470,7 +471,7 @@ TEST_CASE("a flushed database counts no longer, whatever the others hold") {
     CHECK(left > (flushed == 0 ? full - kSmallMost : 0));
     CHECK(left < (flushed == 0 ? full : kSmallMost));
     const size_t used = s.keyspace.used_bytes();
-    while (s.keyspace.background(20)) REQUIRE(s.keyspace.entry_bytes() == left);
+    while (s.keyspace.upkeep().run(20)) REQUIRE(s.keyspace.entry_bytes() == left);
     CHECK(s.keyspace.entry_bytes() == left);
     CHECK(s.keyspace.used_bytes() <= used);
   }
@@ -489,7 +490,7 @@ TEST_CASE("swap swaps, also with a database that never was") {
   s.keyspace.swap(9, 9);
   s.recorder.seen.clear();
   s.keyspace.set_now_ms(kNow + 2000);
-  s.keyspace.background(1'000'000);
+  s.keyspace.upkeep().run(1'000'000);
   REQUIRE(s.recorder.seen.size() == 1);
   CHECK(s.recorder.seen[0].db == 9);
 }
@@ -515,7 +516,9 @@ TEST_CASE("a scan goes shard by shard and ends behind the last slot") {
   do {
     size_t now = 0;
     cursor =
-        shard_of(scan_cursor_slot(cursor)).scan(0, cursor, 10, [&](Bytes, const Entry&) { now++; });
+        shard_of(scan_cursor_slot(cursor)).reader(0).scan(cursor, 10, [&](Bytes, const Entry&) {
+          now++;
+        });
     seen += now;
     most = std::max(most, now);
     calls++;
@@ -528,20 +531,20 @@ TEST_CASE("a scan goes shard by shard and ends behind the last slot") {
 TEST_CASE("random_key finds every key, also the only one") {
   Store s;
   std::string key;
-  CHECK(!s.keyspace.random_key(0, 1, &key));
+  CHECK(!s.keyspace.reader(0).random_key(1, &key));
   s.set("only", "v");
-  CHECK(s.keyspace.random_key(0, 2, &key));
+  CHECK(s.keyspace.reader(0).random_key(2, &key));
   CHECK(key == "only");
   s.set("second", "v");
   size_t only = 0;
   for (uint64_t i = 0; i < 1000; i++) {
-    CHECK(s.keyspace.random_key(0, i * 77777, &key));
+    CHECK(s.keyspace.reader(0).random_key(i * 77777, &key));
     only += key == "only";
   }
   CHECK(only > 400);
   CHECK(only < 600);
   s.keyspace.flush(0);
-  CHECK(!s.keyspace.random_key(0, 3, &key));
+  CHECK(!s.keyspace.reader(0).random_key(3, &key));
 }
 
 namespace {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 
@@ -26,7 +27,7 @@ struct Store {
                          Event::kSet) == Written::kOk);
   }
   void run_background() {
-    while (keyspace.background(1000)) {
+    while (keyspace.upkeep().run(1000)) {
     }
   }
   void pass(int64_t ms) {
@@ -64,9 +65,9 @@ TEST_CASE("the wheel comes to rest, however far away the deadlines are") {
       store.pass(100);
     }
     store.pass(1000);
-    CHECK(store.keyspace.next_expiry_ms() > store.now_ms);
+    CHECK(store.keyspace.upkeep().next_expiry_ms() > store.now_ms);
     store.pass(1000);
-    CHECK(store.keyspace.next_expiry_ms() > store.now_ms);
+    CHECK(store.keyspace.upkeep().next_expiry_ms() > store.now_ms);
     CHECK(store.keyspace.size(0) == kKeys);
   }
 }
@@ -81,7 +82,7 @@ TEST_CASE("a database without keys takes no memory, however often it was used") 
         store.keyspace.flush(db);
       } else {
         std::string key;
-        while (store.keyspace.random_key(db, 7, &key))
+        while (store.keyspace.reader(db).random_key(7, &key))
           store.keyspace.remove(db, Key(key), store.keyspace.peek(db, Key(key)), Event::kDel);
       }
       store.run_background();

@@ -1,6 +1,6 @@
-// The record that every change of a key makes. Keyspace makes it after the change, while the shard
-// is held, and gives it to each listener. Commands change keys only through Keyspace, so none can
-// forget to tell a listener. The same holds for whole databases.
+// How Keyspace tells its listeners of changes, while the shard is held: once before a key changes,
+// and with a record afterwards. Commands change keys only through Keyspace, so none can forget to
+// tell a listener. The same holds for whole databases.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,8 @@
 #include "base/hash.h"
 
 namespace cobnut {
+
+class Entry;
 
 // The keyspace event of Redis that a change is announced as. mutation.cc has a row for each.
 enum class Event : uint8_t {
@@ -123,13 +125,26 @@ struct Mutation {
   // The members that have expired, with the events hexpired, sexpired and zexpired. Only the
   // recorder is told them (Keyspace::set_recorder).
   std::span<const std::string> members = {};
+  // kPut and kExpiry: the key as it is now, valid during the call. The recorder does not get it. A
+  // collection that has lost its last member is shown empty, and is removed next.
+  const Entry* entry = nullptr;
 };
 
-// Is called while the shard is held. It may not wait, enter a shard or change the keyspace.
+enum class ChangedBy : uint8_t {
+  kCaller,    // a command, a loader, a store
+  kKeyspace,  // expiry or eviction
+};
+
+// Is called while the shard is held. It may not wait, enter a shard or change the keyspace. It
+// looks keys up by Keyspace::reader(), which removes none.
 class MutationListener {
  public:
   virtual ~MutationListener() = default;
-  virtual void on_mutation(const Mutation& mutation) = 0;
+  // The key may be about to change. The entry is the one that it has, even if that has expired, or
+  // nullptr. The call may be repeated, and the change may not come. One call may serve several
+  // changes by the same command. The recorder is not told.
+  virtual void before_change(int, const Key&, const Entry*, ChangedBy) {}
+  virtual void on_mutation(const Mutation&) {}
   // All keys of a database are about to go, or two databases to change places. These are called
   // before it happens: the listener may look keys up. Every shard tells of its part.
   virtual void on_flush(int) {}

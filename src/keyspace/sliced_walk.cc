@@ -1,36 +1,25 @@
 #include "keyspace/sliced_walk.h"
 
-#include <utility>
-
-#include "base/clock.h"
-#include "keyspace/table/scan.h"
-
 namespace cobnut {
 
-SlicedWalk::SlicedWalk(const Keyspace& keyspace)
-    : cursors_(static_cast<size_t>(keyspace.databases()), scan_cursor_at(keyspace.first_slot())) {}
+SlicedWalk::SlicedWalk(Keyspace& keyspace, Expired expired, int first_db, int end_db)
+    : keyspace_(keyspace),
+      expired_(expired),
+      end_db_(end_db),
+      swaps_(keyspace.swaps()),
+      db_(first_db) {}
 
-bool SlicedWalk::slice(Keyspace& keyspace, const Visit& visit, const GoesOn& goes_on) {
-  constexpr int64_t kSliceUs = 50;
-  constexpr size_t kKeysPerStep = 16;  // between two looks at the clock
-  const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
-  const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
-  for (size_t i = 0; i < cursors_.size(); i++) {
-    const int db = static_cast<int>(i);
-    std::optional<uint64_t>& cursor = cursors_[i];
-    if (keyspace.size(db) == 0) cursor.reset();
-    while (cursor) {
-      cursor = keyspace.scan(db, *cursor, kKeysPerStep,
-                             [&](Bytes key, const Entry& entry) { visit(db, key, entry); });
-      if (cursor == end) cursor.reset();
-      if (!goes_on() || monotonic_clock_us() >= deadline_us) return true;
-    }
+bool SlicedWalk::step(const std::function<void(Found)>& visit) {
+  for (; db_ < end_db_; db_++, from_ = first_position()) {
+    if (!from_ || keyspace_.size(db_) == 0) continue;
+    const KeyReader reader = keyspace_.reader(db_);
+    const Position next = keyspace_.visit_segment(db_, *from_, [&](Found found) {
+      if (expired_ == Expired::kVisited || !reader.is_due(*found.entry)) visit(found);
+    });
+    from_ = next == 0 ? std::nullopt : std::optional(next);
+    return true;
   }
   return false;
-}
-
-void SlicedWalk::swap_databases(int a, int b) {
-  std::swap(cursors_[static_cast<size_t>(a)], cursors_[static_cast<size_t>(b)]);
 }
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
-// A walk over all keys of one shard, in all its databases, that holds the shard for only about
-// 50 us at a time. Clients change keys between two slices. The walk has the promise of SCAN
-// (scan.h): it visits each key that is there from its beginning to its end.
+// A walk over the keys of one shard that lets go of the shard between its steps. A step visits one
+// segment, which has at most 920 keys. The walk visits each key that is there from its beginning to
+// its end exactly once, however the tables grow or shrink. Only SWAPDB can break that promise.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <vector>
 
 #include "keyspace/keyspace.h"
 
@@ -16,21 +15,31 @@ namespace cobnut {
 
 class SlicedWalk {
  public:
-  explicit SlicedWalk(const Keyspace& keyspace);
+  enum class Expired : uint8_t {
+    kSkipped,
+    kVisited
+  };  // keys that have expired and are still there
+  // Over the databases from `first_db` to before `end_db`, or over all.
+  SlicedWalk(Keyspace& keyspace, Expired expired, int first_db, int end_db);
+  SlicedWalk(Keyspace& keyspace, Expired expired)
+      : SlicedWalk(keyspace, expired, 0, keyspace.databases()) {}
 
-  // It must not change the keyspace. It gets no key that has expired.
-  using Visit = std::function<void(int db, Bytes key, const Entry& entry)>;
-  // Is called after every few keys, and may change the keyspace. False: the slice ends early.
-  using GoesOn = std::function<bool()>;
-  // False: the walk has ended.
-  bool slice(Keyspace& keyspace, const Visit& visit, const GoesOn& goes_on);
-
-  // The promise holds through a SWAPDB only if the walk is told of it.
-  void swap_databases(int a, int b);
+  // False: the walk has ended, and has visited nothing. `visit` may change what an entry holds,
+  // but must neither add nor remove a key.
+  bool step(const std::function<void(Found found)>& visit);
+  int db() const { return db_; }  // of the step that runs, or has run last
+  // Whether SWAPDB has run since the walk began. It may have moved keys to a database that is done.
+  bool has_met_swap() const { return keyspace_.swaps() != swaps_; }
 
  private:
-  // By database; nothing: that one is done. In a shard with all slots the end equals the beginning.
-  std::vector<std::optional<uint64_t>> cursors_;
+  Position first_position() const { return Position{keyspace_.first_slot()} << kHashBits; }
+
+  Keyspace& keyspace_;
+  const Expired expired_;
+  const int end_db_;
+  const uint64_t swaps_;
+  int db_;
+  std::optional<Position> from_ = first_position();  // nothing: db_ is done
 };
 
 }  // namespace cobnut

@@ -2,44 +2,52 @@
 
 #include <doctest/doctest.h>
 
-#include <set>
+#include <map>
 #include <string>
 
-#include "memory/large.h"
-#include "memory/pages.h"
+#include "keyspace/maps/test_maps.h"
 
-namespace cobnut {
+namespace cobnut::testing {
 namespace {
 
-TEST_CASE("sliced walk: it visits every key that stays, while keys come and databases swap") {
-  constexpr int kKeysEach = 1000;
-  PagePool pages;
-  Keyspace keyspace(0, kSlots, 3, pages, large_allocator(AllocatorKind::kPooled), 0);
-  const auto set = [&](int db, const std::string& name) {
-    const Key key(name);
-    REQUIRE(keyspace.put(db, key, keyspace.edit(db, key), string_value("1"), kNoExpiry,
-                         Event::kSet) == Written::kOk);
+TEST_CASE("sliced walk: it visits each key that stays once, while the tables grow and shrink") {
+  constexpr int kKeysEach = 3000;
+  MapStore store;
+  store.fill("old-a", kKeysEach, 0);
+  store.fill("old-b", kKeysEach, 1);
+  std::map<std::string, int> visits;
+  SlicedWalk walk(store.keyspace, SlicedWalk::Expired::kSkipped);
+  const auto visit = [&](Found found) {
+    if (!found->key().starts_with("old")) return;
+    CHECK(walk.db() == (found->key().starts_with("old-b") ? 1 : 0));
+    visits[std::string(found->key())]++;
   };
-  for (int i = 0; i < kKeysEach; i++) {
-    set(0, "old-a" + std::to_string(i));
-    set(2, "old-b" + std::to_string(i));
+  for (int steps = 0; walk.step(visit); steps++) {
+    if (steps % 2 == 0) store.fill("new", 10'000);
+    for (int i = 0; i < 10'000 && steps % 2 == 1; i++) store.remove("new" + std::to_string(i));
+    store.run_background();
   }
-  std::set<std::string> visited;
-  const auto visit = [&](int db, Bytes key, const Entry&) {
-    CHECK(db != 1);
-    if (key.starts_with("old")) visited.emplace(key);
-  };
-  SlicedWalk walk(keyspace);
-  int slices = 0;
-  while (walk.slice(keyspace, visit, [] { return false; })) {
-    set(0, "new" + std::to_string(++slices));
-    if (slices % 7 != 0) continue;
-    keyspace.swap(0, 2);
-    walk.swap_databases(0, 2);
+  CHECK(visits.size() == 2 * kKeysEach);
+  CHECK(std::ranges::all_of(visits, [](const auto& key) { return key.second == 1; }));
+  CHECK(!walk.has_met_swap());
+  store.keyspace.swap(0, 1);
+  CHECK(walk.has_met_swap());
+}
+
+TEST_CASE("sliced walk: it keeps to its databases, and visits expired keys only if asked") {
+  MapStore store;
+  store.set("other", kNoExpiry, 0);
+  store.set("stays", kNoExpiry, 1);
+  store.set("expires", MapStore::kStartMs + 1, 1);
+  store.pass(2);
+  for (const auto expired : {SlicedWalk::Expired::kSkipped, SlicedWalk::Expired::kVisited}) {
+    SlicedWalk walk(store.keyspace, expired, 1, 2);
+    int visited = 0;
+    while (walk.step([&](Found) { visited++; })) {
+    }
+    CHECK(visited == (expired == SlicedWalk::Expired::kVisited ? 2 : 1));
   }
-  CHECK(visited.size() == 2 * kKeysEach);
-  CHECK(slices > 7);
 }
 
 }  // namespace
-}  // namespace cobnut
+}  // namespace cobnut::testing

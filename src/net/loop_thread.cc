@@ -5,34 +5,12 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/ticks.h"
-#include "cluster/migrate/slot_control.h"
-#include "executor/admission/client_memory.h"
-#include "executor/background/background_eviction.h"
-#include "executor/held_shards.h"
 #include "memory/discarded.h"
 
 namespace cobnut {
 namespace {
 
-// Periods of the loop's timer, ms. With slices of 500 us, work that is overdue gets a quarter of a
-// core.
-constexpr int64_t kTickIdleMs = 100;
-constexpr int64_t kTickArmedMs = 25;  // some key expires: lag <= tick of the wheel + this
-constexpr int64_t kTickOverdueMs = 2;
-constexpr int64_t kSliceUs = 500;
-constexpr int64_t kSliceForWritersUs = 1500;  // of eviction, while clients wait for it
-constexpr int64_t kIdleCheckMs = 1000;        // how often `timeout` is looked at
-
-// A slice of what this loop's clients sent and were owed. True: more is left.
-bool free_discarded() {
-  if (discarded_blocks().empty()) return false;
-  const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
-  while (discarded_blocks().step()) {
-    if (monotonic_clock_us() >= deadline_us) return true;
-  }
-  return false;
-}
+constexpr int64_t kIdleCheckMs = 1000;  // how often `timeout` is looked at
 
 }  // namespace
 
@@ -41,8 +19,8 @@ LoopThread::LoopThread(Server& server, size_t index)
       index_(index),
       loop_(*this),
       executor_(server, index, *this, *this),
-      defrag_(server.counters[index]) {
-  loop_.set_timer(kTickIdleMs);
+      background_(server, index, *this) {
+  set_timer(NextSlice::kIdle);
 }
 
 LoopThread::~LoopThread() { discard_all(); }  // posted after the loop had ended
@@ -94,86 +72,22 @@ void LoopThread::after_poll() {
   if (!discarded_blocks().empty()) discarded_blocks().step();  // it goes as fast as more comes in
   if (executor_.run_turn(now_ms()) && server_.options.current().busy_poll_us > 0)
     last_work_us_ = monotonic_clock_us();
-  relieve_memory();
-  gaps_.after_turn(now_ms());
+  if (background_.relieve_memory()) set_timer(NextSlice::kOverdue);
+  background_.gaps.after_turn(now_ms());
 }
 
 void LoopThread::run_early_turn() {
   executor_.run_turn(now_ms());
-  gaps_.after_turn(monotonic_clock_ms());  // the loop's time stands still during the poll
-}
-
-// One command may take far more than is left of maxmemory. What has to go for it goes before the
-// next command, so that clients hear of it in this order. While clients wait for room,
-// each turn evicts.
-void LoopThread::relieve_memory() {
-  const bool is_far_over = is_far_over_limit(server_);
-  const bool is_due =
-      (is_far_over && !was_far_over_limit_) || server_.holds.has(Hold::kEvictionBehind);
-  if (is_due && evict_in_background(server_, *this, kSliceUs)) loop_.set_timer(kTickOverdueMs);
-  was_far_over_limit_ = is_far_over;
+  background_.gaps.after_turn(
+      monotonic_clock_ms());  // the loop's time stands still during the poll
 }
 
 void LoopThread::on_timer() {
   server_.options.announce(index_);
-  const uint64_t begin = ticks();
-  run_background();
-  const auto background_ms =
-      static_cast<int64_t>(ticks_to_ns(ticks() - begin, tick_scale()) / 1'000'000);
-  const int64_t threshold_ms = server_.options.current().latency_monitor_threshold;
-  if (threshold_ms > 0 && background_ms >= threshold_ms)
-    server_.latency.add("expire-cycle", moment_at(now_ms()), background_ms);
-  if (index_ == 0) {
-    sample_rates();
-    metadata_.look(server_, now_ms());
-  }
+  set_timer(background_.on_timer(now_ms()));
+  if (index_ == 0) metadata_.look(server_, now_ms());
   if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) close_idle();
   for (const std::function<void()>& call : on_tick_) call();
-}
-
-void LoopThread::sample_rates() {
-  Samples& samples = server_.samples;
-  if (now_ms() - samples.last_ms < Samples::kPeriodMs) return;
-  const int64_t period_ms = now_ms() - std::exchange(samples.last_ms, now_ms());
-  samples.commands.sample(now_ms(), server_.commands_run());
-  samples.input_bytes.sample(now_ms(), server_.sum(&LoopCounters::net_input_bytes));
-  samples.output_bytes.sample(now_ms(), server_.sum(&LoopCounters::net_output_bytes));
-  const uint64_t used = server_.budget.used(), limit = server_.options.current().maxmemory;
-  samples.note_memory(used);
-  samples.note_exceeded(limit > 0 && used > limit, period_ms);
-  limit_client_memory(server_);
-}
-
-// Background work for each shard of this loop that is free. A busy one has its turn the next time.
-void LoopThread::run_background() {
-  int64_t period_ms = kTickIdleMs;
-  defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
-  for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size()) {
-    HeldShards held(server_, server_.shards.all().subspan(i, 1), this);
-    if (!held.entered()) {
-      period_ms = std::min(period_ms, kTickArmedMs);
-      continue;
-    }
-    Keyspace& keyspace = server_.shards[i]->keyspace;
-    if (keyspace.background(kSliceUs)) {
-      period_ms = kTickOverdueMs;
-    } else if (keyspace.next_expiry_ms() != INT64_MAX) {
-      period_ms = std::min(period_ms, kTickArmedMs);
-    }
-    if (server_.compression.repack_slice(keyspace)) period_ms = kTickOverdueMs;
-    if (defrag_.run(keyspace)) period_ms = kTickOverdueMs;
-    if (server_.cluster.enabled() && drop_lost_keys(server_, i, held.effects(), kSliceUs))
-      period_ms = kTickOverdueMs;
-    server_.tracking.tend(i);
-    server_.shards[i]->fetches.sweep(keyspace.clock_ms());
-  }
-  defrag_.end();
-  if (free_discarded()) period_ms = kTickOverdueMs;
-  const int64_t eviction_us =
-      server_.holds.has(Hold::kEvictionBehind) ? kSliceForWritersUs : kSliceUs;
-  if (evict_in_background(server_, *this, eviction_us)) period_ms = kTickOverdueMs;
-  if (evict_maps_in_background(server_, *this, kSliceUs)) period_ms = kTickOverdueMs;
-  loop_.set_timer(period_ms);
 }
 
 // ---- connections

@@ -1,9 +1,9 @@
-// One loop thread: its event loop, its inbox, its executor and its connections. It also does the
-// background work of some shards, such as expiry: with n loops, that of every n-th shard.
+// One loop thread: its event loop, its inbox, its executor and its connections. Its timer drives
+// its BackgroundWork.
 //
 // A turn of the loop (loop/loop.h):
 //
-//   on_timer      background work of the shards; closes connections that are idle for too long
+//   on_timer      background work; closes connections that are idle for too long
 //   before_poll   sets the alarm for clients that wait, and lets the loop sleep if nothing is left
 //                 to do
 //   poll          connections read their sockets, and tell the executor that they have input
@@ -18,8 +18,7 @@
 #include <vector>
 
 #include "base/thread.h"
-#include "executor/background/defrag_pace.h"
-#include "executor/background/gap_guard.h"
+#include "executor/background/background_work.h"
 #include "executor/executor.h"
 #include "loop/loop.h"
 #include "net/connection.h"
@@ -51,6 +50,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   // -- this loop
   Loop& loop() { return loop_; }
   HomeLoop& home() { return executor_.home(); }
+  BackgroundWork& background() { return background_; }
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
   void run_early_turn();  // in the midst of the poll, which has read much already
@@ -71,9 +71,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void add(std::shared_ptr<ClientInfo> client, Bytes refusal);
   void stop_now();
   void finish_stop();
-  void run_background();
-  void relieve_memory();
-  void sample_rates();
+  void set_timer(NextSlice next) { loop_.set_timer(static_cast<int64_t>(next)); }
   void close_idle();
   void close_killed();
 
@@ -87,8 +85,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   std::atomic<size_t> connections_{0};  // assigned to this loop, on their way here too
 
   // this loop
-  DefragPace defrag_;
-  GapGuard gaps_{server_, *this};
+  BackgroundWork background_;
   MetadataWatch metadata_;
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
@@ -96,7 +93,6 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   int64_t idle_checked_ms_ = 0;
   bool stopping_ = false;
   bool ends_ = false;
-  bool was_far_over_limit_ = false;
   std::vector<std::function<void()>> on_tick_;
   std::function<void()> on_stop_;
 };

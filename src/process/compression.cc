@@ -9,13 +9,14 @@
 #include "base/log.h"
 #include "compression/learner.h"
 #include "keyspace/compression/compressed_values.h"
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 
 namespace cobnut {
 namespace {
 
-using Room = Keyspace::Room;
+using Room = Repacker::Room;
 
 // Z6. With eviction, the walk is one more writer. Without, it leaves clients a 16th of the limit.
 Room room_under(uint64_t limit, uint64_t used, bool evicts) {
@@ -79,19 +80,19 @@ void Compression::publish_overhead() {
 
 // ---- the walk
 
-bool Compression::repack_slice(Keyspace& keyspace) {
+bool Compression::repack_slice(Shard& shard) {
   constexpr size_t kTickUs = 1000, kSliceUsMin = 50;  // for all shards of a loop, and for one
   const size_t slice_us =
       std::clamp(kTickUs * server_.loops.size() / server_.shards.size(), kSliceUsMin, kTickUs);
-  return keyspace.repack_slice(static_cast<int64_t>(slice_us),
-                               [&](MapNumber map) { return room_of(keyspace, map); });
+  return shard.repacker.run(static_cast<int64_t>(slice_us),
+                            [&](MapNumber map) { return room_of(shard.keyspace, map); });
 }
 
 Room Compression::room_of(const Keyspace& keyspace, MapNumber map) const {
   const bool is_master = !server_.replication.is_replica.load();  // a replica evicts nothing
   const ShardMaps& maps = keyspace.maps();
   const uint64_t candidates =
-      keyspace.eviction_candidates(server_.maps.eviction()) + maps.evicted_last.get();
+      keyspace.evictor().candidates(server_.maps.eviction()) + maps.evicted_last.get();
   const Room of_server = room_under(server_.options.current().maxmemory, server_.budget.used(),
                                     is_master && candidates > 0);
   const Room of_map = room_under(maps.table()[map].max_bytes, bytes_of_map(maps.table(), map),
@@ -106,7 +107,7 @@ Room Compression::room_of(const Keyspace& keyspace, MapNumber map) const {
 void Compression::end_loading() {
   constexpr int kLevels[] = {3, 9};
   for (int round = 0; round < 2; round++) {  // a later shard may fill a sample for an earlier one
-    for (Shard* shard : server_.shards) shard->keyspace.compress_loaded();
+    for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
   }
   for (const int level : kLevels) {
     if (needs_squeezing()) squeeze(level);
@@ -141,16 +142,13 @@ void Compression::squeeze(int level) {
             level);
   compression::Squeezer squeezer(level);
   for (Shard* shard : server_.shards) {
-    Keyspace& keyspace = shard->keyspace;
-    for (int db = 0; db < keyspace.databases(); db++) {
-      if (keyspace.size(db) == 0) continue;
-      Position from = Position{keyspace.first_slot()} << kHashBits;
-      do {
-        from = keyspace.squeeze(db, from, maps, squeezer);
-        shard->publish_all_memory();
-        maps = maps_to_squeeze();
-        if (maps == 0) return;
-      } while (from != 0);
+    SlicedWalk walk(shard->keyspace, SlicedWalk::Expired::kVisited);
+    const auto squeeze = [&](Found found) {
+      if (maps & map_bit(found->map())) shard->repacker.squeeze(walk.db(), found, squeezer);
+    };
+    while (maps != 0 && walk.step(squeeze)) {
+      shard->publish_all_memory();
+      maps = maps_to_squeeze();
     }
   }
 }

@@ -8,12 +8,13 @@
 #include <optional>
 
 #include "base/thread.h"
-#include "keyspace/keyspace.h"
+#include "keyspace/compression/repacker.h"
 #include "metrics/compression_facts.h"
 
 namespace cobnut {
 
 struct Server;
+struct Shard;
 
 class Compression {
  public:
@@ -27,7 +28,7 @@ class Compression {
   void tend();
 
   // This shard's share of a loop's background work. True: more is due. REQUIRES: it is held.
-  bool repack_slice(Keyspace& keyspace);
+  bool repack_slice(Shard& shard);
 
   // -- for loaders. REQUIRES: all shards are held
   // Whether the data are above maxmemory or a map's limit, but by so little that they may yet fit.
@@ -41,7 +42,7 @@ class Compression {
 
  private:
   void publish_overhead();
-  Keyspace::Room room_of(const Keyspace& keyspace, MapNumber map) const;
+  Repacker::Room room_of(const Keyspace& keyspace, MapNumber map) const;
   MapSet maps_to_squeeze() const;
   void squeeze(int level);
 

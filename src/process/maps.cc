@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "compression/learner.h"
 #include "config/map_fields.h"
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 #include "resp/request_encoder.h"
@@ -129,7 +130,7 @@ void Maps::follow(const Options& options) {
   const MapTablePointer before = in_force_;
   const MapPolicies policies = policies_of(options);
   const EvictionSettings eviction = eviction_settings(options);
-  for (Shard* shard : server_.shards) shard->keyspace.set_eviction(eviction);
+  for (Shard* shard : server_.shards) shard->keyspace.evictor().set(eviction);
   order_of_server_.store(eviction.order);
   only_expiring_.store(eviction.only_expiring);
   const bool has_log = server_.data_log.on.load();

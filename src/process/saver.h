@@ -12,16 +12,11 @@
 
 namespace cobnut {
 
-class Keys;
-class Reply;
-struct Key;
-struct Request;
-
 class Saver {
  public:
   virtual ~Saver() = default;
 
-  // All functions but the last three REQUIRE that the caller holds all shards.
+  // All functions but the last REQUIRE that the caller holds all shards.
   // SAVE. Writes the file at once: the one exception to I2, since nobody is to change a key
   // meanwhile.
   virtual Status save() = 0;
@@ -43,10 +38,6 @@ class Saver {
 
   // The last save has failed, and stop-writes-on-bgsave-error is set. Any thread.
   virtual bool refuses_writes() const = 0;
-  // Before a command that writes. REQUIRES: the shards of its keys are held.
-  virtual void before_write(const Request& request, Keys& keys) = 0;
-  // The same for one key. REQUIRES: its shard is held.
-  virtual void before_change(const Key& key) = 0;
 };
 
 // The bytes that BGSAVE or a full sync keeps beside the keys (persist/dump/moment.h). Any thread.

@@ -17,7 +17,7 @@ size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {
   size_t keys = keyspace.size(db);
   for (uint32_t i = 0; slots_ && i < keyspace.slot_count(); i++) {
     const uint32_t slot = keyspace.first_slot() + i;
-    if ((*slots_)[slot]) keys -= keyspace.keys_in_slot(db, slot);
+    if ((*slots_)[slot]) keys -= keyspace.reader(db).keys_in_slot(slot);
   }
   return keys;
 }
@@ -26,8 +26,9 @@ std::string HiddenSlots::shown_key_near(Keyspace& keyspace, int db, size_t n) co
   std::string key;
   for (uint32_t i = 0; i < keyspace.slot_count() && key.empty(); i++) {
     const uint32_t slot = keyspace.first_slot() + i;
-    const size_t keys = (*slots_)[slot] ? 0 : keyspace.keys_in_slot(db, slot);
-    if (n < keys) keyspace.for_each_in_slot(db, slot, 1, [&](Bytes name, auto&) { key = name; });
+    const size_t keys = (*slots_)[slot] ? 0 : keyspace.reader(db).keys_in_slot(slot);
+    if (n < keys)
+      keyspace.reader(db).for_each_in_slot(slot, 1, [&](Bytes name, auto&) { key = name; });
     n -= std::min(n, keys);
   }
   return key;

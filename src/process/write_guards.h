@@ -8,7 +8,7 @@
 namespace cobnut {
 
 enum class WriteGuard : uint8_t {
-  kSaver,        // BGSAVE saves a key before it changes, or the last save has failed
+  kSaver,        // the last save has failed
   kLog,          // the disk of the append-only log is full or has failed
   kReplication,  // this server is a read-only replica, or lacks replicas
   kBackups,      // the backups have not answered for too long
@@ -20,9 +20,6 @@ class WriteGuards {
  public:
   bool any() const { return word_.load(std::memory_order_relaxed) != 0; }
   bool has(WriteGuard guard) const { return (word_.load() & bit_of(guard)) != 0; }
-  bool has_either(WriteGuard a, WriteGuard b) const {
-    return (word_.load() & (bit_of(a) | bit_of(b))) != 0;
-  }
   void set(WriteGuard guard, bool on) {
     on ? word_.fetch_or(bit_of(guard)) : word_.fetch_and(~bit_of(guard));
   }

@@ -45,8 +45,8 @@ struct Keys {
   }
   KeyRecords records(const FileForm& form) {
     KeyRecords records(form);
-    keyspace.for_each(
-        0, [&](Bytes key, const Entry& entry) { records.add(key, entry, keyspace, 1000); });
+    keyspace.reader(0).for_each(
+        [&](Bytes key, const Entry& entry) { records.add(key, entry, keyspace, 1000); });
     return records;
   }
 };

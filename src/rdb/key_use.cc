@@ -5,8 +5,7 @@ namespace cobnut::rdb {
 PastUse use_of(const Keyspace& keyspace, const Entry& entry) {
   if (!keyspace.counts_uses(entry))
     return {.idle_seconds = entry.idle_seconds(keyspace.clock_ms())};
-  const Found found{.entry = const_cast<Entry*>(&entry)};  // it is only read
-  return {.frequency = static_cast<int>(keyspace.frequency(found))};
+  return {.frequency = static_cast<int>(keyspace.frequency(entry))};
 }
 
 }  // namespace cobnut::rdb

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut::replication {
 
@@ -48,10 +48,9 @@ void OwnKeys::hear_of_key(const Effects::Change& change, bool by_master) {
   Deadlines& deadlines = shards_[shard][change.db];
   deadlines.forget(change.key.bytes);
   if (by_master) return;
-  Keyspace& keyspace = server_.shards[shard]->keyspace;
-  const NothingDue still(keyspace);
-  const Found found = keyspace.peek(change.db, change.key);
-  if (found && found->has_expiry()) deadlines.note(change.key.bytes, found->expiry_ms());
+  const KeyReader reader = server_.shards[shard]->keyspace.reader(change.db).with_expired();
+  const Entry* const entry = reader.find(change.key);
+  if (entry != nullptr && entry->has_expiry()) deadlines.note(change.key.bytes, entry->expiry_ms());
 }
 
 void OwnKeys::hear_of_whole(const Effects::Change& change, Databases& databases) {
@@ -78,7 +77,7 @@ bool OwnKeys::expire_some(size_t shard) {
   if (!held.entered() || !server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
   keyspace.hold_expiry(false);
-  const bool may_expire = keyspace.active_expire() && !keyspace.expiry_paused();
+  const bool may_expire = keyspace.upkeep().active_expire() && !keyspace.expiry_paused();
   size_t removed = 0;
   for (auto& [db, deadlines] : shards_[shard]) {
     for (; may_expire && removed < kKeysAtOnce && !deadlines.by_time.empty(); removed++) {

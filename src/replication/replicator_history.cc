@@ -5,6 +5,7 @@
 
 #include "base/random.h"
 #include "executor/held_shards.h"
+#include "keyspace/upkeep.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {
@@ -38,7 +39,7 @@ void Replicator::release_expiry(bool removes_due) {
     for (bool more = true; more;) {
       with_shard(server_, i, [&] {
         keyspace.hold_expiry(false);
-        more = removes_due && keyspace.background(kSliceUs);
+        more = removes_due && keyspace.upkeep().run(kSliceUs);
       });
     }
   }

@@ -11,6 +11,7 @@
 #include "command/effects.h"
 #include "executor/held_shards.h"
 #include "executor/shards_hold.h"
+#include "keyspace/upkeep.h"
 #include "persist/dump/dump_file.h"
 #include "persist/dump/staged_dump.h"
 #include "persist/file_bytes.h"
@@ -120,7 +121,7 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
   server_.saving.loaded_bytes.store(0);
-  for (Shard* shard : server_.shards) shard->keyspace.set_time({monotonic_clock_ms(), 0});
+  for (Shard* shard : server_.shards) shard->keyspace.set_time({monotonic_clock_ms(), kNothingDue});
   drop_all();
   Status loaded = load_keys(file);
   if (loaded.ok() && server_.data_log.log != nullptr) loaded = server_.data_log.log->begin_anew();
@@ -145,7 +146,7 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
 void SnapshotLoader::drop_all() {
   drop_everything(server_);
   for (Shard* shard : server_.shards) {
-    while (shard->keyspace.free_piece()) {
+    while (shard->keyspace.upkeep().free_piece()) {
     }
     shard->publish_all_memory();
   }

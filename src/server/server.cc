@@ -35,6 +35,7 @@
 #include "base/text.h"
 #include "base/version.h"
 #include "cluster/migrate/migrator.h"
+#include "cluster/migrate/slot_control.h"
 #include "cluster/runtime/bus_thread.h"
 #include "cluster/runtime/nodes_file.h"
 #include "command/table.h"
@@ -390,12 +391,21 @@ void begin_serving(Server& server, DumpSaver& saver) {
   server.lifecycle.enter(Phase::kServing);
 }
 
+NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {
+  constexpr int64_t kSliceUs = 500;
+  return overdue_if(slice.server.cluster.enabled() &&
+                    drop_lost_keys(slice.server, slice.shard.lock.id(), slice.effects, kSliceUs));
+}
+
 std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
   std::vector<std::unique_ptr<LoopThread>> loops;
   loops.reserve(count);
   for (size_t i = 0; i < count; i++) loops.push_back(std::make_unique<LoopThread>(server, i));
-  for (const auto& loop : loops) loop->add_on_tick(tidy_interpreters);
-  for (const auto& loop : loops) server.loops.push_back(loop.get());
+  for (const auto& loop : loops) {
+    loop->add_on_tick(tidy_interpreters);
+    loop->background().add(drop_keys_of_lost_slots);
+    server.loops.push_back(loop.get());
+  }
   server.kick = [](ClientInfo& client) {  // the replication thread looks by itself
     if (client.loop != nullptr) static_cast<LoopThread*>(client.loop)->kick();
   };

@@ -6,9 +6,11 @@
 #include <cstdint>
 
 #include "base/assert.h"
+#include "keyspace/compression/repacker.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/listeners/waits.h"
 #include "keyspace/listeners/watches.h"
+#include "keyspace/maps/map_sorter.h"
 #include "memory/budget.h"
 #include "shard/awaited_positions.h"
 #include "shard/fetches.h"
@@ -67,6 +69,8 @@ struct alignas(64) Shard {
   Fetches fetches{keyspace};
   Outbox outbox;
   AwaitedPositions log_needs;  // after the last change; only while replies wait
+  MapSorter sorter{keyspace};
+  Repacker repacker{keyspace};
 };
 
 }  // namespace cobnut

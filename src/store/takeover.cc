@@ -8,7 +8,7 @@
 #include "executor/remove_key.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/maps/shard_maps.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/sliced_walk.h"
 
 namespace cobnut::store {
 namespace {
@@ -39,18 +39,17 @@ size_t judge_entries(Server& server, Shard& shard, MapNumber map, Bytes doubt, E
   return set_aside;
 }
 
-// Returns where the walk goes on; 0: it has ended.
-Position drop_segment(Server& server, Shard& shard, MapNumber map, Position from,
-                      Effects* effects) {
-  Keyspace& keyspace = shard.keyspace;
-  if (keyspace.maps().weight(map).keys == 0 && !keyspace.maps().is_sorting()) return 0;
+// False: the walk has ended.
+bool drop_segment(Server& server, Shard& shard, MapNumber map, SlicedWalk& walk, Effects* effects) {
+  const ShardMaps& maps = shard.keyspace.maps();
+  if (maps.weight(map).keys == 0 && !maps.is_sorting()) return false;
   std::vector<std::string> names;
-  const Position next = keyspace.visit_segment(0, from, [&](Bytes key, const Entry& entry) {
-    if (keyspace.maps().of(0, entry) == map && shard.outbox.find(key) == nullptr)
-      names.emplace_back(key);
+  const bool goes_on = walk.step([&](Found found) {
+    if (maps.of(0, *found.entry) == map && shard.outbox.find(found->key()) == nullptr)
+      names.emplace_back(found->key());
   });
   for (const std::string& name : names) remove_key(server, 0, Key(name), effects, Notifies::kNo);
-  return next;
+  return goes_on;
 }
 
 }  // namespace
@@ -69,14 +68,15 @@ bool take_over(StoreContext& context, uint64_t role, const Takeover& how) {
     may &= has_run;
   };
   for (size_t i = 0; i < server.shards.size() && may; i++) {
+    std::optional<SlicedWalk> walk;
     slice(i, [&](Shard& shard, MapNumber map, Effects* effects) {
+      walk.emplace(shard.keyspace, SlicedWalk::Expired::kSkipped, 0, 1);
       shard.fetches.cancel_all();
       set_aside += judge_entries(server, shard, map, how.doubt, effects);
     });
-    Position from = Position{server.shards[i]->keyspace.first_slot()} << kHashBits;
-    for (bool more = !how.keeps_keys; more && may; more = from != 0) {
+    for (bool more = !how.keeps_keys; more && may;) {
       slice(i, [&](Shard& shard, MapNumber map, Effects* effects) {
-        from = drop_segment(server, shard, map, from, effects);
+        more = drop_segment(server, shard, map, *walk, effects);
       });
     }
   }

@@ -154,9 +154,8 @@ Status Migrator::send_strays_now(uint16_t slot, Migration migration) {
     with_shard(server_, shard, [&] {
       const SlotState state = server_.cluster.slots.state(slot);
       if (is_owned(state) || state == SlotState::kImporting) return;
-      server_.shards[shard]->keyspace.for_each_in_slot(
-          0, slot, kStrayKeys,
-          [&](Bytes name, const Entry&) { migration.keys.emplace_back(name); });
+      server_.shards[shard]->keyspace.reader(0).for_each_in_slot(
+          slot, kStrayKeys, [&](Bytes name, const Entry&) { migration.keys.emplace_back(name); });
     });
     if (migration.keys.empty()) return Ok{};
     const std::shared_ptr<const ClusterView> view = server_.cluster.cluster->view();

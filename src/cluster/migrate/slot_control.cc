@@ -20,8 +20,8 @@ constexpr int64_t kFirstSliceUs = 1000;  // for which change_slots() drops keys 
 // False: the slot is empty now.
 bool drop_some(Server& server, uint32_t slot, Effects* effects) {
   std::vector<std::string> names;
-  server.shards[server.shards.index_of_slot(slot)]->keyspace.for_each_in_slot(
-      0, slot, kDropKeys, [&](Bytes name, const Entry&) { names.emplace_back(name); });
+  server.shards[server.shards.index_of_slot(slot)]->keyspace.reader(0).for_each_in_slot(
+      slot, kDropKeys, [&](Bytes name, const Entry&) { names.emplace_back(name); });
   for (const std::string& name : names) remove_key(server, 0, Key(name), effects, Notifies::kNo);
   return names.size() == kDropKeys;
 }
@@ -34,7 +34,8 @@ void settle_keys(Server& server, const SlotChange& change, SlotState before, Eff
     // The slot comes back before it was empty. Its old keys must not be taken for new ones.
     for (bool more = std::erase(lost, change.slot) > 0; more;)
       more = drop_some(server, change.slot, effects);
-  } else if (change.drops_keys && server.shards[shard]->keyspace.keys_in_slot(0, change.slot) > 0) {
+  } else if (change.drops_keys &&
+             server.shards[shard]->keyspace.reader(0).keys_in_slot(change.slot) > 0) {
     before == SlotState::kMigrating ? server.cluster.migrator->send_strays(change.slot)
                                     : lost.push_back(change.slot);
   }

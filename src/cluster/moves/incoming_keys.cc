@@ -8,6 +8,7 @@
 #include "command/table.h"
 #include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
@@ -23,7 +24,7 @@ bool is_out_of_memory(const Server& server) {
   const Options& options = server.options.current();
   if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
   return std::ranges::none_of(server.shards.all(), [&](const Shard* shard) {
-    return shard->keyspace.eviction_candidates(server.maps.eviction()) > 0 ||
+    return shard->keyspace.evictor().candidates(server.maps.eviction()) > 0 ||
            shard->keyspace.maps().evicted_last.get() > 0;
   });
 }

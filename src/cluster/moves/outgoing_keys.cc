@@ -8,7 +8,7 @@
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "executor/held_shards.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
 #include "persist/dump/dump_file.h"
 
 namespace cobnut::cluster {
@@ -73,7 +73,7 @@ void OutgoingKeys::walk() {
         append_key(records, keyspace, name, entry);
     };
     for (const int64_t until_us = monotonic_clock_us() + kWalkUs; !is_over;) {
-      cursor_ = keyspace.scan(0, cursor_, kKeysPerLook, visit);
+      cursor_ = keyspace.reader(0).scan(cursor_, kKeysPerLook, visit);
       is_over = cursor_ == kScanEnd || !skip_to_own_slots(keyspace);
       if (!is_over) walk.progress.rest_at(cursor_);
       if (monotonic_clock_us() >= until_us) break;

@@ -107,7 +107,7 @@ bool ServerHost::drop_keys(const SlotSet& slots) {
     std::vector<uint16_t>& lost = server_.cluster.lost[i];
     std::erase_if(lost, [&](uint16_t slot) { return slots[slot]; });
     for (uint32_t n = 0, slot = keyspace.first_slot(); n < keyspace.slot_count(); n++, slot++) {
-      if (!slots[slot] || keyspace.keys_in_slot(0, slot) == 0) continue;
+      if (!slots[slot] || keyspace.reader(0).keys_in_slot(slot) == 0) continue;
       lost.push_back(static_cast<uint16_t>(slot));
       is_empty = false;
     }

@@ -18,7 +18,8 @@ bool database_has_keys(const Server& server, size_t db) {
 }
 
 bool slot_has_keys(const Server& server, uint32_t slot) {
-  return server.shards[server.shards.index_of_slot(slot)]->keyspace.keys_in_slot(0, slot) > 0;
+  return server.shards[server.shards.index_of_slot(slot)]->keyspace.reader(0).keys_in_slot(slot) >
+         0;
 }
 
 bool slot_has_unsent_keys(const Server& server, uint32_t slot) {

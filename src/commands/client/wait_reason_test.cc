@@ -87,7 +87,7 @@ TEST_CASE("wait reasons: each holds in every way to run a command, and then lets
       CHECK_EQ(write_during(party, reason, write), passes ? reply : "");
       party.server.resume_clients();  // for another reason
       CHECK_EQ(party.settle(), "");
-      if (!passes) CHECK(party.shard_of("a").keyspace.keys_in_slot(0, key_slot("a")) == 0);
+      if (!passes) CHECK(party.shard_of("a").keyspace.reader(0).keys_in_slot(key_slot("a")) == 0);
       set_reason(party, reason, false);
       CHECK_EQ(party.settle(), passes ? "" : reply);
       CHECK(party.server.clients.blocked() == 0);

@@ -47,7 +47,7 @@ std::vector<SlotRow> slot_rows(Context& cx, uint32_t first, uint32_t last) {
     if (!is_owned(state) && state != SlotState::kOfMaster) continue;
     const SlotUse& use = cx.server.cluster.use[slot];
     rows.push_back({slot,
-                    {keyspace_of(cx, slot).keys_in_slot(0, slot), use.cpu_ns.load() / 1000,
+                    {keyspace_of(cx, slot).reader(0).keys_in_slot(slot), use.cpu_ns.load() / 1000,
                      use.bytes_in.load(), use.bytes_out.load()}});
   }
   return rows;
@@ -155,7 +155,7 @@ void cmd_cluster_countkeysinslot(Context& cx, Args args) {
   if (!slot) return cx.reply.error(err::kNoSuchSlot);
   if (!may_list_keys(cx, *slot)) return;
   const auto unsent = static_cast<int64_t>(unsent_absent_keys(cx, *slot).size());
-  cx.reply.integer(keyspace_of(cx, *slot).keys_in_slot(0, *slot) + unsent);
+  cx.reply.integer(keyspace_of(cx, *slot).reader(0).keys_in_slot(*slot) + unsent);
 }
 
 void cmd_cluster_getkeysinslot(Context& cx, Args args) {
@@ -166,8 +166,8 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   if (!slot || *count < 0) return cx.reply.error(err::kSlotOrCount);
   if (!may_list_keys(cx, *slot)) return;
   std::vector<std::string> names;
-  keyspace_of(cx, *slot).for_each_in_slot(
-      0, *slot, static_cast<size_t>(*count),
+  keyspace_of(cx, *slot).reader(0).for_each_in_slot(
+      *slot, static_cast<size_t>(*count),
       [&](Bytes name, const Entry&) { names.emplace_back(name); });
   for (const Bytes name : unsent_absent_keys(cx, *slot)) {
     if (names.size() < static_cast<size_t>(*count)) names.emplace_back(name);

@@ -8,8 +8,8 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
+#include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
-#include "keyspace/without_map_ttl.h"
 #include "process/server.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
@@ -80,8 +80,8 @@ void cmd_restore(Context& cx, Args args) {
     return cx.reply.ok();
   }
   if (!value_fits_map(cx, cx.keys.db(), key, loaded.value)) return;
-  std::optional<WithoutMapTtl> as_migrated;
-  if (cx.spec.flags & kAsking) as_migrated.emplace(keyspace);
+  ModeScope as_migrated(Keyspace::kWithoutMapTtl);
+  if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;
   loaded.stored();
   if (loaded.trailer == rdb::kMapTtlFact) keyspace.set_map_ttl(cx.keys.db(), key, true);

@@ -179,7 +179,7 @@ void cmd_object_freq(Context& cx, Args args) {
   const Found found = object_or_null(cx, args);
   if (!found) return;
   if (!cx.keys.at(args.key()).counts_uses(*found.entry)) return cx.reply.error(err::kNoLfu);
-  cx.reply.integer(cx.keys.at(args.key()).frequency(found));
+  cx.reply.integer(cx.keys.at(args.key()).frequency(*found.entry));
 }
 
 void cmd_object_idletime(Context& cx, Args args) {

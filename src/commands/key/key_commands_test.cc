@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "commands/testing.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut::testing {
 namespace {
@@ -323,7 +324,7 @@ TEST_CASE("keys: a value counts on when the database that it was moved out of is
   };
   const size_t before = used();
   CHECK(s.run("move s 1") == ":1");
-  for (Shard* shard : s.server.shards) shard->keyspace.background(1000);
+  for (Shard* shard : s.server.shards) shard->keyspace.upkeep().run(1000);
   CHECK(used() >= before * 9 / 10);
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "commands/testing.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut::testing {
 namespace {
@@ -23,8 +24,10 @@ void make_used(TestServer& server, const std::string& setup, const std::string& 
   REQUIRE_EQ(server.run("restore k 0 " + dump + " " + past), "+OK");
 }
 
-void set_touching(TestServer& server, bool touching) {
-  for (Shard* shard : server.server.shards) shard->keyspace.set_touching(touching);
+void run_untouched(TestServer& server, std::string_view request) {
+  ModeScope untouched(Keyspace::kUntouched);
+  for (Shard* shard : server.server.shards) untouched.add(shard->keyspace);
+  server.run(request);
 }
 
 const std::string kLong(3000, 'x');
@@ -53,9 +56,7 @@ TEST_CASE("a client with NO-TOUCH writes to a key, and the key stays idle") {
   for (const Change& change : changes) {
     INFO(std::string(change.setup), ", ", std::string(change.change).substr(0, 60));
     make_used(server, change.setup, "idletime 500");
-    set_touching(server, false);
-    server.run(change.change);
-    set_touching(server, true);
+    run_untouched(server, change.change);
     CHECK_EQ(server.run("object idletime k"), ":500");
     server.run(change.change);
     CHECK_EQ(server.run("object idletime k"), ":0");
@@ -80,9 +81,7 @@ TEST_CASE("a key that is replaced as a whole counts as new") {
     server.run("set source v");
     server.run("config set maxmemory-policy allkeys-lru");
     make_used(server, "set k value", "idletime 500");
-    set_touching(server, false);
-    server.run(change);
-    set_touching(server, true);
+    run_untouched(server, change);
     CHECK_EQ(server.run("object idletime k"), ":0");
   }
   server.run("config set maxmemory-policy allkeys-lfu");

@@ -39,7 +39,7 @@ void walk_useful_shards(const Server& server, int db, Bytes cursor, uint64_t cou
   }
 }
 
-uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const Keyspace::Visit& visit) {
+uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::Visit& visit) {
   constexpr int64_t kWalkUsMax = 1000;  // then the client is to ask again
   const ShardMap& shards = cx.server.shards;
   const size_t first = shard_of_cursor(cursor, shards);
@@ -55,7 +55,7 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const Keyspace::V
     if (keys_of(*shards[shard], cx.keys.db()) == 0) {
       cursor = scan_cursor_at(shards.first_slot(shard + 1));  // this takes no time to speak of
     } else if (!is_late && (shard == first || cx.keys.holds(shard))) {
-      cursor = shards[shard]->keyspace.scan(cx.keys.db(), cursor, count - seen, counted);
+      cursor = shards[shard]->keyspace.reader(cx.keys.db()).scan(cursor, count - seen, counted);
       is_late = monotonic_clock_us() - begin_us >= kWalkUsMax;
     } else {
       break;

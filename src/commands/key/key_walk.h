@@ -21,6 +21,6 @@ void walk_shards(const Server& server, Bytes cursor, ShardSet& wanted);
 void walk_useful_shards(const Server& server, int db, Bytes cursor, uint64_t count,
                         ShardSet& wanted);
 // Walks on through the shards that are held, and past those without a key. Returns the next cursor.
-uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const Keyspace::Visit& visit);
+uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::Visit& visit);
 
 }  // namespace cobnut

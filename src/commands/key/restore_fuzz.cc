@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "commands/testing.h"
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
@@ -331,7 +332,7 @@ void run_commands(TestServer& server, Source& source) {
     server.now_ms += 60'000;
     for (Shard* shard : server.server.shards) {
       shard->keyspace.set_now_ms(server.now_ms);
-      shard->keyspace.background(1000);  // what is due goes
+      shard->keyspace.upkeep().run(1000);  // what is due goes
     }
   }
 }
@@ -350,7 +351,7 @@ void check_carried(TestServer& server) {
 void clear(TestServer& server) {
   server.run("FLUSHALL");
   for (Shard* shard : server.server.shards) {
-    while (shard->keyspace.background(1000)) {
+    while (shard->keyspace.upkeep().run(1000)) {
     }
     ASSERT_EQ(shard->keyspace.heap().used_bytes(), size_t{0});
   }

@@ -26,7 +26,7 @@ void cmd_keys(Context& cx, Args args) {
   const HiddenSlots hidden(cx.server);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
   for (Shard* shard : cx.keys.shards()) {
-    shard->keyspace.for_each(cx.keys.db(), [&](Bytes key, const Entry&) {
+    shard->keyspace.reader(cx.keys.db()).for_each([&](Bytes key, const Entry&) {
       if (pattern.takes(key) && !hidden.hides(key)) keys.push_back(key);
     });
   }
@@ -76,7 +76,7 @@ void cmd_randomkey(Context& cx, Args) {
         at -= size;
         continue;
       }
-      if (!shard->keyspace.random_key(db, fast_random(), &key)) break;
+      if (!shard->keyspace.reader(db).random_key(fast_random(), &key)) break;
       if (hidden.hides(key)) key = hidden.shown_key_near(shard->keyspace, db, at);
       if (cx.keys.peek(Key(key))) return cx.reply.bulk(key);
       break;

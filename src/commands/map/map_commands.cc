@@ -99,13 +99,12 @@ void drop_keys_of_other_stores(Context& cx, const MapTable& before,
   for (Shard* shard : cx.keys.shards()) {
     shard->fetches.cancel_all();
     std::vector<std::string> names;
-    shard->keyspace.for_each(0, [&](Bytes key, const Entry&) {
+    shard->keyspace.reader(0).for_each([&](Bytes key, const Entry&) {
       if (had[before.match(0, key)] != server.stores.of_key(0, key)) names.emplace_back(key);
     });
     if (server.replication.is_replica.load()) continue;  // it keeps what its master has
     for (const std::string& name : names) {
       const Key key(name);
-      if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
       shard->keyspace.remove(0, key, shard->keyspace.peek(0, key), Event::kEvicted);
     }
   }

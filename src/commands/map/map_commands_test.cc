@@ -8,6 +8,7 @@
 #include "commands/test_views.h"
 #include "commands/testing.h"
 #include "keyspace/maps/test_maps.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut::testing {
 namespace {
@@ -106,7 +107,8 @@ bool refreshes(const char* request, bool touching = true) {
   TestServer server(1);
   run_each(server, "map.set i:* max-idle 10s; set i:k 1");
   server.now_ms += 8000;
-  server.server.shards[0]->keyspace.set_touching(touching);
+  ModeScope untouched(Keyspace::kUntouched);
+  if (!touching) untouched.add(server.server.shards[0]->keyspace);
   run_each(server, request);
   server.now_ms += 8000;
   return server.run("exists i:k") == ":1";

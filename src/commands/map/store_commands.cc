@@ -72,7 +72,6 @@ void reply_store(Context& cx, MapNumber map) {
 }
 
 void drop_key(Context& cx, const Key& key) {
-  if (cx.server.write_guards.has(WriteGuard::kSaver)) cx.server.saving.saver->before_change(key);
   Keyspace& keyspace = cx.server.shards.of(key.position).keyspace;
   const Found found = keyspace.peek(0, key);
   found ? keyspace.remove(0, key, found, Event::kEvicted) : keyspace.tell_outdated(0, key);

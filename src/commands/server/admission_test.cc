@@ -19,8 +19,6 @@ class FullDisk final : public Saver {
   ~FullDisk() override { server_.write_guards.set(WriteGuard::kSaver, false); }
 
   bool refuses_writes() const override { return passes-- <= 0; }
-  void before_write(const Request&, Keys&) override {}
-  void before_change(const Key&) override {}
   Status save() override { return Ok{}; }
   Begun begin(bool) override { return Begun::kBusy; }
   bool cancel() override { return false; }

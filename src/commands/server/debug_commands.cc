@@ -22,7 +22,8 @@
 #include "commands/families.h"
 #include "commands/values.h"
 #include "keyspace/compression/compressor.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
+#include "keyspace/upkeep.h"
 #include "process/server.h"
 #include "rdb/codec.h"
 #include "rdb/digest.h"
@@ -46,7 +47,7 @@ void debug_digest(Context& cx, Args) {
     const bool has_keys = std::ranges::any_of(
         shards, [db](const Shard* shard) { return shard->keyspace.size(db) > 0; });
     if (has_keys) digest.mix(rdb::database_mark(db));
-    for (Shard* shard : shards) shard->keyspace.for_each(db, add);
+    for (Shard* shard : shards) shard->keyspace.reader(db).for_each(add);
   }
   cx.reply.simple(digest.hex());
 }
@@ -118,7 +119,7 @@ void debug_populate(Context& cx, Args args) {
 
 void debug_set_active_expire(Context& cx, Args args) {
   const bool active = parse_int(args[2]).value_or(0) != 0;
-  for (Shard* shard : cx.keys.shards()) shard->keyspace.set_active_expire(active);
+  for (Shard* shard : cx.keys.shards()) shard->keyspace.upkeep().set_active_expire(active);
   cx.reply.ok();
 }
 

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "commands/testing.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut::testing {
 namespace {
@@ -237,13 +238,13 @@ TEST_CASE("DEBUG SET-ACTIVE-EXPIRE 0 leaves due keys to who asks for them") {
   server.run("psetex b 10 v");
   server.now_ms += 60'000;
   CHECK_EQ(server.run("dbsize"), ":2");
-  while (keyspace.background(1'000'000)) {
+  while (keyspace.upkeep().run(1'000'000)) {
   }
   CHECK_EQ(server.run("dbsize"), ":2");
   CHECK_EQ(server.run("get a"), "nil");
   CHECK_EQ(server.run("dbsize"), ":1");
   CHECK_EQ(server.run("debug set-active-expire 1"), "+OK");
-  while (keyspace.background(1'000'000)) {
+  while (keyspace.upkeep().run(1'000'000)) {
   }
   CHECK_EQ(server.run("dbsize"), ":0");
 }

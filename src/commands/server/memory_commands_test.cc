@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "commands/testing.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/test_heap.h"
 
@@ -97,7 +98,7 @@ TEST_CASE("MEMORY DOCTOR tells gaps in the pools once, and not as gaps in the he
     if (i % 5 != 0) server.run({"del", std::to_string(i)});
   }
   for (Shard* shard : server.server.shards) {
-    shard->keyspace.defragment({.on = false}, 0);  // moves nothing, but counts
+    shard->keyspace.upkeep().defragment({.on = false}, 0);  // moves nothing, but counts
     shard->publish_all_memory();
   }
   const std::string report = server.run("memory doctor");

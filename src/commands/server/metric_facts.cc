@@ -15,6 +15,7 @@
 #include "command/table.h"
 #include "config/option_table.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "memory/process_memory.h"
@@ -307,10 +308,10 @@ void gather_shards(const Server& server, MetricFacts& facts) {
   for (Shard* shard : server.shards) {
     const KeyspaceStats& stats = shard->keyspace.stats();
     facts.entry_bytes += shard->entry_bytes.get();
-    facts.shards_repacking += stats.repacks.get();
+    facts.shards_repacking += shard->repacker.is_running();
     facts.pool_used += stats.pool_used.get();
     facts.pool_held += stats.pool_held.get();
-    const DefragCounts& defrag = shard->keyspace.defrag_counts();
+    const DefragCounts& defrag = shard->keyspace.upkeep().defrag_counts();
     facts.blocks_moved += defrag.moved.get();
     facts.keys_not_moved += defrag.stayed.get();
     facts.watches += shard->watches.size();
@@ -431,8 +432,8 @@ void reset_metrics(Server& server) {
     for (Counter* counter :
          {&stats.hits, &stats.misses, &stats.expired, &stats.evicted, &stats.returned})
       counter->clear();
-    shard->keyspace.defrag_counts().moved.clear();
-    shard->keyspace.defrag_counts().stayed.clear();
+    shard->keyspace.upkeep().defrag_counts().moved.clear();
+    shard->keyspace.upkeep().defrag_counts().stayed.clear();
     shard->keyspace.heap().freed_in_slices().freed.clear();
   }
 }

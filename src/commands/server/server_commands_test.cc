@@ -75,8 +75,6 @@ struct FailingSaver final : Saver {
   bool cancel() override { return false; }
   Status reload(const Reload&) override { return save(); }
   bool refuses_writes() const override { return false; }
-  void before_write(const Request&, Keys&) override {}
-  void before_change(const Key&) override {}
 };
 
 TEST_CASE("SAVE and BGSAVE tell that they can't") {

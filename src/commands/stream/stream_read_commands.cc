@@ -129,7 +129,11 @@ bool parse_after(Context& cx, Bytes text, bool of_group, Source* source) {
 std::optional<Source> find_source(Context& cx, Args args, const ReadArguments& arguments,
                                   size_t key) {
   Source source{.index = key};
-  if (!find_stream(cx, args.key(key), &source.stream)) return std::nullopt;
+  Keyspace& home = cx.keys.at(args.key(key));
+  const Found found = arguments.of_group ? home.find_to_edit(cx.keys.db(), args.key(key))
+                                         : home.find(cx.keys.db(), args.key(key));
+  if (!type_or_absent(cx, found, Type::kStream)) return std::nullopt;
+  source.stream = stream_of(found);
   if (arguments.of_group) {
     if (source.stream != nullptr) source.group = source.stream->find_group(arguments.group);
     if (source.group == nullptr) {

@@ -5,6 +5,7 @@
 
 #include "executor/admission/eviction_round.h"
 #include "executor/admission/request_shards.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut {
 
@@ -52,9 +53,9 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Server& serv
 void free_for(const Args& args, Keyspace& keyspace) {
   constexpr size_t kPieceBytes = 32 << 10;  // of a table of small values
   constexpr size_t kPiecesMost = 16;
-  if (!keyspace.free_piece()) return;
+  if (!keyspace.upkeep().free_piece()) return;
   size_t pieces = std::min(word_bytes(args) / kPieceBytes, kPiecesMost);
-  while (pieces > 0 && keyspace.free_piece()) pieces--;
+  while (pieces > 0 && keyspace.upkeep().free_piece()) pieces--;
 }
 
 }  // namespace

@@ -5,7 +5,9 @@
 
 #include "base/clock.h"
 #include "keyspace/eviction/eviction.h"
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut {
 
@@ -18,7 +20,7 @@ EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const 
 
 uint64_t EvictionRound::candidates_of(const Shard& shard) const {
   return takes_limited_maps_ ? shard.keyspace.maps().evicted_last.get()
-                             : shard.keyspace.eviction_candidates(settings_);
+                             : shard.keyspace.evictor().candidates(settings_);
 }
 
 bool EvictionRound::look_at_clock(uint64_t victims) {
@@ -44,25 +46,25 @@ void EvictionRound::evict_from(Shard& shard) {
     return;
   }
   const size_t index = shard.lock.id(), count = server_.shards.size();
-  if (keyspace.eviction().order == EvictionOrder::kLru)
-    keyspace.set_favour(server_.dueling.favour_of(index, count));
+  if (keyspace.evictor().settings().order == EvictionOrder::kLru)
+    keyspace.evictor().set_favour(server_.dueling.favour_of(index, count));
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
   int64_t target = used() - excess();
-  keyspace.expire_due(budget_us_ / 4);
+  keyspace.upkeep().expire_due(budget_us_ / 4);
   uint64_t victims = 0;
-  auto evicted = Keyspace::Evicted::kYes;
+  auto evicted = Evicted::kYes;
   while (used() > target) {
-    evicted = takes_limited_maps_
-                  ? keyspace.evict_from_maps(keyspace.map_table().sets().evicted_last, spared_)
-                  : keyspace.evict(spared_);
-    if (evicted != Keyspace::Evicted::kYes || look_at_clock(++victims)) break;
+    evicted = takes_limited_maps_ ? keyspace.evictor().evict_from_maps(
+                                        keyspace.map_table().sets().evicted_last, spared_)
+                                  : keyspace.evictor().evict(spared_);
+    if (evicted != Evicted::kYes || look_at_clock(++victims)) break;
     if (victims % kVictimsPerLook != 0) continue;
     shard.publish_all_memory();  // others evict for the same excess
     target = used() - excess();
   }
-  may_free_more_ |= evicted == Keyspace::Evicted::kYes || evicted == Keyspace::Evicted::kNotYet;
+  may_free_more_ |= evicted == Evicted::kYes || evicted == Evicted::kNotYet;
   // What large victims had goes back to the system now, since something else comes in its place.
-  for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.free_piece();) pieces++;
+  for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.upkeep().free_piece();) pieces++;
   shard.publish_all_memory();
   if (victims > 0 && !takes_limited_maps_ && SetDueling::takes_part(index, count))
     count_for_dueling(index, victims);

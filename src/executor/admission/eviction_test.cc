@@ -98,7 +98,7 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
   Full full;
   for (Shard* shard : full.server.shards) {
     std::vector<std::string> names;
-    shard->keyspace.for_each(0, [&](Bytes key, const Entry&) { names.emplace_back(key); });
+    shard->keyspace.reader(0).for_each([&](Bytes key, const Entry&) { names.emplace_back(key); });
     for (const std::string& name : names)
       shard->keyspace.set_stays(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
   }
@@ -113,7 +113,7 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
   intruder.leave();
   Shard& shard = full.shard_of("a");
   std::string name;
-  REQUIRE(shard.keyspace.random_key(0, 7, &name));
+  REQUIRE(shard.keyspace.reader(0).random_key(7, &name));
   shard.keyspace.set_stays(0, Key(name), shard.keyspace.peek(0, Key(name)), false);
   CHECK(full.put("b", 10) == "+OK\r\n");
   full.evict();

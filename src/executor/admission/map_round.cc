@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
+#include "keyspace/upkeep.h"
 
 namespace cobnut {
 namespace {
@@ -60,12 +62,12 @@ void MapRound::evict_from(Shard& shard) {
   const uint64_t kept = stats.candidates.get() - stats.candidates.get() / 8;
   do {
     const uint64_t keys = stats.keys.get(), bytes = stats.bytes.get();
-    if (keyspace.evict_from_maps(map_bit(map_), spared_) == Keyspace::Evicted::kNone) break;
+    if (keyspace.evictor().evict_from_maps(map_bit(map_), spared_) == Evicted::kNone) break;
     freed_.keys += keys - stats.keys.get();
     freed_.bytes += bytes - stats.bytes.get();
     look_at_clock();
   } while (!done() && stats.candidates.get() > kept);
-  keyspace.free_piece();  // of a large victim, since something else comes in its place
+  keyspace.upkeep().free_piece();  // of a large victim, since something else comes in its place
   shard.publish_memory();
 }
 

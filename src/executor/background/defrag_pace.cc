@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 
 namespace cobnut {
@@ -36,7 +37,7 @@ void DefragPace::begin(const Options& options, size_t shards, bool full) {
 
 bool DefragPace::run(Keyspace& keyspace) {
   const int64_t begin_us = monotonic_clock_us();
-  if (!keyspace.defragment(limits_, credit_us_ > 0 ? slice_us_ : 0)) return false;
+  if (!keyspace.upkeep().defragment(limits_, credit_us_ > 0 ? slice_us_ : 0)) return false;
   const int64_t spent_us = monotonic_clock_us() - begin_us;
   credit_us_ -= spent_us;
   counters_.defrag_us.add(static_cast<uint64_t>(spent_us));

@@ -7,6 +7,7 @@
 #include "executor/admission/eviction.h"
 #include "executor/held_shards.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 #include "memory/large.h"
 #include "memory/process_memory.h"
@@ -24,10 +25,10 @@ constexpr size_t kSlicesMax = 256;  // of one look
 // Frees what was deleted, and moves entries together. False: nothing more is due.
 bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
   const int64_t deadline_us = monotonic_clock_us() + kGuardSliceUs;
-  while (keyspace.free_piece()) {
+  while (keyspace.upkeep().free_piece()) {
     if (monotonic_clock_us() >= deadline_us) return true;
   }
-  return keyspace.defragment(limits, kGuardSliceUs);
+  return keyspace.upkeep().defragment(limits, kGuardSliceUs);
 }
 
 }  // namespace

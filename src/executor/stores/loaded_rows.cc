@@ -5,6 +5,7 @@
 
 #include "command/effects.h"
 #include "executor/admission/admission.h"
+#include "keyspace/scopes.h"
 #include "types/hash/hash_builder.h"
 
 namespace cobnut {
@@ -46,10 +47,9 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
   return true;
 }
 
-// Calls change(Context&), and records what it does to the key.
+// Calls change(Context&), and records what it does.
 template <typename F>
-void change_as_command(Server& server, Keys& keys, const Key& key, F change) {
-  if (server.write_guards.has(WriteGuard::kSaver)) server.saving.saver->before_change(key);
+void change_as_command(Server& server, Keys& keys, F change) {
   Effects* const effects = keys.effects();
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
   Output nothing;
@@ -78,7 +78,7 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
   bool is_kept = false;
-  change_as_command(server, keys, key, [&](Context&) {
+  change_as_command(server, keys, [&](Context&) {
     is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   });
   return is_kept;
@@ -87,7 +87,7 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_
 void drop_outdated_row(Server& server, Keys& keys, const Key& key) {
   Keyspace& keyspace = keys.at(key);
   if (server.holds_writes(keyspace.clock_ms()) && !keyspace.peek(0, key)) return;
-  change_as_command(server, keys, key, [&](Context& cx) { evict_row(cx, key); });
+  change_as_command(server, keys, [&](Context& cx) { evict_row(cx, key); });
 }
 
 bool evict_row(Context& cx, const Key& key) {
@@ -103,17 +103,14 @@ bool evict_row(Context& cx, const Key& key) {
 bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
   Keyspace& keyspace = keys.at(key);
   keyspace.remove_due(0, key);
-  keyspace.set_silent(true);
-  const bool is_lent = put_row(server, keyspace, key, row, expiry_ms);
-  keyspace.set_silent(false);
-  return is_lent;
+  const ModeScope unheard(Keyspace::kUnheard, keyspace);
+  return put_row(server, keyspace, key, row, expiry_ms);
 }
 
 void take_row_back(Keys& keys, const Key& key) {
   Keyspace& keyspace = keys.at(key);
-  keyspace.set_silent(true);
+  const ModeScope unheard(Keyspace::kUnheard, keyspace);
   if (const Found found = keyspace.peek(0, key)) keyspace.remove(0, key, found, Event::kNone);
-  keyspace.set_silent(false);
 }
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
 // Decides for one shard which strings are compressed, and compresses them. It keeps a copy of what
 // each map's Learner has found out, so that a write takes no mutex. It changes no entry:
-// keyspace_compression.cc does that.
+// keyspace_compression.cc does that, also for the walk (repacker.h).
 //
 //   Z1  Compressed bytes never leave their entry. Replies, records and files get the plain text,
 //       and what estimates their size asks Entry::plain_size().

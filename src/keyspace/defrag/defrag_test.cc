@@ -8,6 +8,7 @@
 
 #include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "memory/pages.h"
 
@@ -104,15 +105,15 @@ TEST_CASE("after most keys are deleted, the others move together") {
   s.thin_out(kKeys);
   const size_t used = s.keyspace.used_bytes() - s.keyspace.metadata_bytes();
   CHECK(s.held_for_each_byte() > 3);
-  CHECK(!s.keyspace.defragment({}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({}, kForever));
   CHECK(s.held_for_each_byte() < 1.2);
   CHECK(s.keyspace.used_bytes() - s.keyspace.metadata_bytes() == used);
   for (int i = 0; i < kKeys; i += 10) s.check(i);
 
-  const uint64_t moved = s.keyspace.defrag_counts().moved.get();
+  const uint64_t moved = s.keyspace.upkeep().defrag_counts().moved.get();
   CHECK(moved > 0);
-  CHECK(!s.keyspace.defragment({}, kForever));  // nothing is moved in vain
-  CHECK(s.keyspace.defrag_counts().moved.get() == moved);
+  CHECK(!s.keyspace.upkeep().defragment({}, kForever));  // nothing is moved in vain
+  CHECK(s.keyspace.upkeep().defrag_counts().moved.get() == moved);
 }
 
 TEST_CASE("deletes between the slices do not end defragmentation too early") {
@@ -124,9 +125,10 @@ TEST_CASE("deletes between the slices do not end defragmentation too early") {
       const int key = static_cast<int>(int64_t{i} * 7919 % kKeys);
       if (key % 10 == 0) continue;
       s.remove(key);
-      if (++deleted % deletes_per_slice == 0) s.keyspace.defragment({.lower_percent = 10}, 1);
+      if (++deleted % deletes_per_slice == 0)
+        s.keyspace.upkeep().defragment({.lower_percent = 10}, 1);
     }
-    CHECK(!s.keyspace.defragment({.lower_percent = 10}, kForever));
+    CHECK(!s.keyspace.upkeep().defragment({.lower_percent = 10}, kForever));
     CHECK(s.held_for_each_byte() < 1.25);
   }
 }
@@ -139,9 +141,9 @@ TEST_CASE("a round that misses keys, since deletes come while it runs, is not th
     for (int i = 0; i < kKeys; i++) {
       if (i % 10 > 1) s.remove(i);
     }
-    for (int i = 0; i < slices; i++) s.keyspace.defragment({}, 1);
+    for (int i = 0; i < slices; i++) s.keyspace.upkeep().defragment({}, 1);
     for (int i = 1; i < kKeys; i += 10) s.remove(i);
-    CHECK(!s.keyspace.defragment({}, kForever));
+    CHECK(!s.keyspace.upkeep().defragment({}, kForever));
     CHECK(s.held_for_each_byte() < 1.4);
   }
 }
@@ -150,13 +152,13 @@ TEST_CASE("limits say when a round is worth it, and it can be given up") {
   Shard s;
   s.thin_out(50'000);
   const size_t held = s.keyspace.pool().committed_bytes();
-  CHECK(!s.keyspace.defragment({.on = false}, kForever));
-  CHECK(!s.keyspace.defragment({.ignore_bytes = held}, kForever));
-  CHECK(!s.keyspace.defragment({.lower_percent = 2000}, kForever));
-  CHECK(s.keyspace.defrag_counts().moved.get() == 0);
-  for (int i = 0; i < 100'000 && s.keyspace.defrag_counts().moved.get() == 0; i++)
-    CHECK(s.keyspace.defragment({}, 1));
-  CHECK(!s.keyspace.defragment({.on = false}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.on = false}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.ignore_bytes = held}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.lower_percent = 2000}, kForever));
+  CHECK(s.keyspace.upkeep().defrag_counts().moved.get() == 0);
+  for (int i = 0; i < 100'000 && s.keyspace.upkeep().defrag_counts().moved.get() == 0; i++)
+    CHECK(s.keyspace.upkeep().defragment({}, 1));
+  CHECK(!s.keyspace.upkeep().defragment({.on = false}, kForever));
   for (int i = 0; i < 50'000; i += 10) s.check(i);
   s.thin_out(50'000);  // spans that were retired are in use again
   CHECK(s.keyspace.pool().committed_bytes() <= held + held / 20);
@@ -165,8 +167,8 @@ TEST_CASE("limits say when a round is worth it, and it can be given up") {
 TEST_CASE("entries of the ordinary allocator stay where they are") {
   Shard s(AllocatorKind::kStandard);
   s.thin_out(20'000);
-  CHECK(!s.keyspace.defragment({}, kForever));
-  CHECK(s.keyspace.defrag_counts().moved.get() == 0);
+  CHECK(!s.keyspace.upkeep().defragment({}, kForever));
+  CHECK(s.keyspace.upkeep().defrag_counts().moved.get() == 0);
   CHECK(s.pages.mapped_bytes() - s.pages.free_bytes() < 1 << 20);  // tables
   for (int i = 0; i < 20'000; i += 10) s.check(i);
 }
@@ -189,13 +191,13 @@ TEST_CASE("collections and deadlines of keys and members survive moves") {
       s.remove(i);
       there[static_cast<size_t>(i)] = false;
     }
-    CHECK(!s.keyspace.defragment({}, kForever));
+    CHECK(!s.keyspace.upkeep().defragment({}, kForever));
     CHECK(s.held_for_each_byte() < 1.4);
     const int64_t begin_ms = s.keyspace.now_ms();
     s.keyspace.set_now_ms(begin_ms + 100 + kKeys / 2);
-    while (s.keyspace.background(kForever)) {
+    while (s.keyspace.upkeep().run(kForever)) {
     }
-    s.keyspace.defragment({}, kForever);
+    s.keyspace.upkeep().defragment({}, kForever);
     for (int i = 0; i < kKeys; i++) {
       const int64_t overdue_ms = i % 2 == 0 ? 0 : s.keyspace.now_ms() - (begin_ms + 100 + i);
       const bool due = overdue_ms > 0;
@@ -206,10 +208,10 @@ TEST_CASE("collections and deadlines of keys and members survive moves") {
       if (overdue_ms > stays_ms) REQUIRE(!s.keyspace.peek(0, Key(key)));
     }
   }
-  CHECK(s.keyspace.defrag_counts().moved.get() > 0);
+  CHECK(s.keyspace.upkeep().defrag_counts().moved.get() > 0);
   // Everything with a deadline goes by itself, as the armed ticks have moved too.
   s.keyspace.set_now_ms(s.keyspace.now_ms() + 10 * kKeys);
-  while (s.keyspace.background(kForever)) {
+  while (s.keyspace.upkeep().run(kForever)) {
   }
   CHECK(s.keyspace.expiring_size(0) == 0);
   for (int i = 1; i < kKeys; i += 2) {

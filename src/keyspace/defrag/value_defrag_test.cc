@@ -5,6 +5,7 @@
 #include <string>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "memory/pages.h"
 
 namespace cobnut {
@@ -46,7 +47,7 @@ TEST_CASE("long strings whose neighbours are gone move together") {
   const size_t before = heap_stats().active;
   if (before == 0) return;  // the heap of a sanitizer
   const size_t used = s.keyspace.entry_bytes();
-  CHECK(!s.keyspace.defragment({.heap_gaps = heap_gaps().bytes}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.heap_gaps = heap_gaps().bytes}, kForever));
   CHECK(before - heap_stats().active > kKeys * 3000 / 2);
   CHECK(s.keyspace.entry_bytes() == used);
   s.check();
@@ -55,9 +56,9 @@ TEST_CASE("long strings whose neighbours are gone move together") {
 TEST_CASE("long strings stay while the heap has few gaps, and where nothing may move") {
   LongStrings s;
   const size_t before = heap_stats().active;
-  CHECK(!s.keyspace.defragment({}, kForever));
-  CHECK(!s.keyspace.defragment({.on = false, .heap_gaps = 1 << 30}, kForever));
-  CHECK(!s.keyspace.defragment({.ignore_bytes = 1 << 30, .heap_gaps = 1 << 30}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.on = false, .heap_gaps = 1 << 30}, kForever));
+  CHECK(!s.keyspace.upkeep().defragment({.ignore_bytes = 1 << 30, .heap_gaps = 1 << 30}, kForever));
   CHECK(heap_stats().active + (1 << 20) >= before);
   s.check();
 }

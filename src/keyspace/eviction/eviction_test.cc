@@ -10,8 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/table/segment.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 
@@ -35,7 +37,7 @@ struct Store {
   explicit Store(EvictionOrder order, bool only_expiring = false) {
     keyspace.add_listener(&evictions);
     keyspace.set_now_ms(kNow);
-    keyspace.set_eviction({order, only_expiring, true, {}});
+    keyspace.evictor().set({order, only_expiring, true, {}});
   }
   void set(const std::string& name, int64_t expiry_ms = kNoExpiry, int db = 0) {
     const Key key(name);
@@ -46,8 +48,8 @@ struct Store {
   bool has(const std::string& name) { return static_cast<bool>(keyspace.peek(0, Key(name))); }
   bool evict(std::span<const Position> spared = {}) {
     for (;;) {
-      const Keyspace::Evicted evicted = keyspace.evict(spared);
-      if (evicted != Keyspace::Evicted::kNotYet) return evicted == Keyspace::Evicted::kYes;
+      const Evicted evicted = keyspace.evictor().evict(spared);
+      if (evicted != Evicted::kNotYet) return evicted == Evicted::kYes;
     }
   }
 };
@@ -99,18 +101,18 @@ TEST_CASE("a change of the policy turns times of use into frequencies, and back"
     };
     pass(0);
     for (const char* name : {"unread", "read", "written"}) store.set(name);
-    keyspace.set_eviction({EvictionOrder::kLfu, false, true, {.log_factor = 0}});
-    CHECK(keyspace.frequency(peek("unread")) == FrequencyRule::kOfNewKey);
+    keyspace.evictor().set({EvictionOrder::kLfu, false, true, {.log_factor = 0}});
+    CHECK(keyspace.frequency(*peek("unread").entry) == FrequencyRule::kOfNewKey);
     pass(120);
     store.get("read");
     store.set("written", kNow + 1000);  // needs another block
     store.set("new");
-    CHECK(keyspace.frequency(peek("unread")) == FrequencyRule::kOfNewKey - 2);
-    CHECK(keyspace.frequency(peek("read")) == FrequencyRule::kOfNewKey - 1);
-    CHECK(keyspace.frequency(peek("written")) == FrequencyRule::kOfNewKey - 1);
-    CHECK(keyspace.frequency(peek("new")) == FrequencyRule::kOfNewKey);
+    CHECK(keyspace.frequency(*peek("unread").entry) == FrequencyRule::kOfNewKey - 2);
+    CHECK(keyspace.frequency(*peek("read").entry) == FrequencyRule::kOfNewKey - 1);
+    CHECK(keyspace.frequency(*peek("written").entry) == FrequencyRule::kOfNewKey - 1);
+    CHECK(keyspace.frequency(*peek("new").entry) == FrequencyRule::kOfNewKey);
 
-    keyspace.set_eviction({EvictionOrder::kLru, false, true, {}});
+    keyspace.evictor().set({EvictionOrder::kLru, false, true, {}});
     pass(720);
     CHECK(idle("unread") == 720);
     for (const char* name : {"read", "written", "new"}) {  // only the minute is known
@@ -160,7 +162,7 @@ TEST_CASE("a key that was just written stays while others are older") {
   for (const Favour favour : {Favour::kRecency, Favour::kFrequency}) {
     CAPTURE(static_cast<int>(favour));
     Store store(EvictionOrder::kLru);
-    store.keyspace.set_favour(favour);
+    store.keyspace.evictor().set_favour(favour);
     constexpr int kKeys = 10'000;
     for (int i = 0; i < kKeys; i++) store.set(name(i));
     store.keyspace.set_now_ms(kNow + 100'000);
@@ -213,7 +215,7 @@ TEST_CASE("keys that come with a past go before or after others, as that says") 
 
 TEST_CASE("a search ends when no key may go") {
   Store store(EvictionOrder::kLru, true);
-  CHECK(store.keyspace.evict() == Keyspace::Evicted::kNone);  // no key at all
+  CHECK(store.keyspace.evictor().evict() == Evicted::kNone);  // no key at all
   for (int i = 0; i < 20'000; i++) store.set(name(i));
   CHECK(!store.evict());
   store.set("due", kNow + 1000);
@@ -281,13 +283,13 @@ TEST_CASE("a search ends when no key may go, and begins again when one has chang
       if (i < kStaying) store.keyspace.set_stays(0, key, store.keyspace.peek(0, key), true);
     }
     for (int i = kStaying; i < kKeys; i++) REQUIRE(store.evict());
-    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) > 0);
+    CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) > 0);
     CHECK(!store.evict());
-    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) == 0);
+    CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) == 0);
     CHECK(store.keyspace.size(0) == kStaying);
     const std::string text = name(7);
     store.keyspace.set_stays(0, Key(text), store.keyspace.peek(0, Key(text)), false);
-    CHECK(store.keyspace.eviction_candidates(store.keyspace.eviction()) > 0);
+    CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) > 0);
     CHECK(store.evict());
     CHECK(store.evictions.keys.back() == text);
     CHECK(!store.evict());
@@ -312,11 +314,11 @@ TEST_CASE("a limit that comes late finds the keys that were used last") {
   for (const EvictionOrder before : {EvictionOrder::kNone, EvictionOrder::kLru}) {
     Store store(EvictionOrder::kNone);
     constexpr int kRead = 1000, kKeys = 20'000;
-    store.keyspace.set_eviction({before, false, false, {}});
+    store.keyspace.evictor().set({before, false, false, {}});
     for (int i = 0; i < kKeys; i++) store.set(name(i));
     store.keyspace.set_now_ms(kNow + 10'000);
     for (int i = 0; i < kRead; i++) store.get(name(i));
-    store.keyspace.set_eviction({EvictionOrder::kLru, false, true, {}});
+    store.keyspace.evictor().set({EvictionOrder::kLru, false, true, {}});
     for (int i = 0; i < kKeys / 2; i++) REQUIRE(store.evict());
     int left = 0;
     for (int i = 0; i < kRead; i++) left += store.has(name(i));
@@ -352,7 +354,7 @@ TEST_CASE("what has expired goes as expired") {
   Store store(EvictionOrder::kLru);
   for (int i = 0; i < 100; i++) store.set(name(i), kNow + 10);
   store.keyspace.set_now_ms(kNow + 1000);
-  store.keyspace.expire_due(1'000'000);
+  store.keyspace.upkeep().expire_due(1'000'000);
   CHECK(store.keyspace.size(0) == 0);
   CHECK(store.evictions.keys.empty());
   CHECK(store.keyspace.stats().expired.get() == 100);
@@ -392,9 +394,9 @@ TEST_CASE("random changes and evictions leave what a map holds") {
     std::erase_if(
         model, [&](const auto& held) { return held.second != kNoExpiry && held.second < now_ms; });
     for (const auto& [key, expiry_ms] : model) REQUIRE(store.has(key));
-    while (store.keyspace.background(1'000'000)) {
+    while (store.keyspace.upkeep().run(1'000'000)) {
     }
-    store.keyspace.expire_due(1'000'000);
+    store.keyspace.upkeep().expire_due(1'000'000);
     CHECK(store.keyspace.size(0) <= model.size() + 200);  // the wheel may be some ticks late
   }
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/test_maps.h"
 
 namespace cobnut::testing {
@@ -24,15 +25,15 @@ MapPolicy evicting_map(EvictionOrder order, const char* name = "m:*", uint64_t m
 template <typename Evict>
 bool has_evicted(const Evict& evict) {
   for (int searches = 0; searches < 1000; searches++) {
-    const Keyspace::Evicted evicted = evict();
-    if (evicted != Keyspace::Evicted::kNotYet) return evicted == Keyspace::Evicted::kYes;
+    const Evicted evicted = evict();
+    if (evicted != Evicted::kNotYet) return evicted == Evicted::kYes;
   }
   FAIL("the search does not end");
   return false;
 }
 
 bool evict_first_map(MapStore& store, std::span<const Position> spared = {}) {
-  return has_evicted([&] { return store.keyspace.evict_from_maps(map_bit(1), spared); });
+  return has_evicted([&] { return store.keyspace.evictor().evict_from_maps(map_bit(1), spared); });
 }
 
 std::string map_key(int i) { return "m:" + std::to_string(i); }
@@ -72,7 +73,7 @@ TEST_CASE("map hand: a map keeps times or frequencies, whatever the server keeps
   MapStore store(
       {evicting_map(EvictionOrder::kLfu, "f*"), evicting_map(EvictionOrder::kLru, "r*")});
   for (const EvictionOrder of_server : {EvictionOrder::kLru, EvictionOrder::kLfu}) {
-    store.keyspace.set_eviction({.order = of_server});
+    store.keyspace.evictor().set({.order = of_server});
     for (const char* name : {"f", "r", "other"}) store.set(name);
     const auto counts = [&](Bytes name) {
       return store.keyspace.counts_uses(*store.keyspace.peek(0, Key(name)).entry);
@@ -117,7 +118,7 @@ TEST_CASE("map hand: it finds keys that come to segments which it has learned to
   store.define({{}, evicting_map(EvictionOrder::kRandom, "m*")});
   store.run_background();
   while (store.keys_of(2) > 0)
-    REQUIRE(has_evicted([&] { return store.keyspace.evict_from_maps(map_bit(2)); }));
+    REQUIRE(has_evicted([&] { return store.keyspace.evictor().evict_from_maps(map_bit(2)); }));
   CHECK(store.keyspace.size(0) == 5000);
 }
 
@@ -166,10 +167,10 @@ TEST_CASE("at maxmemory the largest group without a limit gives first") {
   using enum EvictionOrder;
   MapStore store({evicting_map(kLru, "own:*", 0), evicting_map(kLru, "limited:*"),
                   evicting_map(kNone, "never:*", 0)});
-  store.keyspace.set_eviction({.order = kLru, .limited = true});
+  store.keyspace.evictor().set({.order = kLru, .limited = true});
   for (const char* prefix : {"own:", "limited:", "never:"}) store.fill(prefix, 900);
   store.fill("out:", 300);
-  const auto evict = [&] { return has_evicted([&] { return store.keyspace.evict(); }); };
+  const auto evict = [&] { return has_evicted([&] { return store.keyspace.evictor().evict(); }); };
   for (int i = 0; i < 500; i++) REQUIRE(evict());
   CHECK(store.keys_of(1) == 400);
   for (int i = 0; i < 500; i++) REQUIRE(evict());
@@ -183,10 +184,10 @@ TEST_CASE("at maxmemory the largest group without a limit gives first") {
 TEST_CASE("volatile policies do not take max-idle for a TTL") {
   for (const EvictionOrder order : {EvictionOrder::kLru, EvictionOrder::kTtl}) {
     MapStore store({{.name = "m:*", .max_idle_s = 100, .order = order, .only_expiring = true}});
-    store.keyspace.set_eviction({.order = order, .only_expiring = true, .limited = true});
+    store.keyspace.evictor().set({.order = order, .only_expiring = true, .limited = true});
     store.fill("m:", 300);
     store.set("m:goes", MapStore::kStartMs + 1'000'000);
-    while (has_evicted([&] { return store.keyspace.evict(); })) {
+    while (has_evicted([&] { return store.keyspace.evictor().evict(); })) {
     }
     CHECK(store.keys_of(1) == 300);
     CHECK(!store.has("m:goes"));

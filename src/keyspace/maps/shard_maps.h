@@ -2,7 +2,7 @@
 // long. keyspace_maps.cc keeps it up to date.
 //
 //   M1  An entry holds the number of its map, so a lookup matches no prefix. After a change of the
-//       maps, a walk gives old entries their new number. Until it has ended, of() matches the
+//       maps, MapSorter gives old entries their new number. Until it is done, of() matches the
 //       prefix, and every decision about a key asks of(). Only the weights go by the old number.
 //   M2  The weight of a map is the exact sum over its entries. A Collection counts with the size
 //       that it had when its last change was committed.
@@ -45,7 +45,8 @@ class ShardMaps {
     return is_sorting() ? table_->match(db, entry.key()) : entry.map();
   }
   bool is_sorting() const { return keys_to_sort.get() != 0; }
-  Counter keys_to_sort;  // about so many are left for the walk
+  Counter keys_to_sort;   // about so many are left for the walk
+  uint64_t sortings = 0;  // how often it had to begin anew
 
   // -- M2
   void add(MapNumber map, const MapWeight& difference);

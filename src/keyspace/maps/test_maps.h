@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/maps/map_sorter.h"
 #include "keyspace/maps/shard_maps.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 
@@ -25,15 +27,13 @@ inline MapTablePointer map_table_of(const std::vector<MapPolicy>& maps,
 
 // What breaks the rules M1 and M2 of shard_maps.h; empty: nothing.
 inline std::string fault_in_maps(Keyspace& keyspace) {
-  const Moment now{.clock_ms = keyspace.clock_ms(), .unix_ms = keyspace.now_ms()};
-  keyspace.set_time({.clock_ms = now.clock_ms, .unix_ms = 0});  // nothing is due, so all is found
   const ShardMaps& maps = keyspace.maps();
   MapWeights sums;
   std::string fault;
   for (int db = 0; db < keyspace.databases(); db++) {
     if (keyspace.size(db) == 0) continue;
-    keyspace.for_each(db, [&](Bytes key, const Entry& entry) {
-      const size_t bytes = keyspace.memory_of(db, keyspace.peek(db, Key(key)));
+    keyspace.reader(db).with_expired().for_each([&](Bytes key, const Entry& entry) {
+      const size_t bytes = keyspace.memory_of(db, keyspace.stored(db, Key(key)));
       const bool may_go = !entry.stays();
       sums[entry.map()] =
           sums[entry.map()] + MapWeight{1, bytes, may_go, may_go && entry.has_expiry()};
@@ -41,7 +41,6 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
         fault = std::string(key) + " is in the wrong map";
     });
   }
-  keyspace.set_time(now);
   const auto text = [](const MapWeight& weight) {
     return std::to_string(weight.keys) + " keys, " + std::to_string(weight.bytes) + " bytes, " +
            std::to_string(weight.evictable) + " evictable, " + std::to_string(weight.expiring) +
@@ -68,7 +67,7 @@ class MapStore {
   void define(const std::vector<MapPolicy>& maps) { keyspace.set_maps(map_table_of(maps)); }
   void pass(int64_t ms) { keyspace.set_now_ms(keyspace.now_ms() + ms); }
   void run_background() {
-    while (keyspace.background(1'000'000)) {
+    while (keyspace.upkeep().run(1'000'000) || sorter.run(INT64_MAX)) {
     }
   }
   void set(const std::string& name, int64_t expiry_ms = kNoExpiry, int db = 0) {
@@ -89,6 +88,7 @@ class MapStore {
 
   PagePool pages;
   Keyspace keyspace{0, kSlots, 2, pages, large_allocator(AllocatorKind::kPooled), kStartMs};
+  MapSorter sorter{keyspace};
 };
 
 }  // namespace cobnut::testing

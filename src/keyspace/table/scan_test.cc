@@ -29,7 +29,7 @@ TEST_CASE("visit_segment() meets each key exactly once, while the table grows an
     do {
       const size_t met = visits.size();
       from = store.keyspace.visit_segment(
-          0, from, [&](Bytes key, const Entry&) { REQUIRE(++visits[std::string(key)] == 1); });
+          0, from, [&](Found found) { REQUIRE(++visits[std::string(found->key())] == 1); });
       if (visits.size() > met && random() % 3 != 0 && changes_left-- > 0)
         resize_to(others > 0 ? 0 : 4000 + static_cast<int>(random() % 8000));
     } while (from != 0);

@@ -207,6 +207,8 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
   return last.found;
 }
 
+const Entry* Table::entry_of(const Key& key) const { return look_up(key).entry; }
+
 [[gnu::always_inline]] inline Found Table::look_up(const Key& key) const {
   DEBUG_ASSERT(in_shard(key.position));
   const SegmentRef ref = leaf(key.position);

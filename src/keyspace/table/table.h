@@ -69,7 +69,8 @@ class Table final : public SegmentOwner {
   }
 
   // -- lookups
-  Found find(const Key& key) const;
+  Found find(const Key& key) const;  // it keeps its result for the next call, and charge()s
+  const Entry* entry_of(const Key& key) const;  // it writes nothing
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;
@@ -119,7 +120,7 @@ class Table final : public SegmentOwner {
 
   // -- walks
   using Visit = std::function<void(const Entry& entry)>;
-  // See keyspace.h. Visits about `count` keys or 10 * count lines.
+  // See key_reader.h. Visits about `count` keys or 10 * count lines.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
   // Visits the keys from a position to the end of its segment, which are at most 920. Returns the
   // position after them; 0: the shard ends there. Positions only rise, so a walk by this function

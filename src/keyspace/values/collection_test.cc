@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/upkeep.h"
 #include "memory/pages.h"
 
 namespace cobnut {
@@ -81,7 +82,7 @@ struct Shard {
   }
   void pass(int64_t ms) {
     keyspace.set_now_ms(keyspace.now_ms() + ms);
-    while (keyspace.background(1'000'000)) {
+    while (keyspace.upkeep().run(1'000'000)) {
     }
   }
 };
@@ -140,7 +141,7 @@ TEST_CASE("values that wait to be freed in slices, and those that were freed so,
   s.put("d", 5000);
   s.keyspace.flush(0);
   CHECK(values.waiting.get() == 4);
-  s.keyspace.background(0);
+  s.keyspace.upkeep().run(0);
   CHECK(values.waiting.get() + values.freed.get() == 4 + 1);
   s.pass(1);
   CHECK(values.waiting.get() == 0);
@@ -204,8 +205,7 @@ TEST_CASE("a value handed to another shard takes its account along") {
                       {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = value},
                       kNoExpiry, Event::kRenameTo) == Written::kOk);
   const Found old = from.keyspace.peek(0, Key("a"));
-  from.keyspace.forget_value(0, old);
-  from.keyspace.remove(0, Key("a"), old, Event::kRenameFrom);
+  from.keyspace.remove_moved(0, Key("a"), old, Event::kRenameFrom);
   CHECK(from.keyspace.heap().used_bytes() == 0);
   CHECK(to.keyspace.heap().used_bytes() == bytes);
   to.pass(1000);

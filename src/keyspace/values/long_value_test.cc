@@ -7,6 +7,7 @@
 #include <string>
 
 #include "keyspace/keyspace_parts.h"
+#include "keyspace/upkeep.h"
 #include "memory/loan.h"
 
 namespace cobnut {
@@ -25,7 +26,7 @@ struct Shard {
   }
   void remove(Bytes key) { keyspace.remove(0, Key(key), found(key), Event::kDel); }
   void free_all() {
-    while (keyspace.background(1'000'000)) {
+    while (keyspace.upkeep().run(1'000'000)) {
     }
   }
 };
@@ -76,8 +77,7 @@ TEST_CASE("a block goes to an entry of another shard, or of the same one, with i
                            .bytes = found->bytes(),
                            .block_bytes = found->block_bytes()}) == Written::kOk);
       const Found old = from.found("a");
-      from.keyspace.forget_value(0, old);
-      from.keyspace.remove(0, Key("a"), old, Event::kRenameFrom);
+      from.keyspace.remove_moved(0, Key("a"), old, Event::kRenameFrom);
       CHECK(to.found("b")->bytes().data() == block);
       CHECK(to.found("b")->bytes() == std::string(bytes, 'x'));
       if (!same) CHECK(from.keyspace.entry_bytes() == empty);

@@ -17,6 +17,7 @@
 #include "executor/held_shards.h"
 #include "executor/replay.h"
 #include "executor/slot_purge.h"
+#include "keyspace/upkeep.h"
 #include "persist/dump/aof_dialect.h"
 #include "persist/dump/dump_file.h"
 #include "persist/file_bytes.h"
@@ -195,7 +196,7 @@ class Importer {
       if (next == AofRequests::Next::kEnd) return Ok{};
       words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
-      for (Shard* shard : server_.shards) shard->keyspace.compress_loaded();
+      for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
     }
   }
 
@@ -287,13 +288,13 @@ class ShardsAtImport {
   explicit ShardsAtImport(Server& server) : server_(server), reads_(server.options) {
     enter_shards(server, server.shards.all());
     for (Shard* shard : server.shards) {
-      shard->keyspace.set_active_expire(false);
-      shard->keyspace.set_time({monotonic_clock_ms(), 0});
+      shard->keyspace.upkeep().set_active_expire(false);
+      shard->keyspace.set_time({monotonic_clock_ms(), kNothingDue});
     }
   }
   ~ShardsAtImport() {
     for (Shard* shard : server_.shards) {
-      shard->keyspace.set_active_expire(true);
+      shard->keyspace.upkeep().set_active_expire(true);
       shard->advance_clock(monotonic_clock_ms());
     }
     leave_shards(server_, server_.shards.all());

@@ -5,9 +5,8 @@
 #include "base/text.h"
 #include "command/record_content.h"
 #include "executor/replay.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
-#include "keyspace/without_map_ttl.h"
 #include "memory/large.h"
 #include "persist/file_bytes.h"
 #include "rdb/codec.h"
@@ -25,7 +24,7 @@ Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& fi
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
     const NothingDue still(keyspace, with_due);
-    keyspace.for_each(db, [&](Bytes key, const Entry& entry) {
+    keyspace.reader(db).for_each([&](Bytes key, const Entry& entry) {
       records.add(key, entry, keyspace, keyspace.now_ms());
       if (records.size() < kRecordsBytes || !done.ok()) return;
       done = file.add(db, records);
@@ -71,7 +70,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   tally->keeps_all &= keeps_due;
   if (keeps_due) keyspace.hold_expiry(true);
   const NothingDue still(keyspace, keeps_due);
-  const WithoutMapTtl as_saved(keyspace);
+  const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
     if (loaded.empty) tally->empties.note(file_key.name);
@@ -87,7 +86,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
   if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
   if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
-  keyspace.compress_loaded();
+  server.shards.of(key.position).repacker.compress_loaded();
   return true;
 }
 

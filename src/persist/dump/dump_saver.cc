@@ -53,9 +53,8 @@ void DumpSaver::saved(uint64_t changes_before) {
   Saving& saving = server_.saving;
   saving.changes_saved.store(changes_before);
   saving.last_save_s.store(now_s());
-  saving.last_ok.store(true);
+  set_last_ok(true);
   saving.saves.fetch_add(1);
-  watch_writes();
 }
 
 // A BGSAVE that runs has older data than the file that is about to become dump.rdb.
@@ -157,13 +156,11 @@ Saver::Begun DumpSaver::begin(bool schedule) {
   Result<Thread> started = start_thread("bgsave", [this] { run(); });
   if (!started.ok()) {
     failed(started.error());
-    watch_writes();
     return Begun::kFailed;
   }
   thread_ = std::move(*started);
   walk_.begin(form_);
   saving.running.store(true);
-  watch_writes();
   return Begun::kBegun;
 }
 
@@ -200,7 +197,7 @@ Status DumpSaver::write_moment() {
 
 void DumpSaver::failed(const std::string& why) {
   log::warning("save", "BGSAVE failed: %s", why.c_str());
-  server_.saving.last_ok.store(false);
+  set_last_ok(false);
   failed_ms_.store(monotonic_clock_ms());
 }
 
@@ -253,7 +250,6 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
   server_.saving.began_s.store(now_s());
   server_.saving.snapshot_runs.store(true);
   snapshot_refused_ms_.store(0);
-  watch_writes();
   return snapshot;
 }
 
@@ -307,7 +303,6 @@ void DumpSaver::tick() {
     thread_.join();
     server_.saving.running.store(false);
     server_.saving.snapshot_runs.store(false);
-    watch_writes();
   }
   const ReadsOptions reads(server_.options);
   if (writes()) return walk_.set_delay(server_.options.current().rdb_key_save_delay);
@@ -326,18 +321,9 @@ bool DumpSaver::refuses_writes() const {
          !options.save.empty();
 }
 
-void DumpSaver::watch_writes() {
-  server_.write_guards.set(WriteGuard::kSaver, server_.saving.running.load() ||
-                                                   !server_.saving.last_ok.load() ||
-                                                   server_.saving.snapshot_runs.load());
-}
-
-void DumpSaver::before_write(const Request& request, Keys& keys) {
-  if (writes()) walk_.before_write(request, keys);
-}
-
-void DumpSaver::before_change(const Key& key) {
-  if (writes()) walk_.before_change(key);
+void DumpSaver::set_last_ok(bool is_ok) {
+  server_.saving.last_ok.store(is_ok);
+  server_.write_guards.set(WriteGuard::kSaver, !is_ok);
 }
 
 }  // namespace cobnut

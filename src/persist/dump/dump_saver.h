@@ -59,13 +59,11 @@ class DumpSaver final : public Saver {
   bool cancel() override;
   Status reload(const Reload& how) override;
   bool refuses_writes() const override;
-  void before_write(const Request& request, Keys& keys) override;
-  void before_change(const Key& key) override;
 
  private:
   uint64_t changes() const;  // since the start
   bool save_point_reached() const;
-  void watch_writes();
+  void set_last_ok(bool is_ok);
   void failed(const std::string& why);
   void saved(uint64_t changes_before);
   void discard_bgsave();

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "keyspace/nothing_due.h"
 #include "keyspace/table/scan.h"
 #include "keyspace/values/collection.h"
 
@@ -17,23 +16,28 @@ constexpr size_t kNameOverheadBytes = 64;       // a node of the set with its st
 }  // namespace
 
 void MomentOfShard::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form,
-                          SaveBuffers& buffers) {
+                          SaveBuffers& buffers, std::function<void()> on_put_aside) {
   keyspace_ = &keyspace;
   buffers_ = &buffers;
+  on_put_aside_ = std::move(on_put_aside);
   form_ = form;
   now_ms_ = now_ms;
-  keyspace.hold_tables();
+  keyspace.pin_tables();
+  keyspace.add_listener(this);
   databases_.clear();
   databases_.resize(static_cast<size_t>(keyspace.databases()));
   for (int db = 0; db < keyspace.databases(); db++) {
     Database& database = databases_[static_cast<size_t>(db)];
     database.cursor = scan_cursor_at(keyspace.first_slot());
-    database.done = keyspace.held_size(db) == 0;
+    database.done = keyspace.size(db) == 0;
   }
 }
 
 std::vector<MomentOfShard::Database> MomentOfShard::end() {
-  if (keyspace_ != nullptr) keyspace_->release_tables();
+  if (keyspace_ != nullptr) {
+    keyspace_->unpin_tables();
+    keyspace_->remove_listener(this);
+  }
   for (const Database& database : databases_) {
     for (const rdb::KeyRecords& piece : database.put_aside) buffers_->values -= piece.size();
     for (const auto& [slot, names] : database.settled) buffers_->names -= names.bytes;
@@ -41,32 +45,29 @@ std::vector<MomentOfShard::Database> MomentOfShard::end() {
   return std::exchange(databases_, {});
 }
 
-bool MomentOfShard::before_change(const Key& key) {
-  bool has_put_aside = false;
-  for (size_t db = 0; db < databases_.size(); db++) {
-    Database& database = databases_[db];
-    if (!database.done && !database.progress.has_passed(key.position))
-      has_put_aside |= settle(static_cast<int>(db), database, key);
-  }
-  return has_put_aside;
+KeyReader MomentOfShard::reader(int db) const {
+  const KeyReader pinned = keyspace_->pinned_reader(db);
+  return now_ms_ == kNothingDue ? pinned.with_expired() : pinned;
 }
 
-bool MomentOfShard::settle(int db, Database& database, const Key& key) {
+void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, ChangedBy by) {
+  const std::optional<int> db_then = keyspace_->pinned_as(db);
+  if (by == ChangedBy::kKeyspace || !db_then) return;
+  Database& database = databases_[static_cast<size_t>(*db_then)];
+  if (database.done || database.progress.has_passed(key.position)) return;
   Names& names = database.settled[slot_of(key.position)];
-  if (!names.all.emplace(key.bytes).second) return false;
+  if (!names.all.emplace(key.bytes).second) return;
   names.bytes += kNameOverheadBytes + key.bytes.size();
   buffers_->names += kNameOverheadBytes + key.bytes.size();
 
-  const NothingDue still(*keyspace_, now_ms_ == 0);
-  const Found found = keyspace_->peek_held(db, key);
-  if (!found) return false;  // made after the moment
+  if (entry == nullptr || reader(*db_then).is_due(*entry)) return;
   std::vector<rdb::KeyRecords>& pieces = database.put_aside;
   if (pieces.empty() || pieces.back().size() >= kRecordsBytesMax) pieces.emplace_back(form_);
   rdb::KeyRecords& piece = pieces.back();
   const size_t before = piece.size();
-  piece.add(key.bytes, *found.entry, *keyspace_, now_ms_);
+  piece.add(key.bytes, *entry, *keyspace_, now_ms_);
   buffers_->values += piece.size() - before;
-  return piece.size() > before;
+  if (piece.size() > before) on_put_aside_();
 }
 
 bool MomentOfShard::take_put_aside(int* db, rdb::KeyRecords* records) {
@@ -99,7 +100,6 @@ void MomentOfShard::forget_passed(Database& database) {
 bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
   if (take_put_aside(db, records)) return true;
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
-  const NothingDue still(*keyspace_, now_ms_ == 0);
   const uint64_t end = scan_cursor_at(keyspace_->first_slot() + keyspace_->slot_count());
   for (size_t i = 0; i < databases_.size(); i++) {
     Database& database = databases_[i];
@@ -111,7 +111,7 @@ bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
         records->add(name, entry, *keyspace_, now_ms_);
     };
     do {
-      database.cursor = keyspace_->scan_held(*db, database.cursor, kKeysAtOnce, save);
+      database.cursor = reader(*db).scan(database.cursor, kKeysAtOnce, save);
       database.done = database.cursor == end;
     } while (!database.done && monotonic_clock_us() < deadline_us &&
              records->size() < kRecordsBytesMax);

@@ -2,10 +2,11 @@
 // without fork().
 //
 // begin() notes the moment while all shards are held. From then on a thread walks over each shard
-// in slices. A command that writes first calls before_change() for its keys. If the walk has not
-// come to a key yet, its value is put aside then. So each key is saved once, as it was at the
+// in slices. Meanwhile the moment listens to the keyspace. If a key is about to change and the
+// walk has not come to it yet, its value is put aside. So each key is saved once, as it was at the
 // moment: either by the walk, or right before its first change. A flush needs nothing: the keyspace
-// keeps the tables of the moment until end().
+// keeps the tables of the moment until end(). A key that expires or is evicted may be left out,
+// since to keep its value would defeat the eviction.
 //
 // Memory: the values that were put aside and not yet written, the names of keys that were changed
 // before the walk came to them, and what was flushed. SaveBuffers counts the first two.
@@ -14,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <unordered_set>
@@ -26,12 +28,12 @@
 
 namespace cobnut {
 
-class MomentOfShard {
+class MomentOfShard final : private MutationListener {
  public:
-  // REQUIRES: the shard is held, as for all functions. At a `now_ms` of 0 nothing is due.
-  void begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form, SaveBuffers& buffers);
-  // Before anything changes the key, in any database. True: a value was put aside.
-  bool before_change(const Key& key);
+  // REQUIRES: the shard is held, as for all functions. At a `now_ms` of kNothingDue, expired keys
+  // are saved too. `on_put_aside` is called whenever SaveBuffers::values has grown.
+  void begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form, SaveBuffers& buffers,
+             std::function<void()> on_put_aside);
   // Gives some of the values that were put aside, all of one database. False: there are none.
   bool take_put_aside(int* db, rdb::KeyRecords* records);
   // Walks on, for about so many microseconds, and gives what is to be written of one database.
@@ -55,12 +57,14 @@ class MomentOfShard {
   std::vector<Database> end();
 
  private:
-  bool settle(int db, Database& database, const Key& key);
+  void before_change(int db, const Key& key, const Entry* entry, ChangedBy by) override;
+  KeyReader reader(int db) const;
   void forget_passed(Database& database);
   static bool is_settled(const Database& database, const Key& key);
 
   Keyspace* keyspace_ = nullptr;
   SaveBuffers* buffers_ = nullptr;
+  std::function<void()> on_put_aside_;
   rdb::FileForm form_;
   int64_t now_ms_ = 0;               // the moment
   std::vector<Database> databases_;  // as they were numbered then

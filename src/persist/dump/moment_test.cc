@@ -6,6 +6,8 @@
 #include <random>
 
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/eviction/evictor.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "rdb/codec.h"
@@ -75,9 +77,8 @@ TEST_CASE("moment: the walk gives what there was when it began") {
           swapped[{key.first < 2 ? 1 - key.first : 2, key.second}] = value;
         now = std::move(swapped);
       }
-      if (random() % 100 == 0) t.keyspace.background(1000);
+      if (random() % 100 == 0) t.keyspace.upkeep().run(1000);
       const std::string name = "key:" + std::to_string(random() % names);
-      if (moment != nullptr) moment->before_change(Key(Bytes(name)));
       if (random() % 4 == 0) {
         t.remove(db, name);
         now.erase({db, name});
@@ -93,7 +94,7 @@ TEST_CASE("moment: the walk gives what there was when it began") {
     MomentOfShard moment;
     const rdb::FileForm form;
     SaveBuffers buffers;
-    moment.begin(t.keyspace, 1000, form, buffers);
+    moment.begin(t.keyspace, 1000, form, buffers, [] {});
     Content saved;
     rdb::KeyRecords records(form);
     int db = 0;
@@ -104,6 +105,7 @@ TEST_CASE("moment: the walk gives what there was when it began") {
     }
     CHECK(saved == then);
     CHECK(buffers.values + buffers.names == 0);
+    moment.end();
   }
 }
 
@@ -114,9 +116,10 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
   for (int i = 0; i < 30; i++) t.set(1, name(i), std::string(kValueBytes, 'x'));
   MomentOfShard moment;
   SaveBuffers buffers;
-  moment.begin(t.keyspace, 1000, {}, buffers);
-  for (int i = 0; i < 40; i++) CHECK(moment.before_change(Key(Bytes(name(i)))) == (i < 30));
-  CHECK(!moment.before_change(Key(Bytes(name(0)))));
+  int put_aside = 0;
+  moment.begin(t.keyspace, 1000, {}, buffers, [&] { put_aside++; });
+  for (int i = 0; i < 80; i++) t.set(1, name(i % 40), "new");
+  CHECK(put_aside == 30);
   CHECK(buffers.values / kValueBytes == 30);
   CHECK(buffers.names > 0);
 
@@ -130,20 +133,32 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
   CHECK(buffers.values + buffers.names == 0);
 }
 
+TEST_CASE("moment: a key that is evicted frees its memory, and is not put aside") {
+  KeyspaceInTest t;
+  t.set(0, "key", "value");
+  t.keyspace.evictor().set({.order = EvictionOrder::kLru});
+  MomentOfShard moment;
+  SaveBuffers buffers;
+  moment.begin(t.keyspace, 1000, {}, buffers, [] {});
+  while (t.keyspace.size(0) > 0) REQUIRE(t.keyspace.evictor().evict() != Evicted::kNone);
+  CHECK(buffers.values + buffers.names == 0);
+  moment.end();
+}
+
 TEST_CASE("moment: what was flushed is freed when it ends") {
   KeyspaceInTest t;
   const size_t before = t.keyspace.committed_bytes();
   for (int i = 0; i < 100; i++) t.set(0, "key:" + std::to_string(i), std::string(100 << 10, 'x'));
   MomentOfShard moment;
   SaveBuffers buffers;
-  moment.begin(t.keyspace, 1000, {}, buffers);
+  moment.begin(t.keyspace, 1000, {}, buffers, [] {});
   t.keyspace.flush(0);
   CHECK(t.keyspace.used_bytes() < 1 << 20);
-  t.keyspace.background(1'000'000);
+  t.keyspace.upkeep().run(1'000'000);
   CHECK(t.keyspace.committed_bytes() > before + (10 << 20) - (1 << 20));
   moment.end();
-  t.keyspace.background(1'000'000);
-  t.keyspace.defragment({}, 1'000'000);
+  t.keyspace.upkeep().run(1'000'000);
+  t.keyspace.upkeep().defragment({}, 1'000'000);
   CHECK(t.keyspace.committed_bytes() < before + (1 << 20));
 }
 

@@ -5,11 +5,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/clock.h"
-#include "command/introspection.h"
-#include "command/request.h"
-#include "command/table.h"
 #include "executor/held_shards.h"
 
 namespace cobnut {
@@ -31,31 +27,15 @@ void MomentWalk::begin(const rdb::FileForm& form) {
   set_delay(server_.options.current().rdb_key_save_delay);
   // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
   const bool is_replica = server_.replication.is_replica.load();
-  const int64_t now_ms = is_replica ? 0 : moment_at(monotonic_clock_ms()).unix_ms;
+  const int64_t now_ms = is_replica ? kNothingDue : moment_at(monotonic_clock_ms()).unix_ms;
   for (size_t i = 0; i < moments_.size(); i++)
-    moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers);
+    moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers,
+                      [this] { hold_writers(); });
 }
 
-void MomentWalk::before_write(const Request& request, Keys& keys) {
-  const std::span<const Bytes> words = request.args.words();
-  for (const KeyUse& use : key_uses(*request.spec)) {
-    const KeyRange range = key_range_by_rule(use.keys, words);
-    for (size_t i = 0; i < range.count; i++) {
-      const Key key(words[range.first + i * range.step]);
-      const size_t shard = keys.shard_index(key.position);
-      // Words that the command will refuse may look like keys, whose shards are not held.
-      if (request.spec->route == Route::kCustom && !keys.holds(shard)) continue;
-      before_change(key);
-    }
-  }
-}
-
-void MomentWalk::before_change(const Key& key) {
-  const size_t shard = server_.shards.index_of(key.position);
-  DEBUG_ASSERT(server_.shards[shard]->lock.held_by_this_thread());
-  // The walk takes this value only after the shard is left, and then sees the hold.
-  if (moments_[shard].before_change(key) &&
-      server_.saving.buffers.values.load() > kPutAsideBytesMax)
+// The walk takes the value only after its shard is left, and then sees the hold.
+void MomentWalk::hold_writers() {
+  if (server_.saving.buffers.values.load() > kPutAsideBytesMax)
     server_.holds.begin(Hold::kSaverBehind);
 }
 

@@ -19,18 +19,12 @@
 
 namespace cobnut {
 
-class Keys;
-struct Request;
-
 class MomentWalk {
  public:
   explicit MomentWalk(Server& server) : server_(server), moments_(server.shards.size()) {}
 
   // Notes the moment. REQUIRES: all shards are held, and the walk before it has ended.
   void begin(const rdb::FileForm& form);
-  // Before a command that writes, from begin() on. REQUIRES: the shards of its keys are held.
-  void before_write(const Request& request, Keys& keys);
-  void before_change(const Key& key);  // the same for one key
 
   // rdb-key-save-delay, which also applies to a walk that runs. Any thread.
   void set_delay(int64_t delay) { delay_.store(delay); }
@@ -45,6 +39,7 @@ class MomentWalk {
   Status write_shard(size_t index, rdb::FileWriter& file, const std::function<Status()>& goes_on);
   Status write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on);
   Status delay(uint64_t keys_before, rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  void hold_writers();
   void resume_writers();
   void end_shard(size_t index);
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "memory/pages.h"
@@ -131,7 +132,7 @@ void run_random(const HashLimits& limits, bool deadlines, size_t names, uint64_t
       s.keyspace.set_now_ms(now_ms + static_cast<int64_t>(random() % 30));
       forget_due(model, s.keyspace.now_ms());
       if (random() % 3 == 0) {
-        while (s.keyspace.background(1'000'000)) {
+        while (s.keyspace.upkeep().run(1'000'000)) {
         }
       }
     }
@@ -139,7 +140,7 @@ void run_random(const HashLimits& limits, bool deadlines, size_t names, uint64_t
   }
   check_same(s, model);
   s.keyspace.flush(0);
-  while (s.keyspace.background(1'000'000)) {
+  while (s.keyspace.upkeep().run(1'000'000)) {
   }
   CHECK(s.keyspace.heap().used_bytes() == 0);
 }
@@ -215,7 +216,7 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
     check_same(s, model);
     if (each.deadline_at == kNever) continue;
     s.keyspace.set_now_ms(kLater + 1000);
-    while (s.keyspace.background(1'000'000)) {
+    while (s.keyspace.upkeep().run(1'000'000)) {
     }
     CHECK(s.view().size() == each.fields - 1);
   }
@@ -224,7 +225,7 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
     HashBuilder given_up(s.keyspace.heap(), {.fields = 0, .text_bytes = 64});
     for (int i = 0; i < 1000; i++) given_up.add(std::to_string(i), "v");
   }
-  while (s.keyspace.background(1'000'000)) {
+  while (s.keyspace.upkeep().run(1'000'000)) {
   }
   CHECK(s.keyspace.heap().used_bytes() == 0);
 }

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "memory/pages.h"
@@ -153,14 +154,14 @@ void run_random(Kind kind, const SetLimits& limits, bool deadlines, size_t names
       s.keyspace.set_now_ms(now_ms + static_cast<int64_t>(random() % 30));
       forget_due(model, s.keyspace.now_ms());
       if (random() % 4 == 0) {
-        while (s.keyspace.background(1000)) {
+        while (s.keyspace.upkeep().run(1000)) {
         }
       }
     }
     if (round % 50 == 49) check_same(s, model);
   }
   if (const Found found = s.find()) s.keyspace.remove(0, s.key, found, Event::kDel);
-  while (s.keyspace.background(1000)) {
+  while (s.keyspace.upkeep().run(1000)) {
   }
   CHECK(s.keyspace.heap().used_bytes() == 0);
 }
@@ -308,7 +309,7 @@ TEST_CASE("the members' deadlines empty a set, and its key goes") {
   REQUIRE(builder.put(s.keyspace, 0, s.key, s.find(), Event::kSadd) == Written::kOk);
   CHECK(s.view().size() == 3000);
   s.keyspace.set_now_ms(kNow + 5000);
-  while (s.keyspace.background(1000)) {
+  while (s.keyspace.upkeep().run(1000)) {
   }
   CHECK(!s.find());
 }
@@ -322,7 +323,7 @@ TEST_CASE("a builder that is given up gives all back") {
     CHECK(builder.erase(set_text("7")));
     CHECK(!builder.erase(set_text("7")));
   }
-  while (s.keyspace.background(1000)) {
+  while (s.keyspace.upkeep().run(1000)) {
   }
   CHECK(s.keyspace.heap().used_bytes() == 0);
 }

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "executor/replay.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "persist/log/reader/log_reader.h"
@@ -80,7 +80,7 @@ class PlaceCheck {
       entries_.emplace(spot, &entry);
     };
     const NothingDue still(keyspace);
-    for (int db = 0; db < keyspace.databases(); db++) keyspace.for_each(db, note);
+    for (int db = 0; db < keyspace.databases(); db++) keyspace.reader(db).for_each(note);
   }
 
   Status check_file(FileName name, const Inventory::File& file) {

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "command/value_record.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "persist/log/collector/value_parts.h"
 
@@ -146,7 +146,7 @@ bool LogWalk::has_room() const {
 void LogWalk::visit_segment(int db) {
   std::optional<Position>& cursor = cursors_[static_cast<size_t>(db)];
   to_copy_.clear();
-  cursor = home().visit_entries(db, *cursor, [this, db](Found found) {
+  cursor = home().visit_segment(db, *cursor, [this, db](Found found) {
     if (const Area to = judge(db, *found.entry); to != Area::kNone)
       to_copy_.emplace_back(found, to);
   });

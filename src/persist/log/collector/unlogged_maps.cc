@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "keyspace/maps/shard_maps.h"
-#include "keyspace/nothing_due.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut::data_log {
 namespace {
@@ -49,7 +49,7 @@ uint64_t apply_clear(std::span<Shard* const> shards, uint16_t db, const ClearCon
     for (int each = 0; each < keyspace.databases(); each++) {
       if (db != ClearContent::kAllDatabases && db != each) continue;
       std::vector<std::string> keys;
-      keyspace.for_each(each, [&](Bytes key, const Entry&) {
+      keyspace.reader(each).for_each([&](Bytes key, const Entry&) {
         if (goes(key)) keys.emplace_back(key);
       });
       for (const std::string& key : keys) {

@@ -7,7 +7,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "command/value_record.h"
-#include "keyspace/without_map_ttl.h"
+#include "keyspace/scopes.h"
+#include "keyspace/upkeep.h"
 #include "persist/log/collector/unlogged_maps.h"
 #include "persist/log/reader/marked_records.h"
 #include "persist/log/replay/meetings.h"
@@ -26,6 +27,7 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
                        size_t count, Meetings* meetings)
     : reader_(reader),
       skips_(skips),
+      all_shards_(server.shards),
       shards_(server.shards.all().subspan(first, count)),
       meetings_(meetings),
       replay_(server, first, count),
@@ -35,10 +37,10 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
       whole_(reader.from() == 0) {}
 
 void LogApplier::begin() {
-  expires_ = shards_[0]->keyspace.active_expire();
+  expires_ = shards_[0]->keyspace.upkeep().active_expire();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
-    shard->keyspace.set_active_expire(false);
+    shard->keyspace.upkeep().set_active_expire(false);
   }
 }
 
@@ -46,7 +48,7 @@ void LogApplier::drop_unfinished() {
   for (const auto& [db, name] : parts_.unfinished()) {
     const Key key(name);
     Keyspace& home = *replay_.home_of(key);
-    home.set_time({home.clock_ms(), 0});  // nothing is due
+    const NothingDue still(home);
     const Found found = db >= 0 && db < home.databases() ? home.peek(db, key) : Found();
     if (!found) continue;
     home.remove(db, key, found, Event::kNone);
@@ -63,7 +65,7 @@ void LogApplier::end() {
   drop_unfinished();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
-    shard->keyspace.set_active_expire(expires_);
+    shard->keyspace.upkeep().set_active_expire(expires_);
   }
 }
 
@@ -176,7 +178,7 @@ void LogApplier::count(const CheckedFile& file, Item& item) const {
 }
 
 void LogApplier::give_place(const Item& item) {
-  if (const Found found = item.home->peek(item.record.db, item.key))
+  if (const Found found = item.home->stored(item.record.db, item.key))
     found.entry->set_place(place_by(item.record, *found.entry, item.place));
 }
 
@@ -217,7 +219,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
   if (item.place && applied.ok()) give_place(item);
-  if (item.home != nullptr) item.home->compress_loaded();
+  if (item.home != nullptr) all_shards_.of(item.key.position).repacker.compress_loaded();
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
       record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);
@@ -233,7 +235,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
 // What the record and its marks say of the key beside its value.
 void LogApplier::note_use(const Item& item) {
   Keyspace& home = *item.home;
-  Found found = home.peek(item.record.db, item.key);
+  Found found = home.stored(item.record.db, item.key);
   if (!found) return;
   const Record& record = item.record;
   int64_t used_ms = item.used_ms;
@@ -255,7 +257,7 @@ void LogApplier::note_use(const Item& item) {
 Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   const Record& record = item.record;
   if (record.kind == Record::Kind::kPart) {
-    const WithoutMapTtl as_recorded(*item.home);
+    const ModeScope as_recorded(Keyspace::kWithoutMapTtl, *item.home);
     Status known = check_database(record.db, item.home->databases());
     return known.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : known;
   }
@@ -293,7 +295,7 @@ Status LogApplier::judge(const CheckedFile& file, const Frame& frame, const Stat
 void LogApplier::free_removed() {
   constexpr int64_t kSliceUs = 1000;
   for (Shard* shard : shards_) {
-    while (shard->keyspace.background(kSliceUs)) {
+    while (shard->keyspace.upkeep().run(kSliceUs)) {
     }
     shard->publish_all_memory();
   }

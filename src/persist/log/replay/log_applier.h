@@ -76,6 +76,7 @@ class LogApplier {
 
   const LogReader& reader_;
   const bool skips_;
+  const ShardMap& all_shards_;
   const std::span<Shard* const> shards_;
   Meetings* const meetings_;
   Replay replay_;

@@ -8,6 +8,8 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "keyspace/scopes.h"
+#include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "rdb/codec.h"
 #include "rdb/member_range.h"
@@ -151,8 +153,8 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
                          const Options& options) {
   const std::optional<PartContent> part = part_in(record);
   if (!part) return Error{"a part of a value is malformed"};
-  home.set_time({home.clock_ms(), 0});  // what is due is there until it is removed
-  const Found found = home.peek(record.db, key);
+  const NothingDue still(home);  // what is due is there until it is removed
+  const Found found = home.edit(record.db, key);
   const bool merges = found && is_mergeable(found->type());
   if (merges && members_ == nullptr) {
     members_ = std::make_unique<Keyspace>(0, kSlots, 1, pages_,
@@ -219,7 +221,7 @@ Status PartMerger::merge(const Record& record, const MergeTarget& to, const Memb
                       : type == Type::kSet ? merge_set(to, range, part.entry)
                                            : merge_zset(to, range, *members_, name, part);
   if (part) members_->remove(0, name, part, Event::kNone);
-  while (members_->background(kFreeUs)) {
+  while (members_->upkeep().run(kFreeUs)) {
   }
   const Found now = to.home.peek(to.db, to.key);
   const bool expires =

@@ -1,3 +1,5 @@
+#include "keyspace/compression/repacker.h"
+
 #include <doctest/doctest.h>
 
 #include "compression/learner.h"
@@ -24,10 +26,12 @@ struct CompressingStore : MapStore {
     REQUIRE(keyspace.put(0, Key(name), keyspace.edit(0, Key(name)), string_value(text), expiry_ms,
                          Event::kSet) == Written::kOk);
   }
-  bool walk(Keyspace::Room room) {
-    return keyspace.repack_slice(20'000, [&](MapNumber) { return room; });
+  bool walk(Repacker::Room room) {
+    return repacker.run(20'000, [&](MapNumber) { return room; });
   }
   uint64_t compressed() const { return keyspace.compressed_values().of(1).values.get(); }
+
+  Repacker repacker{keyspace};
 };
 
 TEST_CASE("the walks keep all that an entry has beside its value, and record no change") {
@@ -43,8 +47,8 @@ TEST_CASE("the walks keep all that an entry has beside its value, and record no 
   const uint64_t changes = keyspace.stats().dirty.get();
   for (const bool on : {true, false}) {
     store.compress(on);
-    keyspace.compress_loaded();
-    while (store.walk(Keyspace::Room::kYes)) {
+    store.repacker.compress_loaded();
+    while (store.walk(Repacker::Room::kYes)) {
     }
     CHECK(store.compressed() == (on ? 100 : 0));
     const Found found = keyspace.peek(0, key);
@@ -65,15 +69,15 @@ TEST_CASE("unpacking waits for eviction, or is tried again when there is room") 
   CompressingStore store;
   store.compress(true);
   for (uint32_t i = 0; i < 100; i++) store.put(i, record_of_shape(i));
-  store.keyspace.compress_loaded();
+  store.repacker.compress_loaded();
   store.compress(false);
-  for (int i = 0; i < 100; i++) REQUIRE(store.walk(Keyspace::Room::kSoon));
-  while (store.walk(Keyspace::Room::kNo)) {
+  for (int i = 0; i < 100; i++) REQUIRE(store.walk(Repacker::Room::kSoon));
+  while (store.walk(Repacker::Room::kNo)) {
   }
   store.pass(1000);
-  CHECK(!store.walk(Keyspace::Room::kNo));
+  CHECK(!store.walk(Repacker::Room::kNo));
   CHECK(store.compressed() == 100);
-  while (store.walk(Keyspace::Room::kYes)) {
+  while (store.walk(Repacker::Room::kYes)) {
   }
   CHECK(store.compressed() == 0);
 }
@@ -83,7 +87,7 @@ TEST_CASE("a map whose values have stopped shrinking tries one in a hundred") {
   store.compress(true);
   for (uint32_t i = 0; i < 200; i++) {
     store.put(i % 40, i < 40 ? record_of_shape(i) : noise(i, 500));
-    store.keyspace.compress_loaded();
+    store.repacker.compress_loaded();
   }
   REQUIRE(store.compressed() == 0);
   for (uint32_t i = 0; i < 300; i++) store.put(i, record_of_shape(i));

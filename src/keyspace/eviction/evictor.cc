@@ -1,0 +1,185 @@
+#include "keyspace/eviction/evictor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+
+const EvictionSettings& Evictor::settings() const { return parts_.eviction.settings(); }
+
+void Evictor::set(const EvictionSettings& settings) {
+  parts_.eviction.set(settings);
+  keyspace_.follow_maps();
+}
+
+void Evictor::set_favour(Favour favour) { parts_.eviction.set_favour(favour); }
+
+uint64_t Evictor::candidates_of_server(const EvictionSettings& settings) const {
+  if (!settings.evicts() || none_to_evict_at_.get() == changes() + 1) return 0;
+  const ShardMaps& maps = parts_.maps;
+  uint64_t keys = keyspace_.stats().keys.get(), passed_over = maps.keys_with_own_hand.get();
+  if (settings.only_expiring) {
+    keys = 0;
+    for (const KeyspaceStats::Database& db : keyspace_.stats().databases) keys += db.expiring.get();
+    passed_over = maps.expiring_with_own_hand.get();
+  }
+  return keys - std::min(keys, passed_over);
+}
+
+uint64_t Evictor::candidates(const EvictionSettings& of_server) const {
+  return candidates_of_server(of_server) + parts_.maps.evicted_first.get();
+}
+
+// The keys under the server's policy are one group, and each map with an eviction of its own is
+// another. The largest group gives, so a flood evicts itself before it empties the others.
+Evicted Evictor::evict(std::span<const Position> spared) {
+  if (!keyspace_.has_maps_) return evict_by_server_policy(spared);
+  const MapTable::Sets& sets = parts_.maps.table().sets();
+  uint64_t rest = keyspace_.entry_bytes() + keyspace_.stats().keys.get() * kPlaceBytes;
+  for_maps(sets.own_hand,
+           [&](MapNumber map) { rest -= std::min(rest, parts_.maps.weight(map).bytes); });
+  const MapNumber largest = largest_evictable(sets.evicted_first);
+  Evicted evicted = Evicted::kNone;
+  if (parts_.maps.weight(largest).bytes > rest) evicted = evict_from_map(largest, spared);
+  if (evicted == Evicted::kNone && candidates_of_server(settings()) > 0)
+    evicted = evict_by_server_policy(spared);
+  return evicted == Evicted::kNone ? evict_from_maps(sets.evicted_first, spared) : evicted;
+}
+
+MapNumber Evictor::largest_evictable(MapSet maps) const {
+  MapNumber largest = kNoMap;
+  for_maps(maps, [&](MapNumber map) {
+    if (parts_.maps.stats(map).candidates.get() > 0 &&
+        parts_.maps.weight(map).bytes > parts_.maps.weight(largest).bytes)
+      largest = map;
+  });
+  return largest;
+}
+
+Evicted Evictor::evict_from_maps(MapSet maps, std::span<const Position> spared) {
+  for (MapNumber map = kNoMap; (map = largest_evictable(maps)) != kNoMap; maps &= ~map_bit(map)) {
+    if (const Evicted evicted = evict_from_map(map, spared); evicted != Evicted::kNone)
+      return evicted;
+  }
+  return Evicted::kNone;
+}
+
+// Three victims share the cost of one search. A small map gives no more than it has to.
+// After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
+// key may go, and the next call would not know of these.
+// A key that alone is above the limit goes first, since evicting the others could not save it.
+Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared) {
+  constexpr uint64_t kLargeMapKeys = 1024;  // in one shard
+  if (auto& noted = oversized_[map]; noted != nullptr && keyspace_.table(noted->db) != nullptr) {
+    Table& t = *keyspace_.table(noted->db);
+    const Key key(Bytes(noted->key));
+    const Found found = t.find(key);
+    const MapPolicy& policy = parts_.maps.table()[map];
+    const bool goes = found && parts_.maps.of(t.db(), *found.entry) == map && !found->stays() &&
+                      (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
+                      keyspace_.weight_of(found).bytes > policy.max_bytes;
+    if (!goes) {
+      noted.reset();
+    } else if (!std::ranges::binary_search(spared, key.position)) {
+      keyspace_.drop(t, key, found, Event::kEvicted);
+      return Evicted::kYes;
+    }
+  }
+  const uint64_t candidates = parts_.maps.stats(map).candidates.get();
+  const size_t wanted = candidates >= kLargeMapKeys ? 3 : 1;
+  MapHand::Sample sample;
+  size_t victims = 0, named = 0, sorted = 0;
+  do {
+    const std::span<MapHand::Candidate> coldest_first = parts_.hands[map].search(
+        {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates}, sample);
+    for (const MapHand::Candidate& candidate : coldest_first) {
+      if (victims == wanted) break;
+      Table& t = *static_cast<Table*>(candidate.segment->owner);
+      const Found found = t.found_at(candidate.spot);
+      const Key key(found->key(), parts_.entries.position_of(*found.slot));
+      if (std::ranges::binary_search(spared, key.position)) {
+        named++;
+      } else if (parts_.maps.of(t.db(), *found.entry) != map) {
+        keyspace_.sort_into_map(t.db(), found);
+        sorted++;
+      } else {
+        take_out(t, key, found);
+        victims++;
+      }
+    }
+    if (victims > 0) return Evicted::kYes;
+    if (named == 0 || sorted > 0) return Evicted::kNotYet;
+  } while (named < candidates);
+  return Evicted::kNone;
+}
+
+Evicted Evictor::evict_by_server_policy(std::span<const Position> spared) {
+  constexpr size_t kSparedMax = 64;  // found in one search
+  constexpr size_t kLooksMax = 2 * kSparedMax;
+  Eviction& eviction = parts_.eviction;
+  if (!eviction.settings().evicts() || none_to_evict_at_.get() == changes() + 1)
+    return Evicted::kNone;
+  constexpr int64_t kRestMs = 10'000;
+  if (keyspace_.clock_ms() - std::exchange(evicted_ms_, keyspace_.clock_ms()) > kRestMs)
+    eviction.end_rest();
+  if (!eviction.is_searching()) search_began_at_ = changes();
+  Spot except[kSparedMax];  // where `spared` were found
+  size_t exceptions = 0, staying = 0;
+  for (size_t looks = 0; looks < kLooksMax && exceptions < kSparedMax; looks++) {
+    Eviction::Victim victim;
+    switch (eviction.next(&victim, {except, exceptions})) {
+      case Eviction::Search::kNone:
+        return exceptions > 0 ? Evicted::kNone : end_search();
+      case Eviction::Search::kNotYet:
+        if (exceptions > 0) continue;  // the next search would begin by meeting these keys again
+        return Evicted::kNotYet;
+      case Eviction::Search::kFound:
+        break;
+    }
+    Table& t = *static_cast<Table*>(victim.segment->owner);
+    const Found found = t.found_at(victim.spot);
+    const Key key(found->key(), parts_.entries.position_of(*found.slot));
+    if (std::ranges::binary_search(spared, key.position)) {
+      except[exceptions++] = victim.spot;
+      continue;
+    }
+    if (parts_.maps.is_sorting() && keyspace_.sort_into_map(t.db(), found) &&
+        (parts_.maps.table().sets().own_hand & map_bit(found->map())))
+      continue;
+    if (found->stays() || (eviction.settings().only_expiring && !found->has_expiry())) {
+      eviction.spare(victim);
+      if (++staying == kSparedMax) eviction.read_entries();
+      continue;
+    }
+    take_out(t, key, found);
+    searches_again_ = false;
+    return Evicted::kYes;
+  }
+  eviction.begin_search();  // this one has passed over keys that may go for others
+  return Evicted::kNotYet;
+}
+
+// A search has met all keys, and none may go. It may have missed one that has changed meanwhile: a
+// second search finds that.
+Evicted Evictor::end_search() {
+  const bool changed = changes() != search_began_at_;
+  searches_again_ = changed && !searches_again_;
+  if (searches_again_) return Evicted::kNotYet;
+  none_to_evict_at_.set(search_began_at_ + 1);
+  return Evicted::kNone;
+}
+
+void Evictor::take_out(Table& t, const Key& key, const Found& found) {
+  const bool is_due = keyspace_.reader(t.db()).is_due(*found.entry);
+  keyspace_.drop(t, key, found, is_due ? Event::kExpired : Event::kEvicted);
+}
+
+void Evictor::note_weight(int db, const Entry& entry, uint64_t bytes) {
+  const uint64_t max_bytes = parts_.maps.table()[entry.map()].max_bytes;
+  if (max_bytes > 0 && bytes > max_bytes)
+    oversized_[entry.map()] = std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
+}
+
+}  // namespace cobnut

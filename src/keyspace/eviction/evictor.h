@@ -1,0 +1,65 @@
+// Removes keys of one shard under a limit of memory. It decides between the server's policy
+// (eviction.h) and the hands of the maps (map_hand.h), which each choose among their own keys.
+//
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "keyspace/eviction/eviction.h"
+#include "keyspace/keyspace.h"
+
+namespace cobnut {
+
+// kNotYet: the search takes longer, call again. kNone: no key may go.
+enum class Evicted : uint8_t { kYes, kNotYet, kNone };
+
+class Evictor {
+ public:
+  Evictor(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+
+  const EvictionSettings& settings() const;
+  void set(const EvictionSettings& settings);
+  void set_favour(Favour favour);
+
+  // Removes the key that is worth least, but none of a map with a limit. `spared`: the positions of
+  // keys that stay, sorted.
+  Evicted evict(std::span<const Position> spared = {});
+  // The same for the largest of these maps that has a key to give. A large map gives up to three.
+  // REQUIRES: each has a hand of its own (map_table.h).
+  Evicted evict_from_maps(MapSet maps, std::span<const Position> spared = {});
+  // At most so many keys may go by evict(). Any thread.
+  uint64_t candidates(const EvictionSettings& of_server) const;
+
+  // -- for Keyspace
+  void note_weight(int db, const Entry& entry, uint64_t bytes);
+  void note_new_policies() { none_to_evict_at_.clear(); }
+
+ private:
+  uint64_t candidates_of_server(const EvictionSettings& settings) const;
+  MapNumber largest_evictable(MapSet maps) const;
+  Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
+  Evicted evict_by_server_policy(std::span<const Position> spared);
+  Evicted end_search();
+  void take_out(Table& table, const Key& key, const Found& found);
+  uint64_t changes() const { return keyspace_.stats().dirty.get(); }
+
+  Keyspace& keyspace_;
+  KeyspaceParts& parts_;
+  int64_t evicted_ms_ = INT64_MIN / 2;  // monotonic: the last search by the server's policy
+  uint64_t search_began_at_ = 0;        // changes() when it began to search all keys
+  bool searches_again_ = false;         // because a key had changed during the search before
+  // changes(), plus 1, when such a search found no key that may go. So it is until a key changes.
+  Counter none_to_evict_at_;
+  // For each map, the last key that alone has outweighed its limit. It may have changed since.
+  struct Oversized {
+    int db = 0;
+    std::string key;
+  };
+  std::array<std::unique_ptr<Oversized>, kMapNumbers> oversized_;
+};
+
+}  // namespace cobnut

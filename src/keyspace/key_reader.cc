@@ -1,0 +1,66 @@
+#include "keyspace/key_reader.h"
+
+#include "keyspace/keyspace.h"
+#include "keyspace/table/table.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kForEachCount = 4096;  // keys asked of scan() at once
+
+}  // namespace
+
+const Entry* KeyReader::find(const Key& key) const {
+  const Entry* const entry = table_ == nullptr ? nullptr : table_->entry_of(key);
+  return entry != nullptr && is_due(*entry) ? nullptr : entry;
+}
+
+bool KeyReader::has_idled_too_long(const Entry& entry) const {
+  return now_ms_ != kNothingDue && now_ms_ > keyspace_.maps().idle_deadline_ms(db_, entry);
+}
+
+uint64_t KeyReader::end_cursor() const {
+  return scan_cursor_at(keyspace_.first_slot() + keyspace_.slot_count());
+}
+
+uint64_t KeyReader::scan(uint64_t cursor, size_t count, const Visit& visit) const {
+  if (table_ == nullptr || table_->keys() == 0) return end_cursor();
+  return table_->scan(cursor, count, [&](const Entry& entry) {
+    if (!is_due(entry)) visit(entry.key(), entry);
+  });
+}
+
+void KeyReader::for_each(const Visit& visit) const {
+  uint64_t cursor = scan_cursor_at(keyspace_.first_slot());
+  do {
+    cursor = scan(cursor, kForEachCount, visit);
+  } while (cursor != end_cursor());
+}
+
+void KeyReader::for_each_in_slot(uint32_t slot, size_t limit, const Visit& visit) const {
+  const size_t there = keys_in_slot(slot);
+  size_t visited = 0;
+  uint64_t cursor = scan_cursor_at(slot);
+  while (there > 0 && visited < limit) {
+    cursor = scan(cursor, kForEachCount, [&](Bytes key, const Entry& entry) {
+      if (visited == limit || key_slot(key) != slot) return;
+      visited++;
+      visit(key, entry);
+    });
+    // A range of several slots says nothing of the first of them alone before it is done.
+    if (cursor == kScanEnd || scan_point(cursor).slot > slot) return;
+  }
+}
+
+bool KeyReader::random_key(uint64_t random, std::string* key) const {
+  if (table_ == nullptr || table_->keys() == 0) return false;
+  key->assign(table_->random_entry(random)->key());
+  return true;
+}
+
+uint32_t KeyReader::keys_in_slot(uint32_t slot) const {
+  const bool is_in_shard = slot - keyspace_.first_slot() < keyspace_.slot_count();
+  return table_ != nullptr && is_in_shard ? table_->keys_in_slot(slot) : 0;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,21 @@
+// The walk of M1 (shard_maps.h): after a change of the maps, it gives the old entries of one shard
+// their new numbers. Owner: the thread that holds the shard.
+#pragma once
+
+#include "keyspace/sliced_walk.h"
+
+namespace cobnut {
+
+class MapSorter {
+ public:
+  explicit MapSorter(Keyspace& keyspace) : keyspace_(keyspace) {}
+
+  bool run(int64_t deadline_us);  // of the monotonic clock. True: more is due
+
+ private:
+  Keyspace& keyspace_;
+  uint64_t sortings_ = 0;  // ShardMaps::sortings when the walk began
+  std::optional<SlicedWalk> walk_;
+};
+
+}  // namespace cobnut

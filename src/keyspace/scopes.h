@@ -1,0 +1,57 @@
+// Scopes in which a Keyspace departs from its usual rules. Nothing else can change these rules, so
+// no departure outlasts its caller. Scopes may nest. Owner: the thread that holds the shards.
+#pragma once
+
+#include <vector>
+
+#include "keyspace/keyspace.h"
+
+namespace cobnut {
+
+// Some keyspaces are in a Keyspace::Mode.
+class ModeScope {
+ public:
+  explicit ModeScope(Keyspace::Mode mode) : mode_(mode) {}
+  ModeScope(Keyspace::Mode mode, Keyspace& keyspace) : mode_(mode) { add(keyspace); }
+  ~ModeScope() {
+    if (first_ != nullptr) first_->toggle(mode_);
+    for (Keyspace* keyspace : others_) keyspace->toggle(mode_);
+  }
+  ModeScope(const ModeScope&) = delete;
+  ModeScope& operator=(const ModeScope&) = delete;
+
+  void add(Keyspace& keyspace) {
+    if (keyspace.is_in(mode_)) return;
+    keyspace.toggle(mode_);
+    first_ == nullptr ? void(first_ = &keyspace) : others_.push_back(&keyspace);
+  }
+
+ private:
+  const Keyspace::Mode mode_;
+  Keyspace* first_ = nullptr;  // most scopes have no other, and allocate nothing
+  std::vector<Keyspace*> others_;
+};
+
+// The keyspace goes by another Unix time, such as that of a record in the log.
+class AtTime {
+ public:
+  AtTime(Keyspace& keyspace, int64_t unix_ms) : keyspace_(keyspace), before_ms_(keyspace.now_ms()) {
+    keyspace.set_unix_time(unix_ms);
+  }
+  ~AtTime() { keyspace_.set_unix_time(before_ms_); }
+  AtTime(const AtTime&) = delete;
+  AtTime& operator=(const AtTime&) = delete;
+
+ private:
+  Keyspace& keyspace_;
+  const int64_t before_ms_;
+};
+
+// Lookups find what has expired and is still there, and they remove nothing. Unless it `applies`,
+// the scope has no effect. A caller that changes nothing takes KeyReader::with_expired() instead.
+struct NothingDue : AtTime {
+  explicit NothingDue(Keyspace& keyspace, bool applies = true)
+      : AtTime(keyspace, applies ? kNothingDue : keyspace.now_ms()) {}
+};
+
+}  // namespace cobnut

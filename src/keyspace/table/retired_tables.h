@@ -1,0 +1,42 @@
+// The tables of one shard that no database has any more, since they were flushed or are empty. They
+// are freed in steps. A snapshot may pin tables, and those are freed only after it has ended.
+//
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "keyspace/table/table.h"
+
+namespace cobnut {
+
+class RetiredTables {
+ public:
+  explicit RetiredTables(FreedInSlices& values) : values_(values) {}
+
+  void add(std::unique_ptr<Table> table);
+  bool free_step();  // about 40 us. False: there was nothing to free
+
+  void pin(const std::vector<std::unique_ptr<Table>>& tables);  // in place of those before
+  const std::vector<const Table*>& pinned() const { return pinned_; }
+
+  // What they still take.
+  size_t entry_bytes() const { return entry_bytes_; }
+  size_t metadata_bytes() const { return metadata_bytes_; }
+
+ private:
+  struct Retired {
+    std::unique_ptr<Table> table;
+    size_t entry_bytes = 0, metadata_bytes = 0;  // its share of the sums
+  };
+  void weigh(Retired& retired);
+
+  FreedInSlices& values_;
+  size_t entry_bytes_ = 0, metadata_bytes_ = 0;
+  std::vector<const Table*> pinned_;  // by the database that they were in then
+  std::vector<Retired> kept_;         // those that are pinned
+  std::vector<Retired> to_free_;
+};
+
+}  // namespace cobnut

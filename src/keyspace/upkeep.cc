@@ -1,0 +1,98 @@
+#include "keyspace/upkeep.h"
+
+#include "base/clock.h"
+#include "keyspace/expiry/cells.h"
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+
+bool Upkeep::run(int64_t budget_us) {
+  const int64_t deadline_us = monotonic_clock_us() + budget_us;
+  bool more = expire_slice(deadline_us);
+  more |= free_slice(deadline_us);
+  more |= shrink_slice(deadline_us);
+  return more;
+}
+
+// cells.h says where needless items come from.
+void Upkeep::drop_needless_items() {
+  constexpr size_t kFew = 256;
+  const SegmentStore& segments = parts_.segments;
+  const size_t cells =
+      size_t{kCells} * (segments.count(SegmentClass::kSmall) + segments.count(SegmentClass::kBig));
+  if (parts_.wheel.items() > 2 * cells + kFew) parts_.wheel.renew();
+}
+
+bool Upkeep::expire_slice(int64_t deadline_us) {
+  constexpr size_t kFiresPerBatch = 64;  // wheel items between two looks at the clock, about 20 us
+  if (!active_expire_ || keyspace_.expiry_paused()) return false;
+  drop_needless_items();
+  const auto fire = [this](uint64_t item, Tick tick) {
+    const uint32_t id = item_table(item);
+    Table* t = id < parts_.table_by_id.size() ? parts_.table_by_id[id] : nullptr;
+    if (t == nullptr) return;
+    t->fire(item_start(item), tick, keyspace_.now_ms(), [&](Position position, const Found& found) {
+      const Key key(found->key(), position);
+      if (!keyspace_.reader(t->db()).is_due(*found.entry))
+        return keyspace_.reap_members(*t, key, found);
+      keyspace_.drop(*t, key, found, Event::kExpired);
+      return false;
+    });
+  };
+  while (parts_.wheel.advance(keyspace_.now_ms(), kFiresPerBatch, fire) == kFiresPerBatch) {
+    if (monotonic_clock_us() >= deadline_us) return true;
+  }
+  return false;
+}
+
+void Upkeep::expire_due(int64_t budget_us) {
+  if (next_expiry_ms() <= keyspace_.now_ms()) expire_slice(monotonic_clock_us() + budget_us);
+}
+
+int64_t Upkeep::next_expiry_ms() const {
+  return active_expire_ ? parts_.wheel.next_ms() : INT64_MAX;
+}
+
+bool Upkeep::free_slice(int64_t deadline_us) {
+  while (free_piece()) {
+    if (monotonic_clock_us() >= deadline_us) return true;
+  }
+  return false;
+}
+
+bool Upkeep::free_piece() {
+  return parts_.retired.free_step() || parts_.entries.heap().free_step();
+}
+
+// A database without keys has no table.
+bool Upkeep::shrink_slice(int64_t deadline_us) {
+  for (int db = 0; db < keyspace_.databases(); db++) {
+    if (keyspace_.table(db) != nullptr && keyspace_.table(db)->keys() == 0)
+      keyspace_.retire_table(db);
+    while (keyspace_.table(db) != nullptr && keyspace_.table(db)->shrink_step()) {
+      if (monotonic_clock_us() >= deadline_us) return true;
+    }
+  }
+  return false;
+}
+
+bool Upkeep::defragment(const DefragLimits& limits, int64_t budget_us) {
+  const int64_t deadline_us = monotonic_clock_us() + budget_us;
+  const auto run = [&](auto& defrag) {
+    bool more = defrag.due(limits);
+    if (more) keyspace_.last_found_.found = {};  // it may move
+    while (more && monotonic_clock_us() < deadline_us) {
+      defrag.step(limits);
+      more = defrag.due(limits);
+    }
+    return more;
+  };
+  const bool more = run(parts_.defrag) || run(parts_.value_defrag);
+  keyspace_.stats().pool_used.set(keyspace_.pool().used_bytes());
+  keyspace_.stats().pool_held.set(keyspace_.pool().committed_bytes());
+  return more;
+}
+
+DefragCounts& Upkeep::defrag_counts() const { return parts_.defrag.counts(); }
+
+}  // namespace cobnut

@@ -1,0 +1,47 @@
+// The background work that every keyspace needs: it removes what has expired, frees what was
+// deleted or flushed, makes tables smaller, and moves entries together.
+//
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include "keyspace/keyspace.h"
+
+namespace cobnut {
+
+struct DefragCounts;
+struct DefragLimits;
+
+class Upkeep {
+ public:
+  Upkeep(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+
+  // All of it except defragment(), for about `budget_us`. True: more is due.
+  bool run(int64_t budget_us);
+
+  void expire_due(int64_t budget_us);  // removes keys that have expired, if there may be some
+  int64_t next_expiry_ms() const;      // when run() has to look for those, or INT64_MAX
+  // DEBUG SET-ACTIVE-EXPIRE. Lookups still remove keys that have expired.
+  void set_active_expire(bool active) { active_expire_ = active; }
+  bool active_expire() const { return active_expire_; }
+
+  // Frees a piece of what was flushed or deleted, about 40 us. True: more may be left. For a
+  // write under maxmemory, so that new data does not come in faster than old data goes.
+  bool free_piece();
+
+  // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
+  // True: more is due. Costs nothing to speak of when nothing is.
+  bool defragment(const DefragLimits& limits, int64_t budget_us);
+  DefragCounts& defrag_counts() const;
+
+ private:
+  void drop_needless_items();
+  bool expire_slice(int64_t deadline_us);
+  bool free_slice(int64_t deadline_us);
+  bool shrink_slice(int64_t deadline_us);
+
+  Keyspace& keyspace_;
+  KeyspaceParts& parts_;
+  bool active_expire_ = true;
+};
+
+}  // namespace cobnut
