@@ -96,7 +96,7 @@ std::string client_line(Clients& clients, const ClientInfo& info, const Session*
          number(load.output > 0 ? 1 : 0) + " omem=" + number(load.output) +
          " tot-mem=" + number(kConnectionBytes + load.input + load.output) +
          " events=" + (load.output > 0 ? "rw" : "r") +
-         " cmd=" + std::string(last == nullptr ? "NULL" : full_name(*last)) +
+         " cmd=" + std::string(last == nullptr ? "NULL" : last->name) +
          " user=" + clients.user_name(info) +
          " redir=" + number(info.redirect.load(std::memory_order_relaxed)) +
          " resp=" + number(info.resp.load(std::memory_order_relaxed)) +

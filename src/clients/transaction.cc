@@ -39,8 +39,7 @@ void Transaction::queue(const Request& request, Arena& arena) {
   }
   const KeyRange range = key_range(*request.spec, request.args.words());
   auto* const positions = arena.allocate_array<Position>(range.count);
-  for (size_t i = 0; i < range.count; i++)
-    positions[i] = key_position(request.args[range.first + i * range.step]);
+  for (size_t i = 0; i < range.count; i++) positions[i] = key_position(request.args[range.word(i)]);
   queued.args.set_keys(positions, range.count, range.first, range.step);
   key_count_ += range.count;
 }

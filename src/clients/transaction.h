@@ -45,14 +45,14 @@ class Transaction {
   // wait for shards.
   void keep_words();
   std::span<const Queued> queued() const { return queue_; }
-  uint32_t flags() const { return flags_; }  // of all queued commands
+  uint64_t flags() const { return flags_; }  // of all queued commands
   size_t bytes() const { return bytes_; }    // of the words that it keeps
   // How many keys the queued commands name.
   size_t key_count() const { return key_count_; }
   // Whether EXEC can run in a batch, because each queued command could: it needs its keys and
   // nothing else, and is quick.
   bool joins_batch() const {
-    constexpr uint32_t kNeedsMore = kSolo | kAtHome | kBlocking | kRests;
+    constexpr uint64_t kNeedsMore = kSolo | kAtHome | kBlocking | kRests;
     return only_keys_ && (flags_ & kNeedsMore) == 0 && queue_.size() <= kJoinMax &&
            key_count_ <= kJoinMax && watched_.empty();
   }
@@ -78,7 +78,7 @@ class Transaction {
 
   std::vector<Queued> queue_;
   std::deque<OwnedWords> kept_;  // the words of the first so many commands
-  uint32_t flags_ = 0;
+  uint64_t flags_ = 0;
   bool only_keys_ = true;
   size_t key_count_ = 0;
   size_t bytes_ = 0;
@@ -92,7 +92,7 @@ inline bool queues(const Session& session, const CommandSpec* spec) {
   return session.queueing() && (spec == nullptr || !(spec->flags & kInMulti));
 }
 // The flags of all queued commands if the request is an EXEC that will run them, else 0.
-inline uint32_t queued_flags(const Request& request) {
+inline uint64_t queued_flags(const Request& request) {
   const bool runs_queue = request.spec->route == Route::kQueued && request.session->queueing();
   return runs_queue ? request.session->transaction->flags() : 0;
 }

@@ -14,6 +14,12 @@ std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error = e
 // A 32-bit number; whether there is such a database is not checked. `malformed` is the error for
 // text that is no such number; if it is empty, Redis's usual errors are used.
 std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed = {});
+// Whether one of the words is one of the options, in any case.
+bool has_option(std::span<const Bytes> words, std::initializer_list<Bytes> options);
+// For CommandSpec::key_flags_of: kIfExists if the option stands after the key, before any data.
+KeyFlags if_exists_with(Bytes option, const Args& args);
+// The same: kNeedsOld, unless the request has the option REPLACE.
+KeyFlags needs_old_unless_replaced(const Args& args);
 // SETEX, SET EX ...: positive; `scale` 1000 for seconds, 1 for milliseconds; relative to the
 // command's time or Unix time.
 struct ExpiryArgument {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/hash.h"
+#include "command/key_flags.h"
 #include "command/keys.h"
 #include "resp/args.h"
 #include "resp/reply.h"
@@ -56,7 +57,7 @@ struct Context {
 
 // Redis's command flags (COMMAND INFO). A command with kBlocking may wait, and then runs alone, as
 // one with kSolo does.
-enum CommandFlag : uint32_t {
+enum CommandFlag : uint64_t {
   kWrite = 1u << 0,
   kReadonly = 1u << 1,
   kDenyOom = 1u << 2,
@@ -94,6 +95,27 @@ enum CommandFlag : uint32_t {
   kWhileSubscribed = 1u << 29,  // a RESP2 client that has subscribed to something may still use it
   // Redis and Valkey lack this write, so the replication stream hides it from them (converter.h).
   kNotInRedis = 1u << 30,
+
+  // What it does, for code that must not guess so from its name. A source is at word 1.
+  kMovesKey = 1ull << 31,        // from the source to another name or database
+  kMovesElement = 1ull << 32,    // from the source to another key
+  kCopiesKey = 1ull << 33,       // from the source
+  kTakesPayload = 1ull << 34,    // word 3 is a value as DUMP writes it
+  kReachesFurther = 1ull << 35,  // it may use another database, or keys that it does not name
+  kBypassesStores = 1ull << 36,  // it concerns only what is in this server's memory
+  kMigrates = 1ull << 37,        // it sends keys to another server, also while their slot moves
+  kEditsBits = 1ull << 38,       // it treats a string as a collection: bitmaps, HyperLogLog
+  kSetsMembers = 1ull << 39,     // those that it names, whatever they were before
+  kRemovesMembers = 1ull << 40,  // those that it names
+  kGivesMemberTtl = 1ull << 41,  // or may do so
+  kCountsFromNow = 1ull << 42,   // the TTL that it gives is always relative
+  kTouches = 1ull << 43,         // it marks keys as used even after CLIENT NO-TOUCH
+  kSelects = 1ull << 44,         // the database at word 1
+  kBeginsQueue = 1ull << 45,     // later requests are queued for EXEC
+  kKeepsModes = 1ull << 46,      // ASKING and CLIENT CACHING still hold for the next request
+  kSubscribes = 1ull << 47,      // to each of its arguments
+  kOfPatterns = 1ull << 48,      // with kSubscribes: they are patterns
+  kOrdersCluster = 1ull << 49,   // it may take all shards by itself
 };
 
 // How a command finds its shards.
@@ -109,6 +131,7 @@ enum class Route : uint8_t {
 // The words of a request that are keys: first, first + step, ... (`count` of them).
 struct KeyRange {
   size_t first = 0, step = 1, count = 0;
+  size_t word(size_t i) const { return first + i * step; }
 };
 
 // Where the keys of a request are: the words first, first + step, ... up to last, as in Redis's
@@ -133,14 +156,15 @@ struct KeySpec {
 // Some of a command's keys and what it does with them.
 struct KeyUse {
   KeySpec keys;
-  std::string_view flags;  // as CommandSpec::key_flags
+  KeyFlags flags;  // COMMAND does not show a use without any of Redis's words
+  int (*database)(const Args&, int selected) = nullptr;  // of these keys; null: the selected one
 };
 
 // All keys that begin with `text`, which word `word` of a request names.
 struct KeyPrefix {
   size_t word = 0;
   std::string text;
-  std::string_view flags;  // as CommandSpec::key_flags
+  KeyFlags flags;
 };
 
 // A row. tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
@@ -150,19 +174,22 @@ struct CommandSpec {
   std::string_view name;                  // lower case; of a subcommand: "client|list"
   void (*run)(Context&, Args) = nullptr;  // null: only its subcommands can be run
   int16_t arity = 0;  // number of words, the name (or both names) included; -3: at least 3
-  uint32_t flags = 0;
+  uint64_t flags = 0;
   KeySpec keys;
   // Which word usually names a member of the key's value: a batch fetches the place of that member
   // into the cache. 0: none.
   uint8_t member = 0;
-  std::string_view key_flags;  // COMMAND INFO's key-spec flags, space separated: "RW access update"
+  KeyFlags key_flags;  // "RW access update"
   // COMMAND INFO's key specifications, for a command that does not use all keys alike (COPY). Empty
   // for all others, whose only specification is `keys` with `key_flags`.
   std::span<const KeyUse> key_uses;
-  // If key_flags has "variable_flags": the flags for one request (COMMAND GETKEYSANDFLAGS).
-  std::string_view (*key_flags_of)(Args) = nullptr;
+  // The key flags of one request, if they depend on its words. With any of Redis's words they
+  // replace those of the row, which then says "variable_flags". Other bits are added to them.
+  KeyFlags (*key_flags_of)(const Args&) = nullptr;
   Route route = Route::kLoop;
-  // Route::kCustom: adds the shards that it wants.
+  Type type = Type::kEnd;  // of its family. Set by CommandTable
+  uint16_t number = 0;     // its place among all rows, for its statistics. Set by CommandTable
+  // Route::kCustom: adds the shards that it wants. null: those of all keys in key_uses.
   void (*shards)(const Server&, Args, ShardSet& wanted) = nullptr;
   // For a command with kBlocking that waits only if its words say so (XREAD). null: it always may.
   bool (*may_wait)(std::span<const Bytes> words) = nullptr;
@@ -177,6 +204,8 @@ struct CommandSpec {
   void (*record)(Context&, Args, const Key&, Found) = nullptr;
   // For a command over all keys with some prefix. Its user needs the rights for all such keys.
   KeyPrefix (*prefix)(std::span<const Bytes> words) = nullptr;
+  KeySpec fields;  // the fields of a hash that it sets or deletes, which a store has to know
+  uint64_t (*least_bytes)(const Args&) = nullptr;  // of the string afterwards, if an offset tells
   // ACL categories beyond those that follow from the flags: "@string", "@keyspace".
   std::string_view acl;
 
@@ -197,8 +226,6 @@ struct CommandSpec {
   // Whether a word of the request is a secret, which MONITOR and SLOWLOG must not show. null: no
   // word is.
   bool (*secret)(Args, size_t word) = nullptr;
-  // Its place among all rows, by which its statistics are found. Set by CommandTable.
-  uint16_t number = 0;
 };
 
 }  // namespace cobnut

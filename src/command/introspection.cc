@@ -6,7 +6,7 @@ namespace cobnut {
 namespace {
 
 struct FlagName {
-  uint32_t flag;
+  uint64_t flag;
   std::string_view name;
 };
 constexpr FlagName kFlagNames[] = {
@@ -51,7 +51,7 @@ bool row_names(const CommandSpec& spec, std::string_view category) {
 }
 
 bool flags_imply(const CommandSpec& spec, std::string_view category) {
-  const auto has = [&](uint32_t flag) { return (spec.flags & flag) != 0; };
+  const auto has = [&](uint64_t flag) { return (spec.flags & flag) != 0; };
   if (category == "write") return has(kWrite);
   if (category == "read") return has(kReadonly) && !row_names(spec, "scripting");
   if (category == "admin" || category == "dangerous") return has(kAdmin);
@@ -75,11 +75,19 @@ std::vector<std::string_view> words_of(std::string_view text) {
 }
 
 std::vector<std::string_view> flag_names(const CommandSpec& spec) {
-  uint32_t flags = spec.flags;
+  uint64_t flags = spec.flags;
   if (spec.keys.movable()) flags |= kMovableKeys;
   std::vector<std::string_view> names;
   for (const FlagName& known : kFlagNames) {
     if (flags & known.flag) names.push_back(known.name);
+  }
+  return names;
+}
+
+std::vector<std::string_view> flag_names(KeyFlags flags) {
+  std::vector<std::string_view> names;
+  for (size_t bit = 0; bit < std::size(KeyFlags::kWords); bit++) {
+    if (flags.has(1u << bit)) names.push_back(KeyFlags::kWords[bit]);
   }
   return names;
 }
@@ -95,9 +103,10 @@ std::vector<std::string_view> acl_categories(const CommandSpec& spec) {
 }
 
 std::vector<KeyUse> key_uses(const CommandSpec& spec) {
-  if (!spec.key_uses.empty()) return {spec.key_uses.begin(), spec.key_uses.end()};
-  if (spec.keys.first == 0) return {};
-  return {{spec.keys, spec.key_flags}};
+  std::vector<KeyUse> uses(spec.key_uses.begin(), spec.key_uses.end());
+  if (uses.empty()) uses.push_back({spec.keys, spec.key_flags});
+  std::erase_if(uses, [](const KeyUse& use) { return !use.flags.has(KeyFlags::kAnyWord); });
+  return uses;
 }
 
 }  // namespace cobnut

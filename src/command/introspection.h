@@ -11,6 +11,7 @@
 namespace cobnut {
 
 std::vector<std::string_view> flag_names(const CommandSpec& spec);
+std::vector<std::string_view> flag_names(KeyFlags flags);
 
 // "keyspace", "read", ...: all that there are.
 std::span<const std::string_view> acl_categories();
@@ -20,7 +21,7 @@ std::vector<std::string_view> acl_categories(const CommandSpec& spec);
 // Its key specifications: key_uses, or else the one that keys and key_flags give.
 std::vector<KeyUse> key_uses(const CommandSpec& spec);
 
-// Words apart by single blanks: key_flags, tips.
+// Words apart by single blanks: acl, tips.
 std::vector<std::string_view> words_of(std::string_view text);
 
 }  // namespace cobnut

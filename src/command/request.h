@@ -33,14 +33,9 @@ inline bool routable(const CommandSpec* spec, std::span<const Bytes> words) {
 }
 
 // The flags of the command, without kMayReplicate if this request changes nothing.
-inline uint32_t flags_of(const CommandSpec& spec, std::span<const Bytes> words) {
+inline uint64_t flags_of(const CommandSpec& spec, std::span<const Bytes> words) {
   const bool only_reads = spec.only_reads != nullptr && spec.only_reads(words);
   return only_reads ? spec.flags & ~kMayReplicate : spec.flags;
-}
-
-// Whether it is TOUCH, which marks keys as used even after CLIENT NO-TOUCH.
-inline bool touches_anyway(const CommandSpec* spec) {
-  return spec != nullptr && spec->name == "touch";
 }
 
 // How far a request got.

@@ -56,21 +56,21 @@ void set_command_table(const CommandTable* table) { g_table = table; }
   return mixed >> 54;  // the top 10 bits
 }
 
-CommandTable::CommandTable(std::span<const std::span<const CommandSpec>> families)
-    : buckets_(kBuckets) {
+CommandTable::CommandTable(std::span<const CommandFamily> families) : buckets_(kBuckets) {
   static_assert(kBuckets == 1u << (64 - 54));
   size_t rows = 0;
-  for (const auto& family : families) {
-    for (const CommandSpec& spec : family) rows += 1 + spec.subcommands.size();
+  for (const CommandFamily& family : families) {
+    for (const CommandSpec& spec : *family.rows) rows += 1 + spec.subcommands.size();
   }
   ASSERT_OP(rows, <=, kCommandsMax);
   rows_.reserve(rows);
-  for (const auto& family : families) {
-    for (const CommandSpec& spec : family) {
+  for (const CommandFamily& family : families) {
+    for (const CommandSpec& spec : *family.rows) {
       CommandSpec& row = rows_.emplace_back(spec);
       const size_t first_sub = rows_.size();
       rows_.insert(rows_.end(), spec.subcommands.begin(), spec.subcommands.end());
       row.subcommands = std::span(rows_).subspan(first_sub);
+      for (CommandSpec& each : std::span(rows_).subspan(first_sub - 1)) each.type = family.type;
       ASSERT(find(row.name) == nullptr);
       add(row.name, &row);
       sorted_.push_back(&row);
@@ -148,8 +148,6 @@ const CommandSpec* CommandTable::subcommand(const CommandSpec& container, Bytes 
   }
   return &container;
 }
-
-std::string_view full_name(const CommandSpec& spec) { return spec.name; }
 
 KeyRange key_range_by_rule(const KeySpec& keys, std::span<const Bytes> words) {
   if (keys.find != nullptr) return keys.find(words);

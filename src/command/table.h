@@ -12,9 +12,14 @@
 
 namespace cobnut {
 
+struct CommandFamily {
+  const std::span<const CommandSpec>* rows;
+  Type type = Type::kEnd;  // of the values that its commands use; kEnd: any, or none
+};
+
 class CommandTable {
  public:
-  explicit CommandTable(std::span<const std::span<const CommandSpec>> families);
+  explicit CommandTable(std::span<const CommandFamily> families);
 
   // rename-command: from now on clients write `to`; an empty one disables the command. The row
   // keeps its name, which COMMAND, errors and statistics show, as on Redis. Before the first
@@ -69,8 +74,6 @@ class CommandTable {
 const CommandTable& command_table();
 void set_command_table(const CommandTable* table);
 
-// The name as errors print it: "get", "client|list".
-std::string_view full_name(const CommandSpec& spec);
 inline bool arity_matches(const CommandSpec& spec, size_t words) {
   if (spec.arity >= 0) return words == static_cast<size_t>(spec.arity);
   return words >= static_cast<size_t>(-spec.arity);

@@ -20,10 +20,11 @@ constexpr CommandSpec kTestCommands[] = {
     {.name = "msetex", .run = run_nothing, .arity = -4, .keys = {2, 0, 2, 1}},
     {.name = "setrange", .run = run_nothing, .arity = 4, .keys = {1, 1, 1}},
 };
+constexpr std::span<const CommandSpec> kTestRows{kTestCommands};
+constexpr CommandFamily kTestFamilies[] = {{&kTestRows}};
 
 const CommandTable& table() {
-  static const std::span<const CommandSpec> families[] = {kTestCommands};
-  static const CommandTable table{families};
+  static const CommandTable table{kTestFamilies};
   return table;
 }
 
@@ -37,8 +38,7 @@ const CommandSpec* look_up(Bytes name) {
 }  // namespace
 
 TEST_CASE("a renamed command is found by its new name only, and keeps its row") {
-  static const std::span<const CommandSpec> families[] = {kTestCommands};
-  CommandTable renamed{families};
+  CommandTable renamed{kTestFamilies};
   const CommandSpec* get = renamed.find("get");
   CHECK(renamed.rename("GET", "a-name-of-more-than-16-bytes").ok());
   CHECK(renamed.rename("mset", "get").ok());

@@ -34,19 +34,19 @@ constexpr bool well_formed(const CommandSpec& spec) {
     return false;
   if (spec.run == nullptr && spec.subcommands.empty()) return false;
   const bool has_keys = spec.keys.first != 0;
-  if (has_keys != (!spec.key_flags.empty() || !spec.key_uses.empty())) return false;
-  if (!spec.key_flags.empty() && !spec.key_uses.empty()) return false;
+  if (has_keys != (spec.key_flags.bits != 0 || !spec.key_uses.empty())) return false;
+  if (spec.key_flags.bits != 0 && !spec.key_uses.empty()) return false;
   // Keys that no KeySpec describes take Route::kCustom to their shards. Shard channels are named
   // like keys, but have no shard here.
-  const bool routes_keys =
-      spec.route == Route::kKeys || spec.route == Route::kCustom || spec.key_flags == "not_key";
+  const bool routes_keys = spec.route == Route::kKeys || spec.route == Route::kCustom ||
+                           spec.key_flags.has(KeyFlags::kNotKey);
   if (spec.keys.first != 0 && (spec.keys.step <= 0 || !routes_keys)) return false;
   if ((spec.keys.keyword != nullptr) != (spec.keys.find != nullptr)) return false;
-  const bool varies = spec.key_flags.find("variable_flags") != std::string_view::npos;
-  if (varies != (spec.key_flags_of != nullptr)) return false;
+  if (spec.key_flags.has(KeyFlags::kVariable) && spec.key_flags_of == nullptr) return false;
   if (spec.deprecated_since.empty() != spec.replaced_by.empty()) return false;
   if (!spec.history.empty() && spec.history.back() != '\n') return false;
-  if ((spec.route == Route::kCustom) != (spec.shards != nullptr)) return false;
+  if (spec.route != Route::kCustom && spec.shards != nullptr) return false;
+  if (spec.route == Route::kCustom && spec.shards == nullptr && spec.key_uses.empty()) return false;
   if (spec.route == Route::kKeys && spec.keys.first == 0) return false;
   for (const CommandSpec& sub : spec.subcommands) {
     if (!sub.name.starts_with(spec.name) || sub.name.substr(spec.name.size(), 1) != "|")

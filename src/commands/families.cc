@@ -1,18 +1,11 @@
 #include "commands/families.h"
 
 #include <algorithm>
-#include <array>
-#include <iterator>
 
 #include "keyspace/values/value_types.h"
 
 namespace cobnut {
 namespace {
-
-struct CommandFamily {
-  const std::span<const CommandSpec>* rows;
-  Type type = Type::kEnd;  // of the values that its commands use; kEnd: any, or none
-};
 
 constexpr CommandFamily kFamilies[] = {
     // A line a family, so that a new one is one added line.
@@ -89,14 +82,6 @@ static_assert(std::ranges::all_of(kTypeRows,
 
 }  // namespace
 
-std::span<const std::span<const CommandSpec>> command_families() {
-  static const auto all = [] {
-    std::array<std::span<const CommandSpec>, std::size(kFamilies)> rows;
-    std::ranges::transform(kFamilies, rows.begin(),
-                           [](const CommandFamily& family) { return *family.rows; });
-    return rows;
-  }();
-  return all;
-}
+std::span<const CommandFamily> command_families() { return kFamilies; }
 
 }  // namespace cobnut

@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "command/command.h"
+#include "command/table.h"
 
 namespace cobnut {
 
@@ -81,6 +81,6 @@ extern const std::span<const CommandSpec> kTransactionCommands;
 extern const std::span<const CommandSpec> kMemoryCommands;
 extern const std::span<const CommandSpec> kDebugCommands;
 
-std::span<const std::span<const CommandSpec>> command_families();
+std::span<const CommandFamily> command_families();
 
 }  // namespace cobnut

@@ -176,7 +176,7 @@ std::string TestServer::run(const std::vector<std::string>& request) {
   if (routable(spec, words)) {
     const KeyRange range = key_range(*spec, words);
     for (size_t i = 0; i < range.count; ++i) {
-      positions.push_back(key_position(words[range.first + i * range.step]));
+      positions.push_back(key_position(words[range.word(i)]));
     }
     args.set_keys(positions.data(), range.count, range.first, range.step);
   }

@@ -320,8 +320,8 @@ uint64_t number_from_environment(const char* name, uint64_t otherwise) {
 
 std::vector<const CommandSpec*> writing_rows() {
   std::vector<const CommandSpec*> rows;
-  for (const std::span<const CommandSpec> family : command_families()) {
-    for (const CommandSpec& spec : family) {
+  for (const CommandFamily& family : command_families()) {
+    for (const CommandSpec& spec : *family.rows) {
       if (spec.name == "migrate") continue;    // it needs another server, and is recorded as DEL
       if (spec.name == "map.clear") continue;  // it needs a loop, and runs one DEL for each key
       if (spec.run != nullptr && (spec.flags & kWrite)) rows.push_back(&spec);

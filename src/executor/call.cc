@@ -31,9 +31,7 @@ Awaits Call::awaits_of_keys(const Effects& effects) const {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kRests))
     return kAwaitsNothing;
-  if (spec.keys.first == 0 || spec.name.starts_with("sort") || spec.name == "copy" ||
-      spec.name == "move")
-    return kAwaitsBoth;
+  if (spec.keys.first == 0 || (spec.flags & kReachesFurther)) return kAwaitsBoth;
   Awaits awaits = kAwaitsNothing;
   for_each_key(spec, request_.args, [&](const Key& key) {
     awaits |= effects.maps().policy_of(keys.db(), key.bytes).awaits;
@@ -118,7 +116,8 @@ Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
   Admission* const admission = script != nullptr ? script->admission : nullptr;
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
-  const bool touches = !client_.no_touch || touches_anyway(request_.spec);
+  const bool touches =
+      !client_.no_touch || (request_.spec != nullptr && (request_.spec->flags & kTouches));
   if (!touches) set_touching(false);
   outcome_ = perform(script, wait);
   if (!touches) set_touching(true);

@@ -159,7 +159,8 @@ void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
   if (!counts_slots_) return;
   const size_t bytes = request_bytes(request.args);
   // Each subscriber gets a message that is as long as the request.
-  if (request.spec->name == "spublish" && request.args.size() > 1)
+  if ((request.spec->flags & kMayReplicate) && request.spec->key_flags.has(KeyFlags::kNotKey) &&
+      request.args.size() > 1)
     reply_bytes +=
         bytes * server_.channels.subscribers(ChannelKind::kShardChannel, request.args[1]);
   slots_.count_bytes(request, bytes, reply_bytes);

@@ -225,8 +225,7 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
     note_refusal(session, request, server_);
   }
   reply.close();
-  const Bytes name = request.spec == nullptr ? Bytes() : request.spec->name;
-  if (!name.starts_with("client|") && name != "asking") end_one_shot_modes(session);
+  if (request.spec == nullptr || !(request.spec->flags & kKeepsModes)) end_one_shot_modes(session);
   take_up_key_wait(session);
   using State = Session::State;
   const bool comes_later =
@@ -356,7 +355,7 @@ void Executor::run_scripts() {
     const KeyRange range = key_range(*request.spec, request.args.words());
     if (range.count > kBatchKeys || !home_.entered.enter_all(script->shards())) continue;
     for (size_t i = 0; i < range.count; i++) {
-      const Position position = key_position(request.args[range.first + i * range.step]);
+      const Position position = key_position(request.args[range.word(i)]);
       if (home_.entered.has(server_.shards.index_of(position)))
         prefetcher_.add_inner(request.session->client.db, position, true);
     }

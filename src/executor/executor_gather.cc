@@ -90,9 +90,6 @@ bool needs_solo(const CommandSpec& spec) {
 
 constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
 
-// MULTI
-bool begins_queue(const CommandSpec& spec) { return spec.name == "multi"; }
-
 // XREAD without BLOCK need not run alone.
 bool waits_never(const Request& request) {
   const CommandSpec& spec = *request.spec;
@@ -203,7 +200,7 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
 [[gnu::noinline]] Executor::Gathered Executor::gather_apart(Session& session, Request& request,
                                                             bool first) {
   write_owed(session);
-  if (first && begins_queue(*request.spec) && answers_at_once(session)) {
+  if (first && (request.spec->flags & kBeginsQueue) && answers_at_once(session)) {
     begin_transaction(request);
     return Gathered::kAnswered;
   }
@@ -337,8 +334,7 @@ bool Executor::join_batch(const Request& exec) {
   if (range.count == 0) return;
   if (range.count == 1) return fill_only_key(request, range.first);
   Position* const positions = home_.arena.allocate_array<Position>(range.count);
-  for (size_t i = 0; i < range.count; i++)
-    positions[i] = key_position(request.args[range.first + i * range.step]);
+  for (size_t i = 0; i < range.count; i++) positions[i] = key_position(request.args[range.word(i)]);
   request.args.set_keys(positions, range.count, range.first, range.step);
 }
 

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "command/arguments.h"
 #include "command/effects.h"
 #include "command/record_content.h"
 #include "command/table.h"
@@ -20,11 +21,6 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kArenaKept = 64 * 1024;  // bytes of replies between two resets
-
-// They also stand for members that were due (effects.h), so nothing is due for them.
-bool removes_members(const CommandSpec& spec) {
-  return spec.name == "hdel" || spec.name == "srem" || spec.name == "zrem";
-}
 
 // No others are ever written, and they could need a client. PFCOUNT, which reads, keeps its result.
 bool may_be_written(const CommandSpec& spec) {
@@ -40,17 +36,10 @@ bool is_script_command(const CommandSpec& spec) {
 // Whether the request stores the present, or a time that counts from it. Streams store when an
 // entry was added or delivered, and when a consumer was seen. Nothing in them is ever due.
 bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
-  const auto has = [&](size_t from, Bytes option) {
-    for (size_t i = from; i < words.size(); i++) {
-      if (equal_ignore_case(words[i], option)) return true;
-    }
-    return false;
-  };
-  if (spec.name.starts_with("restore")) return !has(4, "absttl");
-  if (spec.name == "set") return has(3, "ex") || has(3, "px");
-  if (spec.name == "getex") return has(2, "ex") || has(2, "px");
-  return spec.group == "stream" || spec.name == "expire" || spec.name == "pexpire" ||
-         spec.name == "setex" || spec.name == "psetex";
+  if (spec.flags & kTakesPayload) return !has_option(words.subspan(4), {"absttl"});
+  if (spec.name == "set") return has_option(words.subspan(3), {"ex", "px"});
+  if (spec.name == "getex") return has_option(words.subspan(2), {"ex", "px"});
+  return spec.type == Type::kStream || (spec.flags & kCountsFromNow);
 }
 
 // As WithoutMapTtl, for all shards that the request may write to.
@@ -214,7 +203,8 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
     return Error{shown(record) + " names another key than its record"};
   Args args(record.words);
   args.set_keys(&key.position, 1, range.first, range.step);
-  if (removes_members(*spec)) now_ms = 0;
+  // These also stand for members that were due (effects.h), so nothing is due for them.
+  if (spec->flags & kRemovesMembers) now_ms = 0;
   keyspace.set_time({keyspace.clock_ms(), nothing_due_ ? 0 : now_ms});
   if (nothing_due_ && !stores_present(*spec, record.words)) now_ms = 0;
   return run(*spec, args, record, server_.shards.all(), now_ms);
@@ -256,8 +246,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   const KeyRange range = spec->route == Route::kKeys ? key_range(*spec, words) : KeyRange{};
   std::vector<Position> positions;
   positions.reserve(range.count);
-  for (size_t i = 0; i < range.count; i++)
-    positions.push_back(key_position(words[range.first + i * range.step]));
+  for (size_t i = 0; i < range.count; i++) positions.push_back(key_position(words[range.word(i)]));
   Args args(words);
   args.set_keys(positions.data(), range.count, range.first, range.step);
   for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), 0});

@@ -1,7 +1,7 @@
 #include "executor/route.h"
 
 #include "clients/session.h"
-#include "clients/transaction.h"
+#include "executor/admission/request_keys.h"
 
 namespace cobnut {
 namespace {
@@ -13,7 +13,7 @@ void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted
   for (const Transaction::Queued& queued : session.transaction->queued()) {
     mark_shards(server, {&session, queued.spec, queued.args}, wanted);
     // An order to the cluster takes all shards by itself, which it can't do inside EXEC.
-    if ((queued.spec->flags & kAdmin) && queued.spec->group == "cluster") wanted.add_all();
+    if (queued.spec->flags & kOrdersCluster) wanted.add_all();
   }
   for (const Transaction::Watched& watched : session.transaction->watched())
     wanted.add(watched.position);
@@ -27,6 +27,8 @@ void mark_shards(const Server& server, const Request& request, ShardSet& wanted)
       wanted.add_all();
       return;
     case Route::kCustom:
+      if (request.spec->shards == nullptr)
+        return for_each_key(*request.spec, request.args, [&](Key k) { wanted.add(k.position); });
       request.spec->shards(server, request.args, wanted);
       if (request.spec->useful_shards != nullptr)
         request.spec->useful_shards(server, request.session->client.db, request.args, wanted);

@@ -154,7 +154,7 @@ inline constexpr CommandSpec kTestCommands[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 2},
      .route = Route::kKeys},
-    {.name = "multi", .run = cmd_multi, .arity = 1, .flags = kSolo | kNoMulti},
+    {.name = "multi", .run = cmd_multi, .arity = 1, .flags = kSolo | kNoMulti | kBeginsQueue},
     {.name = "nap", .run = cmd_nap, .arity = 2},
     {.name = "own", .run = cmd_session, .arity = 1},
     {.name = "ownkey", .run = cmd_session, .arity = 2, .keys = {1, 1, 1}, .route = Route::kKeys},
@@ -198,7 +198,8 @@ class Intruder {
 // A process of one loop over 4 shards, without a socket.
 struct Harness : Flusher {
   Harness() : server(Options{}, 1), executor((build(), server), 0, port, *this) {
-    static const std::span<const CommandSpec> families[] = {kTestCommands};
+    static const std::span<const CommandSpec> rows{kTestCommands};
+    static const CommandFamily families[] = {{&rows}};
     static const CommandTable table{families};
     set_command_table(&table);
   }

@@ -51,7 +51,7 @@ Json clients_json(Server& server) {
     return Json::object({{"address", client.address},
                          {"name", server.clients.name(client)},
                          {"peer", kPeers[static_cast<size_t>(client.peer)]},
-                         {"command", command != nullptr ? full_name(*command) : ""},
+                         {"command", command != nullptr ? command->name : ""},
                          {"bytes", ranked.rank.first},
                          {"idle", -ranked.rank.second}});
   });
@@ -98,7 +98,7 @@ Json verdict_json(const Verdict& verdict) {
 
 Json sample_json(const Sample& sample) {
   const auto command = [](const Sample::Calls::value_type& calls) {
-    return Json::array({full_name(command_table().rows()[calls.first]), calls.second});
+    return Json::array({command_table().rows()[calls.first].name, calls.second});
   };
   const auto row = [](const Sample::Calls::value_type& calls) {
     return Json::array({calls.first, calls.second});

@@ -20,7 +20,7 @@ ScrapeFacts gather_scrape_facts(Server& server) {
   for (const CommandSpec& spec : command_table().rows()) {
     DurationCounts counts;
     if (gather_durations(server, spec, counts))
-      facts.durations.emplace(full_name(spec), DurationSteps(counts));
+      facts.durations.emplace(spec.name, DurationSteps(counts));
   }
   return facts;
 }

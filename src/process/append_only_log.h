@@ -34,7 +34,7 @@ class AppendOnlyLog {
   // False: it began beside keys that it does not hold yet. A start would not find them.
   virtual bool is_whole() const = 0;
   // Why a command with these flags may not write now: an error reply. Empty: it may.
-  virtual std::string refusal(uint32_t flags) const = 0;
+  virtual std::string refusal(uint64_t flags) const = 0;
 
   // BACKUP: a copy of all that the log holds now, in the folder backups/NAME of `dir`. `done` is
   // called once, on another thread, when the copy is on disk or has failed.

@@ -55,7 +55,8 @@ inline void use_commands_of_converter() {
       {.name = "spersist", .flags = kNotInRedis},  {.name = "spexpireat", .flags = kNotInRedis},
       {.name = "stick", .flags = kNotInRedis},     {.name = "zpersist", .flags = kNotInRedis},
       {.name = "zpexpireat", .flags = kNotInRedis}};
-  static const std::span<const CommandSpec> families[] = {kRows};
+  static const std::span<const CommandSpec> rows{kRows};
+  static const CommandFamily families[] = {{&rows}};
   static const CommandTable table{families};
   set_command_table(&table);
 }

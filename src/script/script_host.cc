@@ -119,8 +119,7 @@ Args CommandHost::args_of(const CommandSpec* spec, std::span<const Bytes> words)
   if (!routable(spec, words)) return args;
   const KeyRange range = key_range(*spec, words);
   positions_.clear();
-  for (size_t i = 0; i < range.count; i++)
-    positions_.push_back(position_of(words[range.first + i * range.step]));
+  for (size_t i = 0; i < range.count; i++) positions_.push_back(position_of(words[range.word(i)]));
   args.set_keys(positions_.data(), range.count, range.first, range.step);
   return args;
 }

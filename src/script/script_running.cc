@@ -273,7 +273,7 @@ bool has_room(Context& cx, Args args, const ScriptFlags& flags) {
 Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool room,
                        Admission& admission) {
   const bool is_read_only_call = (cx.spec.flags & kReadonly) != 0;
-  uint32_t declared = flags.allow_stale ? uint32_t{kStale} : 0;
+  uint64_t declared = flags.allow_stale ? uint64_t{kStale} : 0;
   if (flags.declared && !flags.no_writes && !is_read_only_call) declared |= kWrite;
   const Request request{cx.session, &cx.spec, args};
   const Bytes error =

@@ -114,7 +114,7 @@ void run_function(Context& cx, Args args, const Function& function);
 
 // -- for the rows of both
 // At home, since a command that the script calls may need its session.
-constexpr uint32_t kRunsScript =
+constexpr uint64_t kRunsScript =
     kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kRests;
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
 // All shards, or those of KEYS.

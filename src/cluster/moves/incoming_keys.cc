@@ -42,14 +42,14 @@ std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
 bool replaces_key(const CommandSpec& spec, std::span<const Bytes> words) {
   if (spec.name == "set")
     return words.size() == 3 || (words.size() == 5 && equal_ignore_case(words[3], "pxat"));
-  return spec.name == "del" || spec.name == "unlink" || spec.name == "restore";
+  return spec.key_flags.has(KeyFlags::kReplacesRow) ||
+         (spec.flags & (kTakesPayload | kAsking)) == kTakesPayload;
 }
 
 // The same for the members that it names.
 bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
-  constexpr Bytes kNames[] = {"hdel", "hmset", "hset", "srem", "zrem"};
   if (spec.name == "hsetex") return equal_ignore_case(words[2], "pxat");
-  return std::ranges::find(kNames, spec.name) != std::end(kNames);
+  return (spec.flags & (kSetsMembers | kRemovesMembers)) != 0;
 }
 
 }  // namespace
@@ -136,7 +136,7 @@ Status IncomingKeys::run(std::span<const Bytes> words, bool gives_map_ttl) {
   if (range.count == 0) return failure("names no key");
   keys_.clear();
   for (size_t i = 0; i < range.count; i++) {
-    const uint32_t slot = slot_of(keys_.emplace_back(words[range.first + i * range.step]).position);
+    const uint32_t slot = slot_of(keys_.emplace_back(words[range.word(i)]).position);
     if (!slots_[slot] || server_.cluster.slots.state(slot) != SlotState::kElsewhere)
       return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
   }
@@ -164,7 +164,7 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
   }
   if (!misses) return true;
   // After a rename, neither name stands for the value that was evicted here.
-  const bool renames = spec.name == "rename" || spec.name == "renamenx";
+  const bool renames = (spec.flags & kMovesKey) && keys_.size() > 1;
   for (const Key& key : keys_) {
     Gone& how = gone_.try_emplace(key.position, Gone::kExpired).first->second;
     if (renames) how = Gone::kExpired;

@@ -233,7 +233,7 @@ void cmd_bitfield_ro(Context& cx, Args args) {
 }
 
 // COMMAND GETKEYSANDFLAGS: of a request that only reads, and of all others, the malformed included.
-std::string_view bitfield_key_flags(Args args) {
+KeyFlags bitfield_key_flags(const Args& args) {
   const std::span<const Bytes> words = args.words();
   for (size_t i = 2; i < words.size();) {
     if (equal_ignore_case(words[i], "get") && words.size() - i > 2) {
@@ -251,7 +251,7 @@ constexpr CommandSpec kBitfieldRows[] = {
     {.name = "bitfield",
      .run = cmd_bitfield,
      .arity = -2,
-     .flags = kWrite | kDenyOom,
+     .flags = kWrite | kDenyOom | kEditsBits,
      .keys = {1, 1, 1},
      .key_flags = "RW access update variable_flags",
      .key_flags_of = bitfield_key_flags,

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/numbers.h"
 #include "command/well_formed.h"
 #include "commands/bitmap/bit_support.h"
 #include "types/bitmap/bits.h"
@@ -279,7 +280,7 @@ constexpr CommandSpec kBitmapRows[] = {
     {.name = "bitop",
      .run = cmd_bitop,
      .arity = -4,
-     .flags = kWrite | kDenyOom | kSolo,
+     .flags = kWrite | kDenyOom | kSolo | kEditsBits,
      .keys = {2, -1, 1},
      .key_uses = kBitopKeys,
      .route = Route::kKeys,
@@ -320,10 +321,11 @@ constexpr CommandSpec kBitmapRows[] = {
     {.name = "setbit",
      .run = cmd_setbit,
      .arity = 4,
-     .flags = kWrite | kDenyOom,
+     .flags = kWrite | kDenyOom | kEditsBits,
      .keys = {1, 1, 1},
      .key_flags = "RW access update",
      .route = Route::kKeys,
+     .least_bytes = [](const Args& args) { return parse_uint(args[2]).value_or(0) / 8; },
      .acl = "@bitmap",
      .group = "bitmap",
      .since = "2.2.0",

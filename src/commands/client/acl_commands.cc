@@ -22,8 +22,7 @@ std::vector<Bytes> names_in_category(Bytes category) {
   std::vector<Bytes> names;
   const auto look_at = [&](const CommandSpec& spec) {
     const std::vector<std::string_view> categories = acl_categories(spec);
-    if (std::ranges::find(categories, category) != categories.end())
-      names.push_back(full_name(spec));
+    if (std::ranges::find(categories, category) != categories.end()) names.push_back(spec.name);
   };
   for (const CommandSpec* spec : command_table().all()) {
     look_at(*spec);
@@ -244,8 +243,8 @@ void cmd_acl_help(Context& cx, Args) {
 // Rules hold passwords, and a name may be one that was typed in the wrong place.
 bool acl_word_secret(Args, size_t word) { return word >= 2; }
 
-constexpr uint32_t kAnytime = kNoscript | kLoading | kStale;
-constexpr uint32_t kManaging = kAnytime | kAdmin | kSolo;
+constexpr uint64_t kAnytime = kNoscript | kLoading | kStale;
+constexpr uint64_t kManaging = kAnytime | kAdmin | kSolo;
 constexpr Bytes kOnAllNodes = "request_policy:all_nodes response_policy:all_succeeded";
 
 constexpr CommandSpec kAclTable[] = {

@@ -166,15 +166,15 @@ void cmd_reset(Context& cx, Args) {
   cx.reply.simple("RESET");
 }
 
-constexpr uint32_t kGreeting = kNoscript | kLoading | kStale | kFast | kNoAuth | kAllowBusy;
+constexpr uint64_t kGreeting = kNoscript | kLoading | kStale | kFast | kNoAuth | kAllowBusy;
 // They change what may run or is queued after them, which is looked at when a batch is gathered.
-constexpr uint32_t kChangingModes = kGreeting | kSolo;
+constexpr uint64_t kChangingModes = kGreeting | kSolo;
 
 constexpr CommandSpec kConnectionRows[] = {
     {.name = "asking",
      .run = cmd_asking,
      .arity = 1,
-     .flags = kFast,
+     .flags = kFast | kKeepsModes,
      .acl = "@connection",
      .group = "cluster",
      .since = "3.0.0",
@@ -266,7 +266,7 @@ constexpr CommandSpec kConnectionRows[] = {
     {.name = "select",
      .run = cmd_select,
      .arity = 2,
-     .flags = kLoading | kStale | kFast,
+     .flags = kLoading | kStale | kFast | kSelects,
      .acl = "@connection",
      .group = "connection",
      .since = "1.0.0",

@@ -145,9 +145,9 @@ void cmd_pubsub_help(Context& cx, Args) {
 
 // ---- rows
 
-constexpr uint32_t kAsking = kPubsub | kLoading | kStale;
-constexpr uint32_t kSubscribing = kAsking | kNoscript | kSolo | kWhileSubscribed;
-constexpr uint32_t kPublishing = kAsking | kFast | kMayReplicate | kSolo;
+constexpr uint64_t kAsking = kPubsub | kLoading | kStale;
+constexpr uint64_t kSubscribing = kAsking | kNoscript | kSolo | kWhileSubscribed;
+constexpr uint64_t kPublishing = kAsking | kFast | kMayReplicate | kSolo;
 
 constexpr CommandSpec kPubsubTable[] = {
     {.name = "pubsub|channels",
@@ -208,7 +208,7 @@ constexpr CommandSpec kPubsubRows[] = {
     {.name = "psubscribe",
      .run = cmd_subscribe<ChannelKind::kPattern>,
      .arity = -2,
-     .flags = kSubscribing,
+     .flags = kSubscribing | kSubscribes | kOfPatterns,
      .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N patterns, where M have a subscriber",
@@ -253,7 +253,7 @@ constexpr CommandSpec kPubsubRows[] = {
     {.name = "ssubscribe",
      .run = cmd_subscribe<ChannelKind::kShardChannel>,
      .arity = -2,
-     .flags = kSubscribing,
+     .flags = kSubscribing | kSubscribes,
      .keys = {1, -1, 1},
      .key_flags = "not_key",
      .group = "pubsub",
@@ -264,7 +264,7 @@ constexpr CommandSpec kPubsubRows[] = {
     {.name = "subscribe",
      .run = cmd_subscribe<ChannelKind::kChannel>,
      .arity = -2,
-     .flags = kSubscribing,
+     .flags = kSubscribing | kSubscribes,
      .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",

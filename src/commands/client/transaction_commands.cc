@@ -31,7 +31,7 @@ void cmd_unwatch(Context& cx, Args) {
   cx.reply.ok();
 }
 
-constexpr uint32_t kFlags = kNoscript | kLoading | kStale | kAllowBusy | kSolo;
+constexpr uint64_t kFlags = kNoscript | kLoading | kStale | kAllowBusy | kSolo;
 
 constexpr CommandSpec kTransactionRows[] = {
     {.name = "discard",
@@ -56,7 +56,7 @@ constexpr CommandSpec kTransactionRows[] = {
     {.name = "multi",
      .run = cmd_multi,
      .arity = 1,
-     .flags = kFlags | kFast | kNoMulti,
+     .flags = kFlags | kFast | kNoMulti | kBeginsQueue,
      .acl = "@transaction",
      .group = "transactions",
      .since = "1.2.0",

@@ -85,8 +85,8 @@ void cmd_cluster_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-constexpr uint32_t kOrder = kAdmin | kStale | kNoAsyncLoading | kSolo;
-constexpr uint32_t kView = kLoading | kStale | kSolo;
+constexpr uint64_t kOrder = kAdmin | kStale | kNoAsyncLoading | kSolo | kOrdersCluster;
+constexpr uint64_t kView = kLoading | kStale | kSolo;
 
 constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|addslots",
@@ -127,7 +127,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|count-failure-reports",
      .run = in_cluster<cmd_cluster_count_failure_reports>,
      .arity = 3,
-     .flags = kAdmin | kStale | kSolo,
+     .flags = kAdmin | kStale | kSolo | kOrdersCluster,
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(N) where N is the number of nodes and slots",
@@ -204,7 +204,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|getslotmigrations",
      .run = in_cluster<cmd_cluster_getslotmigrations>,
      .arity = 2,
-     .flags = kAdmin | kStale | kSolo,
+     .flags = kAdmin | kStale | kSolo | kOrdersCluster,
      .group = "cluster",
      .since = "9.0.0",
      .complexity = "O(N) where N is the number of moves",
@@ -302,7 +302,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|replicas",
      .run = in_cluster<cmd_cluster_replicas>,
      .arity = 3,
-     .flags = kAdmin | kStale | kSolo,
+     .flags = kAdmin | kStale | kSolo | kOrdersCluster,
      .group = "cluster",
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of nodes",
@@ -321,7 +321,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|reset",
      .run = in_cluster<cmd_cluster_reset>,
      .arity = -2,
-     .flags = kAdmin | kNoscript | kStale | kSolo,
+     .flags = kAdmin | kNoscript | kStale | kSolo | kOrdersCluster,
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(N) where N is the number of nodes and slots",
@@ -367,7 +367,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|slaves",
      .run = in_cluster<cmd_cluster_replicas>,
      .arity = 3,
-     .flags = kAdmin | kStale | kSolo,
+     .flags = kAdmin | kStale | kSolo | kOrdersCluster,
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(N) where N is the number of nodes",

@@ -150,6 +150,7 @@ constexpr CommandSpec kGeoRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, 1, 1},
      .key_flags = "RW update",
+     .key_flags_of = [](const Args& args) { return if_exists_with("xx", args); },
      .route = Route::kKeys,
      .record = record_positions,
      .acl = "@geo",

@@ -320,15 +320,6 @@ void cmd_geosearchstore(Context& cx, Args args) {
   run_search(cx, *zset, search);
 }
 
-// GEORADIUS: the key that it reads, and what follows any word that may be STORE or STOREDIST.
-void radius_shards(const Server&, Args args, ShardSet& wanted) {
-  wanted.add(args[1]);
-  for (size_t i = 5; i + 1 < args.size(); i++) {
-    if (equal_ignore_case(args[i], "store") || equal_ignore_case(args[i], "storedist"))
-      wanted.add(args[i + 1]);
-  }
-}
-
 // The key after the last such option from word `from` on. The command writes to that one, so the
 // user's rights must be checked for it.
 KeyRange key_behind(std::span<const Bytes> words, size_t from, Bytes keyword) {
@@ -374,7 +365,6 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kRadiusKeys<6>,
      .route = Route::kCustom,
-     .shards = radius_shards,
      .acl = "@geo",
      .group = "geo",
      .since = "3.2.0",
@@ -411,7 +401,6 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kRadiusKeys<5>,
      .route = Route::kCustom,
-     .shards = radius_shards,
      .acl = "@geo",
      .group = "geo",
      .since = "3.2.0",

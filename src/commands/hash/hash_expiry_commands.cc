@@ -1,6 +1,7 @@
 // Hashes: fields with a time to live, as Redis 7.4 (the HEXPIRE family) and 8.0 (HGETDEL, HGETEX,
 // HSETEX) have them. The rules are in commands/member_expiry.
 #include "base/text.h"
+#include "command/arguments.h"
 #include "command/effects.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
@@ -262,6 +263,7 @@ constexpr CommandSpec kHashGetexRows[] = {
      .key_flags = "RW access delete",
      .route = Route::kKeys,
      .record = record_fields,
+     .fields = {4, -1, 1},
      .acl = "@hash",
      .group = "hash",
      .since = "8.0.0",
@@ -271,7 +273,7 @@ constexpr CommandSpec kHashGetexRows[] = {
     {.name = "hgetex",
      .run = cmd_hgetex,
      .arity = -5,
-     .flags = kWrite | kFast,
+     .flags = kWrite | kFast | kGivesMemberTtl,
      .keys = {1, 1, 1},
      .key_flags = "RW access update",
      .route = Route::kKeys,
@@ -287,9 +289,10 @@ constexpr CommandSpec kHashGetexRows[] = {
     {.name = "hsetex",
      .run = cmd_hsetex,
      .arity = -6,
-     .flags = kWrite | kDenyOom | kFast,
+     .flags = kWrite | kDenyOom | kFast | kGivesMemberTtl,
      .keys = {1, 1, 1},
      .key_flags = "RW update",
+     .key_flags_of = [](const Args& args) { return if_exists_with("fxx", args); },
      .route = Route::kKeys,
      .record = record_set_fields,
      .acl = "@hash",

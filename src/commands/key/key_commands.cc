@@ -1,5 +1,6 @@
 // Keys whatever their type: deleting, looking, renaming, copying, and OBJECT. Times to live stand
 // in expire_commands.cc, walks over all keys in scan_commands.cc.
+#include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/effects.h"
@@ -220,7 +221,7 @@ constexpr CommandSpec kObjectTable[] = {
     {.name = "object|encoding",
      .run = cmd_object_encoding,
      .arity = 3,
-     .flags = kReadonly,
+     .flags = kReadonly | kBypassesStores,
      .keys = {2, 2, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -234,7 +235,7 @@ constexpr CommandSpec kObjectTable[] = {
     {.name = "object|freq",
      .run = cmd_object_freq,
      .arity = 3,
-     .flags = kReadonly,
+     .flags = kReadonly | kBypassesStores,
      .keys = {2, 2, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -257,7 +258,7 @@ constexpr CommandSpec kObjectTable[] = {
     {.name = "object|idletime",
      .run = cmd_object_idletime,
      .arity = 3,
-     .flags = kReadonly,
+     .flags = kReadonly | kBypassesStores,
      .keys = {2, 2, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -271,7 +272,7 @@ constexpr CommandSpec kObjectTable[] = {
     {.name = "object|refcount",
      .run = cmd_object_refcount,
      .arity = 3,
-     .flags = kReadonly,
+     .flags = kReadonly | kBypassesStores,
      .keys = {2, 2, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -284,17 +285,34 @@ constexpr CommandSpec kObjectTable[] = {
      .tips = "nondeterministic_output"},
 };
 
-constexpr KeyUse kCopyKeys[] = {{{1, 1, 1}, "RO access"}, {{2, 2, 1}, "OW update"}};
-constexpr KeyUse kRenameKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "OW update"}};
-constexpr KeyUse kRenamenxKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "OW insert"}};
+int database_in(Bytes word, int otherwise) {
+  return static_cast<int>(std::clamp<int64_t>(parse_int(word).value_or(otherwise), -1, INT32_MAX));
+}
+
+int move_database(const Args& args, int db) { return database_in(args[2], db); }
+
+int copy_database(const Args& args, int db) {
+  for (size_t i = 3; i + 1 < args.size(); i++) {
+    if (equal_ignore_case(args[i], "db")) db = database_in(args[i + 1], db);
+  }
+  return db;
+}
+
+constexpr KeyUse kCopyKeys[] = {{{1, 1, 1}, "RO access"}, {{2, 2, 1}, "OW update", copy_database}};
+constexpr KeyUse kMoveKeyUses[] = {{{1, 1, 1}, {"RW access update", KeyFlags::kDeletes}},
+                                   {{1, 1, 1}, {"", KeyFlags::kGrows}, move_database}};
+constexpr KeyUse kRenamed = {{1, 1, 1}, {"RW access delete", KeyFlags::kDeletes}};
+constexpr KeyUse kRenameKeys[] = {kRenamed, {{2, 2, 1}, {"OW update", KeyFlags::kGrows}}};
+constexpr KeyUse kRenamenxKeys[] = {kRenamed, {{2, 2, 1}, {"OW insert", KeyFlags::kGrows}}};
 
 constexpr CommandSpec kKeyRows[] = {
     {.name = "copy",
      .run = cmd_copy,
      .arity = -3,
-     .flags = kWrite | kDenyOom,
+     .flags = kWrite | kDenyOom | kCopiesKey | kReachesFurther,
      .keys = {1, 2, 1},
      .key_uses = kCopyKeys,
+     .key_flags_of = needs_old_unless_replaced,
      .route = Route::kKeys,
      .acl = "@keyspace",
      .group = "generic",
@@ -307,7 +325,7 @@ constexpr CommandSpec kKeyRows[] = {
      .arity = -2,
      .flags = kWrite,
      .keys = {1, -1, 1},
-     .key_flags = "RM delete",
+     .key_flags = {"RM delete", KeyFlags::kReplacesRow},
      .route = Route::kKeys,
      .acl = "@keyspace",
      .group = "generic",
@@ -334,9 +352,9 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "move",
      .run = cmd_move,
      .arity = 3,
-     .flags = kWrite | kFast,
+     .flags = kWrite | kFast | kMovesKey | kReachesFurther,
      .keys = {1, 1, 1},
-     .key_flags = "RW access update",
+     .key_uses = kMoveKeyUses,
      .route = Route::kKeys,
      .acl = "@keyspace",
      .group = "generic",
@@ -355,7 +373,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "rename",
      .run = cmd_rename,
      .arity = 3,
-     .flags = kWrite,
+     .flags = kWrite | kMovesKey,
      .keys = {1, 2, 1},
      .key_uses = kRenameKeys,
      .route = Route::kKeys,
@@ -368,7 +386,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "renamenx",
      .run = cmd_renamenx,
      .arity = 3,
-     .flags = kWrite | kFast,
+     .flags = kWrite | kFast | kMovesKey,
      .keys = {1, 2, 1},
      .key_uses = kRenamenxKeys,
      .route = Route::kKeys,
@@ -382,7 +400,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "touch",
      .run = cmd_touch,
      .arity = -2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kTouches,
      .keys = {1, -1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -411,7 +429,7 @@ constexpr CommandSpec kKeyRows[] = {
      .arity = -2,
      .flags = kWrite | kFast,
      .keys = {1, -1, 1},
-     .key_flags = "RM delete",
+     .key_flags = {"RM delete", KeyFlags::kReplacesRow},
      .route = Route::kKeys,
      .acl = "@keyspace",
      .group = "generic",

@@ -174,8 +174,8 @@ void cmd_map_del(Context& cx, Args args) {
   if (change_maps(cx, erase)) cx.reply.integer(static_cast<int64_t>(deleted));
 }
 
-constexpr uint32_t kShowsMaps = kAdmin | kNoscript | kLoading | kStale;
-constexpr uint32_t kChangesMaps = kAdmin | kNoscript | kNoMulti | kStale;
+constexpr uint64_t kShowsMaps = kAdmin | kNoscript | kLoading | kStale;
+constexpr uint64_t kChangesMaps = kAdmin | kNoscript | kNoMulti | kStale;
 
 constexpr CommandSpec kMapRows[] = {
     {.name = "map.del",
@@ -192,7 +192,7 @@ constexpr CommandSpec kMapRows[] = {
     {.name = "map.entry",
      .run = cmd_map_entry,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kBypassesStores,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

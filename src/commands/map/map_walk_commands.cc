@@ -142,8 +142,8 @@ void cmd_map_fcall(Context& cx, Args args) {
   if (function == nullptr) return cx.reply.error(err::kNoFunction);
   const bool writes = !function->flags.no_writes;
   const Request request{cx.session, &cx.spec, args};
-  const uint32_t declared =
-      (writes ? uint32_t{kWrite} : 0) | (function->flags.allow_stale ? uint32_t{kStale} : 0);
+  const uint64_t declared =
+      (writes ? uint64_t{kWrite} : 0) | (function->flags.allow_stale ? uint64_t{kStale} : 0);
   const Bytes error =
       refusal(Way::kScriptStart, {request, cx.client, cx.server, nullptr, declared});
   if (!error.empty()) return cx.reply.error(error);
@@ -161,7 +161,7 @@ void cmd_map_fcall(Context& cx, Args args) {
 KeyPrefix prefix_to_process(std::span<const Bytes> words) {
   constexpr size_t kPatternAt = kQueryAt + 1;
   return {kPatternAt, glob_beginning(words[kPatternAt]).literal,
-          names_reading_function(words) ? "RO access" : "RW access update"};
+          names_reading_function(words) ? KeyFlags("RO access") : KeyFlags("RW access update")};
 }
 
 constexpr CommandSpec kMapWalkRows[] = {

@@ -141,7 +141,7 @@ constexpr CommandSpec members_ttl_row() {
 
 // Redis and Valkey give a TTL only to the fields of a hash.
 template <typename Family>
-constexpr uint32_t member_write_flags() {
+constexpr uint64_t member_write_flags() {
   return Family::kType == Type::kHash ? kWrite : kWrite | kNotInRedis;
 }
 
@@ -161,8 +161,8 @@ constexpr CommandSpec expire_members_row() {
     const typename Family::Members members(cx, key, found);
     record_members(cx, key, members, named_members(args, 1), member_commands<Family>(), false);
   };
-  row.flags = kFast | kDenyOom | member_write_flags<Family>();
-  row.key_flags = "RW update";
+  row.flags = kFast | kDenyOom | kGivesMemberTtl | member_write_flags<Family>();
+  row.key_flags = {"RW update", KeyFlags::kIfExists};
   return row;
 }
 

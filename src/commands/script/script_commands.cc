@@ -113,7 +113,7 @@ void cmd_script_help(Context& cx, Args) {
 
 // ---- rows
 
-constexpr uint32_t kManaging = kNoscript;
+constexpr uint64_t kManaging = kNoscript;
 
 constexpr CommandSpec kScriptTable[] = {
     {.name = "script|debug",

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/introspection.h"
+#include "command/key_access.h"
 #include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
@@ -21,7 +22,7 @@ const CommandSpec* find_by_full_name(Bytes name) {
   if (bar == Bytes::npos) return command_table().find(name);
   const Bytes words[] = {name.substr(0, bar), name.substr(bar + 1)};
   const CommandSpec* spec = command_table().resolve(words);
-  const bool found = spec != nullptr && full_name(*spec).find('|') != Bytes::npos;
+  const bool found = spec != nullptr && spec->name.find('|') != Bytes::npos;
   return found ? spec : nullptr;
 }
 
@@ -98,7 +99,7 @@ void reply_key_uses(Context& cx, const CommandSpec& spec) {
   for (const KeyUse& use : uses) {
     cx.reply.map(3);
     cx.reply.bulk("flags");
-    reply_status_words(cx, words_of(use.flags), "");
+    reply_status_words(cx, flag_names(use.flags), "");
     reply_begin_search(cx, use.keys);
     reply_find_keys(cx, use.keys);
   }
@@ -108,7 +109,7 @@ void reply_info(Context& cx, const CommandSpec* spec) {
   if (spec == nullptr) return cx.reply.null();
   const KeySpec keys = spec->keys.movable() ? KeySpec{} : spec->keys;
   cx.reply.array(10);
-  cx.reply.bulk(full_name(*spec));
+  cx.reply.bulk(spec->name);
   cx.reply.integer(spec->arity);
   reply_status_words(cx, flag_names(*spec), "");
   cx.reply.integer(keys.first);
@@ -147,7 +148,7 @@ struct ListFilter {
 
 bool matches(const ListFilter& filter, const CommandSpec& spec) {
   if (filter.of_module) return false;
-  if (filter.pattern) return glob_match(*filter.pattern, full_name(spec), true);
+  if (filter.pattern) return glob_match(*filter.pattern, spec.name, true);
   if (!filter.category) return true;
   return std::ranges::any_of(acl_categories(spec), [&](Bytes category) {
     return equal_ignore_case(category, *filter.category);
@@ -171,9 +172,9 @@ void cmd_command_list(Context& cx, Args args) {
   }
   std::vector<Bytes> names;
   for (const CommandSpec* spec : command_table().all()) {
-    if (matches(filter, *spec)) names.push_back(full_name(*spec));
+    if (matches(filter, *spec)) names.push_back(spec->name);
     for (const CommandSpec& subcommand : spec->subcommands) {
-      if (matches(filter, subcommand)) names.push_back(full_name(subcommand));
+      if (matches(filter, subcommand)) names.push_back(subcommand.name);
     }
   }
   cx.reply.array(names.size());
@@ -197,7 +198,7 @@ void cmd_command_docs(Context& cx, Args args) {
 
 struct UsedKey {
   Bytes key;
-  Bytes flags;
+  KeyFlags flags;
 };
 
 // The keys of the request after "COMMAND GETKEYS". Nothing: the error is replied.
@@ -211,19 +212,18 @@ std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
   if (spec == nullptr || (words.size() > 1 && !spec->subcommands.empty()))
     return refuse(err::kInvalidCommand);
   const std::vector<KeyUse> uses = key_uses(*spec);
-  if (uses.empty() || uses.front().flags == "not_key") return refuse(err::kNoKeyArguments);
+  if (uses.empty() || uses.front().flags.has(KeyFlags::kNotKey))
+    return refuse(err::kNoKeyArguments);
   if (!arity_matches(*spec, words.size())) return refuse(err::kInvalidKeyArity);
   std::vector<UsedKey> keys;
-  const bool optional = (spec->flags & kNoMandatoryKeys) != 0;
-  for (const KeyUse& use : uses) {
-    const KeyRange range = key_range_by_rule(use.keys, words);
-    if (range.count == 0 && !optional && use.keys.first != 0 && use.keys.find == nullptr)
-      return refuse(err::kInvalidKeyArguments);
-    const Bytes flags = spec->key_flags_of != nullptr ? spec->key_flags_of(words) : use.flags;
-    for (size_t i = 0; i < range.count; i++)
-      keys.push_back({words[range.first + i * range.step], flags});
-  }
-  if (keys.empty() && !optional) return refuse(err::kInvalidKeyArguments);
+  for_each_access(*spec, words, 0, [&](const KeyAccess& access) {
+    if (access.of_row.has(KeyFlags::kAnyWord)) keys.push_back({access.name(), access.flags()});
+  });
+  const bool lacks_keys = keys.empty() || std::ranges::any_of(uses, [&](const KeyUse& use) {
+                            return use.keys.first != 0 && use.keys.find == nullptr &&
+                                   key_range_by_rule(use.keys, words).count == 0;
+                          });
+  if (lacks_keys && !(spec->flags & kNoMandatoryKeys)) return refuse(err::kInvalidKeyArguments);
   return keys;
 }
 
@@ -241,7 +241,7 @@ void cmd_command_getkeysandflags(Context& cx, Args args) {
   for (const UsedKey& used : *keys) {
     cx.reply.array(2);
     cx.reply.bulk(used.key);
-    reply_status_words(cx, words_of(used.flags), "");
+    reply_status_words(cx, flag_names(used.flags), "");
   }
 }
 
@@ -265,7 +265,7 @@ void cmd_command_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-constexpr uint32_t kAnytime = kLoading | kStale;
+constexpr uint64_t kAnytime = kLoading | kStale;
 
 constexpr CommandSpec kCommandTable[] = {
     {.name = "command|count",

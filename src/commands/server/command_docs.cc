@@ -119,7 +119,7 @@ void reply_document(Reply& reply, const CommandSpec& spec) {
 void reply_docs(Reply& reply, std::span<const CommandSpec* const> specs) {
   reply.map(specs.size());
   for (const CommandSpec* spec : specs) {
-    reply.bulk(full_name(*spec));
+    reply.bulk(spec->name);
     reply_document(reply, *spec);
   }
 }

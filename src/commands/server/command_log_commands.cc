@@ -100,7 +100,7 @@ void cmd_slowlog_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-constexpr uint32_t kCommandLogFlags = kAdmin | kLoading | kStale;
+constexpr uint64_t kCommandLogFlags = kAdmin | kLoading | kStale;
 
 constexpr CommandSpec kCommandlogTable[] = {
     {.name = "commandlog|get",

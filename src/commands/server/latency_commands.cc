@@ -118,7 +118,7 @@ std::vector<const CommandSpec*> rows_named(Args args) {
   }
   for (const Bytes name : args.words().subspan(2)) {
     for (const CommandSpec& spec : command_table().rows()) {
-      const Bytes full = full_name(spec);
+      const Bytes full = spec.name;
       const Bytes container = full.substr(0, full.find('|'));
       if (equal_ignore_case(full, name) || equal_ignore_case(container, name))
         rows.push_back(&spec);
@@ -135,7 +135,7 @@ void cmd_latency_histogram(Context& cx, Args args) {
   }
   cx.reply.map(found.size());
   for (const auto& [spec, counts] : found) {
-    cx.reply.bulk(full_name(*spec));
+    cx.reply.bulk(spec->name);
     cx.reply.map(2);
     cx.reply.bulk("calls");
     cx.reply.integer(static_cast<int64_t>(counts.total()));
@@ -167,7 +167,7 @@ void cmd_latency_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-constexpr uint32_t kLatencyFlags = kAdmin | kNoscript | kLoading | kStale;
+constexpr uint64_t kLatencyFlags = kAdmin | kNoscript | kLoading | kStale;
 constexpr std::string_view kLatencyTips =
     "nondeterministic_output request_policy:all_nodes response_policy:special";
 

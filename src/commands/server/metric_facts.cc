@@ -356,7 +356,7 @@ void gather_commands(const Server& server, MetricFacts& facts) {
   for (const std::string& word : split_words(options.latency_tracking_info_percentiles))
     facts.percentiles.push_back(parse_double(word).value_or(0));
   for (const CommandSpec& spec : command_table().rows()) {
-    MetricFacts::Command command{.name = std::string(full_name(spec))};
+    MetricFacts::Command command{.name = std::string(spec.name)};
     for (const LoopStats& loop : server.stats) {
       const CommandStats& stats = loop.command(spec.number);
       command.calls += stats.calls.get();

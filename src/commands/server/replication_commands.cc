@@ -266,7 +266,7 @@ void cmd_failover(Context& cx, Args args) {
   refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
 }
 
-constexpr uint32_t kReplicaofFlags = kAdmin | kNoscript | kStale | kNoAsyncLoading;
+constexpr uint64_t kReplicaofFlags = kAdmin | kNoscript | kStale | kNoAsyncLoading;
 constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE}}";
 
 constexpr CommandSpec kReplicationRows[] = {

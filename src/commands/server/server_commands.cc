@@ -258,7 +258,7 @@ void cmd_shutdown(Context& cx, Args args) {
                      });
 }
 
-constexpr uint32_t kOperator = kAdmin | kNoscript | kLoading | kStale | kSolo;
+constexpr uint64_t kOperator = kAdmin | kNoscript | kLoading | kStale | kSolo;
 
 constexpr CommandSpec kConfigTable[] = {
     {.name = "config|get",

@@ -64,7 +64,7 @@ void cmd_lolwut(Context& cx, Args args) {
                     "txt");
 }
 
-constexpr uint32_t kHelp = kLoading | kStale;
+constexpr uint64_t kHelp = kLoading | kStale;
 
 constexpr CommandSpec kModuleTable[] = {
     {.name = "module|help",

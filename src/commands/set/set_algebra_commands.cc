@@ -194,7 +194,6 @@ void cmd_sdiffstore(Context& cx, Args args) {
   store_set(cx, args, result, Event::kSdiffstore);
 }
 
-constexpr KeyUse kInterstoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
 constexpr KeyUse kSetStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};
 
 constexpr CommandSpec kSetAlgebraRows[] = {
@@ -260,7 +259,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
-     .key_uses = kInterstoreKeys,
+     .key_uses = kSetStoreKeys,
      .route = Route::kKeys,
      .acl = "@set",
      .group = "set",

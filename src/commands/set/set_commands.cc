@@ -153,7 +153,8 @@ void cmd_sscan(Context& cx, Args args) {
   for (const SetMember& member : members) listpack::reply_bulk(cx.reply, member);
 }
 
-constexpr KeyUse kSmoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
+constexpr KeyUse kSmoveKeys[] = {{{1, 1, 1}, "RW access delete"},
+                                 {{2, 2, 1}, {"RW insert", KeyFlags::kGrows}}};
 
 constexpr CommandSpec kSetRows[] = {
     {.name = "sadd",
@@ -229,7 +230,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "smove",
      .run = cmd_smove,
      .arity = 4,
-     .flags = kWrite | kFast,
+     .flags = kWrite | kFast | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kSmoveKeys,
      .route = Route::kKeys,
@@ -243,7 +244,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "srem",
      .run = cmd_srem,
      .arity = -3,
-     .flags = kWrite | kFast,
+     .flags = kWrite | kFast | kRemovesMembers,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW delete",

@@ -266,6 +266,10 @@ void cmd_xpending(Context& cx, Args args) {
   });
 }
 
+KeyFlags create_key_flags(const Args& args) {
+  return has_option(args.words().subspan(5), {"mkstream"}) ? 0 : KeyFlags::kIfExists;
+}
+
 constexpr CommandSpec kGroupTable[] = {
     {.name = "xgroup|create",
      .run = cmd_xgroup_create,
@@ -273,6 +277,7 @@ constexpr CommandSpec kGroupTable[] = {
      .flags = kWrite | kDenyOom,
      .keys = {2, 2, 1},
      .key_flags = "RW insert",
+     .key_flags_of = create_key_flags,
      .route = Route::kKeys,
      .record = record_group,
      .acl = "@stream",
@@ -287,7 +292,7 @@ constexpr CommandSpec kGroupTable[] = {
      .arity = 5,
      .flags = kWrite | kDenyOom,
      .keys = {2, 2, 1},
-     .key_flags = "RW insert",
+     .key_flags = {"RW insert", KeyFlags::kIfExists},
      .route = Route::kKeys,
      .acl = "@stream",
      .group = "stream",

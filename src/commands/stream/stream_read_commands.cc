@@ -46,9 +46,7 @@ KeyRange read_keys(std::span<const Bytes> words) {
 }
 
 bool may_wait(std::span<const Bytes> words) {
-  const size_t at = streams_word(words);
-  return std::ranges::any_of(words.first(at),
-                             [](Bytes w) { return equal_ignore_case(w, "block"); });
+  return has_option(words.first(streams_word(words)), {"block"});
 }
 
 std::optional<ReadArguments> parse_read(Context& cx, Args args) {

@@ -247,8 +247,9 @@ void cmd_lcs(Context& cx, Args args) {
 }
 
 // Only with a condition is the value looked at.
-std::string_view delex_key_flags(Args args) {
-  return args.size() > 2 ? "RW access delete" : "RM delete";
+KeyFlags delex_key_flags(const Args& args) {
+  return args.size() > 2 ? KeyFlags("RW access delete", KeyFlags::kDeletes)
+                         : KeyFlags("RM delete", KeyFlags::kNeedsOld);
 }
 
 constexpr CommandSpec kStringRows[] = {
@@ -270,7 +271,7 @@ constexpr CommandSpec kStringRows[] = {
      .arity = -2,
      .flags = kWrite | kFast,
      .keys = {1, 1, 1},
-     .key_flags = "RW delete variable_flags",
+     .key_flags = {"RW delete variable_flags", KeyFlags::kDeletes},
      .key_flags_of = delex_key_flags,
      .route = Route::kKeys,
      .record = record_value,
@@ -285,7 +286,7 @@ constexpr CommandSpec kStringRows[] = {
      .arity = 3,
      .flags = kWrite | kFast,
      .keys = {1, 1, 1},
-     .key_flags = "RW access delete",
+     .key_flags = {"RW access delete", KeyFlags::kDeletes},
      .route = Route::kKeys,
      .record = record_value,
      .acl = "@string",
@@ -312,7 +313,7 @@ constexpr CommandSpec kStringRows[] = {
      .arity = 2,
      .flags = kWrite | kFast,
      .keys = {1, 1, 1},
-     .key_flags = "RW access delete",
+     .key_flags = {"RW access delete", KeyFlags::kDeletes},
      .route = Route::kKeys,
      .record = record_value,
      .acl = "@string",
@@ -367,7 +368,9 @@ constexpr CommandSpec kStringRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, 1, 1},
      .key_flags = "RW update",
+     .key_flags_of = [](const Args& a) { return KeyFlags(a[3].empty() ? KeyFlags::kIfExists : 0); },
      .route = Route::kKeys,
+     .least_bytes = [](const Args& a) { return a[3].empty() ? 0 : parse_uint(a[2]).value_or(0); },
      .acl = "@string",
      .group = "string",
      .since = "2.2.0",

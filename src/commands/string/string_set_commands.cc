@@ -168,12 +168,30 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   if (store(cx, args, key, cx.keys.edit(key), args[2], kNoExpiry)) cx.reply.ok();
 }
 
-// COMMAND GETKEYSANDFLAGS: only with GET is the old value read.
-std::string_view set_key_flags(Args args) {
-  for (const Bytes word : args.words().subspan(3)) {
-    if (equal_ignore_case(word, "get")) return "RW access update";
+// What the options of SET and MSETEX, which begin at word `first`, say about the old key.
+uint32_t bits_of_options(const Args& args, size_t first) {
+  if (!has_option(args.words().subspan(3),
+                  {"nx", "xx", "get", "keepttl", "ifeq", "ifne", "ifdeq", "ifdne"}))
+    return KeyFlags::kReplacesRow;
+  for (const Bytes& word : args.words().subspan(first)) {
+    if (has_option({&word, 1}, {"xx", "ifeq", "ifdeq"}))
+      return KeyFlags::kNeedsOld | KeyFlags::kIfExists;
+    if (equal_ignore_case(word, "nx")) return KeyFlags::kNeedsOld | KeyFlags::kIfAbsent;
+    if (has_option({&word, 1}, {"ifne", "ifdne"})) break;  // the next word is a value
   }
-  return "OW update";
+  return KeyFlags::kNeedsOld;
+}
+
+// Only with GET is the old value read.
+KeyFlags set_key_flags(const Args& args) {
+  if (args.size() == 3) return {"OW update", KeyFlags::kReplacesRow};
+  const bool gets = has_option(args.words().subspan(3), {"get"});
+  return (gets ? KeyFlags("RW access update") : KeyFlags("OW update")).bits |
+         bits_of_options(args, 3);
+}
+
+KeyFlags msetex_key_flags(const Args& args) {  // only called for a key, so the count is valid
+  return bits_of_options(args, std::min(2 + 2 * parse_uint(args[1]).value_or(0), args.size()));
 }
 
 void set_with_expiry(Context& cx, Args args, int64_t scale) {
@@ -346,6 +364,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .flags = kWrite | kDenyOom | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 2, .count_at = 1},
      .key_flags = "OW update",
+     .key_flags_of = msetex_key_flags,
      .route = Route::kKeys,
      .record = record_string,
      .acl = "@string",
@@ -374,7 +393,7 @@ constexpr CommandSpec kStringSetRows[] = {
     {.name = "psetex",
      .run = cmd_psetex,
      .arity = 4,
-     .flags = kWrite | kDenyOom,
+     .flags = kWrite | kDenyOom | kCountsFromNow,
      .keys = {1, 1, 1},
      .key_flags = "OW update",
      .route = Route::kKeys,
@@ -409,7 +428,7 @@ constexpr CommandSpec kStringSetRows[] = {
     {.name = "setex",
      .run = cmd_setex,
      .arity = 4,
-     .flags = kWrite | kDenyOom,
+     .flags = kWrite | kDenyOom | kCountsFromNow,
      .keys = {1, 1, 1},
      .key_flags = "OW update",
      .route = Route::kKeys,

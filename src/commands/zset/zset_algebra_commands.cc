@@ -301,14 +301,6 @@ constexpr std::string_view kDiffCost =
     "O(N*K)+O(M*log(M)), where N is the size of the first input, K the number of inputs and M the "
     "size of the result.";
 
-// "destination numkeys key ...", which no KeySpec describes.
-void destination_and_counted_shards(const Server&, Args args, ShardSet& wanted) {
-  constexpr KeySpec kCounted{.first = 3, .last = -1, .step = 1, .count_at = 2};
-  wanted.add(args[1]);
-  const KeyRange range = key_range_by_rule(kCounted, args.words());
-  for (size_t i = 0; i < range.count; i++) wanted.add(args[range.first + i]);
-}
-
 constexpr CommandSpec kZsetAlgebraRows[] = {
     {.name = "zdiff",
      .run = cmd_zdiff,
@@ -330,7 +322,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .shards = destination_and_counted_shards,
      .acl = "@sortedset",
      .group = "sorted-set",
      .since = "6.2.0",
@@ -371,7 +362,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .shards = destination_and_counted_shards,
      .acl = "@sortedset",
      .group = "sorted-set",
      .since = "2.0.0",
@@ -400,7 +390,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .shards = destination_and_counted_shards,
      .acl = "@sortedset",
      .group = "sorted-set",
      .since = "2.0.0",

@@ -4,16 +4,16 @@
 
 #include "base/clock.h"
 #include "clients/client_line.h"
+#include "command/key_access.h"
 
 namespace cobnut {
 namespace {
 
 using acl::Reason;
 
-acl::KeyNeeds needs_of(Bytes flags) {
-  const auto has = [&](Bytes flag) { return flags.find(flag) != Bytes::npos; };
-  return (has("access") ? acl::kReads : 0) |
-         (has("update") || has("insert") || has("delete") ? acl::kWrites : 0);
+acl::KeyNeeds needs_of(KeyFlags flags) {
+  return (flags.has(KeyFlags::kAccess) ? acl::kReads : 0) |
+         (flags.has(KeyFlags::kUpdate | KeyFlags::kInsert | KeyFlags::kDelete) ? acl::kWrites : 0);
 }
 
 bool allows_command(const acl::Selector& rights, const CommandSpec& spec,
@@ -29,29 +29,22 @@ std::optional<Denial> denied_key(const acl::Selector& rights, const CommandSpec&
     if (!rights.allows_prefix(prefix.text, needs_of(prefix.flags)))
       return Denial{Reason::kKey, prefix.word};
   }
-  const KeyUse only{spec.keys, spec.key_flags};
-  for (const KeyUse& use : spec.key_uses.empty() ? std::span(&only, 1) : spec.key_uses) {
-    const KeyRange range = key_range_by_rule(use.keys, words);
-    if (range.count == 0) continue;
-    const acl::KeyNeeds needs =
-        needs_of(spec.key_flags_of != nullptr ? spec.key_flags_of(Args(words)) : use.flags);
-    for (size_t i = 0, word = range.first; i < range.count; i++, word += range.step) {
-      if (!rights.allows_key(words[word], needs)) return Denial{Reason::kKey, word};
-    }
-  }
-  return std::nullopt;
+  std::optional<Denial> denial;
+  for_each_access(spec, words, 0, [&](const KeyAccess& access) {
+    if (!denial && !rights.allows_key(access.name(), needs_of(access.flags())))
+      denial = Denial{Reason::kKey, access.word};
+  });
+  return denial;
 }
 
 // To leave a channel needs no right.
 std::optional<Denial> denied_channel(const acl::Selector& rights, const CommandSpec& spec,
                                      std::span<const Bytes> words) {
-  const bool publishes = spec.name == "publish" || spec.name == "spublish";
-  const bool has_patterns = spec.name == "psubscribe";
-  const bool subscribes = has_patterns || spec.name == "subscribe" || spec.name == "ssubscribe";
-  const size_t end = publishes ? 2 : subscribes ? words.size() : 0;
+  const bool publishes = (spec.flags & kMayReplicate) != 0;
+  const size_t end = publishes ? 2 : spec.flags & kSubscribes ? words.size() : 0;
   for (size_t word = 1; word < end; word++) {
-    const bool allowed = has_patterns ? rights.allows_channel_pattern(words[word])
-                                      : rights.allows_channel(words[word]);
+    const bool allowed = spec.flags & kOfPatterns ? rights.allows_channel_pattern(words[word])
+                                                  : rights.allows_channel(words[word]);
     if (!allowed) return Denial{Reason::kChannel, word};
   }
   return std::nullopt;

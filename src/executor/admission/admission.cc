@@ -47,7 +47,7 @@ constexpr size_t kNameShown = 128;  // bytes of client input that an error repea
 }
 
 [[gnu::cold]] Bytes wrong_arity(const CommandSpec& spec) {
-  return say("ERR wrong number of arguments for '" + std::string(full_name(spec)) + "' command");
+  return say("ERR wrong number of arguments for '" + std::string(spec.name) + "' command");
 }
 
 [[gnu::always_inline]] inline Bytes is_known(const AdmissionRequest& q) {
@@ -80,7 +80,8 @@ Bytes script_keeps_to_its_key(const AdmissionRequest& q) {
   bool is_kept =
       q.request.spec->route <= Route::kKeys && (args.key_count() == 0 || q.client.db == db);
   for (size_t i = 0; i < args.key_count(); i++) is_kept &= args.key(i).bytes == its_key;
-  return is_kept && q.request.spec->name != "move" ? Bytes() : err::kOtherThanItsKey;
+  const bool leaves_database = (q.flags() & kMovesKey) && (q.flags() & kReachesFurther);
+  return is_kept && !leaves_database ? Bytes() : err::kOtherThanItsKey;
 }
 
 // With script-keys declared, only the shards of KEYS are held.
@@ -178,7 +179,7 @@ Bytes queue_has_memory(const AdmissionRequest& q) {
 Bytes is_free_of_messages(const AdmissionRequest& q) {
   const Session& session = *q.request.session;
   if (!session.subscribed() || session.client.resp > 2 || (q.flags() & kWhileSubscribed)) return {};
-  return say("ERR Can't execute '" + std::string(full_name(*q.request.spec)) +
+  return say("ERR Can't execute '" + std::string(q.request.spec->name) +
              "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
              "context");
 }
@@ -291,7 +292,7 @@ static_assert(std::ranges::none_of(kChecks,
 // Whether the check would let the request run if it needed no more memory or disk space.
 [[gnu::cold]] bool passes_without_growth(const Check& check, const AdmissionRequest& q) {
   CommandSpec spec = *q.request.spec;
-  spec.flags &= ~uint32_t{kDenyOom};
+  spec.flags &= ~uint64_t{kDenyOom};
   const Request request{q.request.session, &spec, q.request.args};
   return check.error({request, q.client, q.server, q.keys, q.queued, q.script}).empty();
 }
@@ -299,7 +300,7 @@ static_assert(std::ranges::none_of(kChecks,
 // A script may catch the refusal of its first write. Its later writes must not run without it.
 Bytes judge_once(const Check& check, const AdmissionRequest& q, Admission& admission) {
   if (admission.is_granted) return {};
-  const uint32_t refused = admission.refuses_only_growth ? kDenyOom : kWrite;
+  const uint64_t refused = admission.refuses_only_growth ? kDenyOom : kWrite;
   if (!admission.refusal.empty() && (q.flags() & refused)) return admission.refusal;
   const Bytes error = check.error(q);
   if (error.empty() || !(q.flags() & kWrite)) return error;
@@ -314,9 +315,7 @@ bool grants_admission(const AdmissionRequest& q) {
   if (!(q.flags() & kWrite)) return false;
   if (!q.server.cluster.enabled() || !q.server.cluster.is_down.load()) return true;
   bool has_keys = false;
-  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
-    has_keys |= slot_of_keys(spec, args) != kNoSlot;
-  });
+  for_each_access(q, [&](const KeyAccess&) { has_keys = true; });
   return has_keys;
 }
 

@@ -56,9 +56,9 @@ struct AdmissionRequest {
   Keys* keys = nullptr;  // of the shards that are held; nullptr: none
   // kTransaction: the flags of all that is queued. kScriptStart: kWrite and kStale, if the script
   // declares that it writes or that it accepts stale data.
-  uint32_t queued = 0;
+  uint64_t queued = 0;
   const ScriptRights* script = nullptr;  // kScript
-  uint32_t flags() const { return request.spec->flags | queued; }
+  uint64_t flags() const { return request.spec->flags | queued; }
   // After CONFIG SET requirepass "" nobody needs a password, not even clients that connected
   // before.
   [[gnu::always_inline]] bool is_authenticated() const {

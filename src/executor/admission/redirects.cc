@@ -21,12 +21,11 @@ struct Needs {
 
 Needs needs_of(const AdmissionRequest& q) {
   Needs needs{.writes = ((q.flags() | queued_flags(q.request)) & kWrite) != 0};
-  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
-    for_each_key(spec, args, [&](const Key& key) {
-      if (needs.slot == kNoSlot) needs.slot = slot_of(key.position);
-      needs.crosses_slots |= needs.slot != slot_of(key.position);
-      (spec.flags & kPubsub ? needs.has_channels : needs.has_keys) = true;
-    });
+  for_each_access(q, [&](const KeyAccess& access) {
+    const uint32_t slot = slot_of(access.key().position);
+    if (needs.slot == kNoSlot) needs.slot = slot;
+    needs.crosses_slots |= needs.slot != slot;
+    (access.spec.flags & kPubsub ? needs.has_channels : needs.has_keys) = true;
   });
   return needs;
 }
@@ -42,19 +41,18 @@ Presence presence_of(const AdmissionRequest& q) {
   Presence presence;
   if (q.keys == nullptr) return presence;
   std::optional<Bytes> first;
-  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
-    if (spec.flags & kPubsub) return;
-    for_each_key(spec, args, [&](const Key& key) {
-      // A request that will be refused anyway may name keys whose shards are not held.
-      if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
-      // A key whose change the store lacks stays here until that is sent.
-      const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
-      (q.keys->peek(key) || is_unsent ? presence.has_some : presence.lacks_some) = true;
-      const Store* const store = q.server.stores.of_key(0, key.bytes);
-      presence.has_rows |= store != nullptr && store->writes();
-      if (!first) first = key.bytes;
-      presence.names_several |= *first != key.bytes;
-    });
+  for_each_access(q, [&](const KeyAccess& access) {
+    if (access.spec.flags & kPubsub) return;
+    const Key key = access.key();
+    // A request that will be refused anyway may name keys whose shards are not held.
+    if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
+    // A key whose change the store lacks stays here until that is sent.
+    const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+    (q.keys->peek(key) || is_unsent ? presence.has_some : presence.lacks_some) = true;
+    const Store* const store = q.server.stores.of_key(0, key.bytes);
+    presence.has_rows |= store != nullptr && store->writes();
+    if (!first) first = key.bytes;
+    presence.names_several |= *first != key.bytes;
   });
   return presence;
 }
@@ -77,7 +75,7 @@ Fate fate_while_down(const Options& options, const Needs& needs) {
 }
 
 Fate fate_while_moving(const AdmissionRequest& q, SlotState state) {
-  if (q.request.spec->name == "migrate") return Fate::kRuns;
+  if (q.request.spec->flags & kMigrates) return Fate::kRuns;
   const bool imports = state == SlotState::kImporting;
   if (imports && !q.client.asking && !(q.flags() & kAsking)) return Fate::kMoved;
   const Presence presence = presence_of(q);
@@ -125,7 +123,7 @@ std::string client_error(Fate fate, uint32_t slot, const ClusterView& view, Endp
 
 // A script can't follow a redirect, and its client must not repeat what it has done so far.
 std::string script_error(Fate fate, const CommandSpec& spec) {
-  const std::string name(full_name(spec));
+  const std::string name(spec.name);
   if (fate == Fate::kCrossSlot)
     return "ERR Command '" + name +
            "' in script attempted to access keys that don't hash to the same slot";
@@ -164,7 +162,7 @@ std::string redirect_by_slot(const AdmissionRequest& q, bool is_down) {
 std::string redirect_to_master(const AdmissionRequest& q) {
   const ReplicationState& state = q.server.replication;
   if (q.script != nullptr || !state.is_replica.load()) return {};
-  const uint32_t for_master = q.client.reads_replica ? kWrite : kWrite | kReadonly;
+  const uint64_t for_master = q.client.reads_replica ? kWrite : kWrite | kReadonly;
   if (((q.flags() | queued_flags(q.request)) & for_master) == 0) return {};
   const ReplicationStats facts = state.replication->facts();
   return "REDIRECT " + facts.master_host + ":" + std::to_string(facts.master_port);

@@ -1,9 +1,10 @@
-// All keys of a request, whatever its route, and whether or not the executor has found them yet.
-// Shard channels count as keys, since they have slots too.
+// The commands, keys and slots of a request. Those of EXEC are those of its queue.
 #pragma once
 
+#include "base/numbers.h"
 #include "clients/transaction.h"
-#include "command/request.h"
+#include "command/key_access.h"
+#include "executor/admission/admission_request.h"
 
 namespace cobnut {
 
@@ -18,16 +19,7 @@ constexpr uint32_t join_slots(uint32_t used, uint32_t slot) {
 // Calls f(const Key&). REQUIRES: routable().
 template <typename F>
 void for_each_key(const CommandSpec& spec, const Args& args, F f) {
-  if (spec.route == Route::kKeys && args.key_count() > 0) {
-    for (size_t i = 0; i < args.key_count(); i++) f(args.key(i));
-    return;
-  }
-  const auto visit = [&](const KeySpec& keys) {
-    const KeyRange range = key_range_by_rule(keys, args.words());
-    for (size_t i = 0; i < range.count; i++) f(Key(args[range.first + i * range.step]));
-  };
-  if (spec.key_uses.empty()) visit(spec.keys);
-  for (const KeyUse& use : spec.key_uses) visit(use.keys);
+  for_each_access(spec, args, 0, [&](const KeyAccess& access) { f(access.key()); });
 }
 
 // One slot, kNoSlot or kSeveralSlots. REQUIRES: routable().
@@ -44,6 +36,20 @@ void for_each_command(const Request& request, F f) {
   if (!request.session->queueing()) return;
   for (const Transaction::Queued& queued : request.session->transaction->queued())
     f(*queued.spec, queued.args);
+}
+
+inline int database_or(int64_t db, int otherwise, const Server& server) {
+  return db >= 0 && db < server.shards[0]->keyspace.databases() ? static_cast<int>(db) : otherwise;
+}
+
+// Calls f(const KeyAccess&) for the keys of all those commands, and follows SELECT among them.
+template <typename F>
+void for_each_access(const AdmissionRequest& q, F f) {
+  int db = q.client.db;
+  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
+    if (spec.flags & kSelects) db = database_or(parse_int(args[1]).value_or(-1), db, q.server);
+    for_each_access(spec, args, db, f);
+  });
 }
 
 }  // namespace cobnut

@@ -6,9 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "clients/transaction.h"
 #include "command/effects.h"
-#include "command/introspection.h"
+#include "executor/admission/request_keys.h"
 #include "executor/home_loop.h"
 #include "executor/shard_entry.h"
 
@@ -19,15 +18,14 @@ namespace cobnut {
 class NamedKeys {
  public:
   explicit NamedKeys(const Request& request) {
-    if (request.spec->route == Route::kQueued) {
-      for (const Transaction::Queued& queued : request.session->transaction->queued())
-        add(*queued.spec, queued.args);
-    } else if (request.args.key_count() == 1) {
+    if (request.args.key_count() == 1) {
       one_ = request.args.key().position;
       has_one_ = true;  // as most requests, which so need no vector
-    } else {
-      add(*request.spec, request.args);
+      return;
     }
+    for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+      for_each_key(spec, args, [&](const Key& key) { all_.push_back(key.position); });
+    });
     std::ranges::sort(all_);
   }
 
@@ -36,16 +34,6 @@ class NamedKeys {
   }
 
  private:
-  void add(const CommandSpec& spec, Args args) {
-    for (size_t i = 0; i < args.key_count(); i++) all_.push_back(args.key(i).position);
-    if (args.key_count() > 0 || args.size() == 0) return;
-    for (const KeyUse& use : key_uses(spec)) {  // scripts, ZUNIONSTORE
-      const KeyRange range = key_range_by_rule(use.keys, args.words());
-      for (size_t i = 0; i < range.count; i++)
-        all_.push_back(key_position(args[range.first + i * range.step]));
-    }
-  }
-
   Position one_ = 0;
   bool has_one_ = false;
   std::vector<Position> all_;

@@ -7,8 +7,8 @@
 
 #include "base/numbers.h"
 #include "command/effects.h"
+#include "command/key_access.h"
 #include "executor/stores/outbox_records.h"
-#include "executor/stores/store_keys.h"
 #include "types/hash/hash.h"
 
 namespace cobnut {
@@ -37,9 +37,11 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
       key.expiry = is_of_map ? ChangedKey::Expiry::kOfMap : ChangedKey::Expiry::kGiven;
     }
   }
-  const bool is_unconditional = !cx.reply.failed() && replaces_rows(cx.spec, args);
-  for (size_t i = 0; is_unconditional && cx.keys.db() == 0 && i < args.key_count(); i++)
-    keys.try_emplace(args.key(i).bytes, ChangedKey{args.key(i).position, true});
+  if (cx.reply.failed() || cx.keys.db() != 0) return keys;
+  for_each_access(cx.spec, args, 0, [&](const KeyAccess& access) {
+    if (access.flags().has(KeyFlags::kReplacesRow))
+      keys.try_emplace(access.name(), ChangedKey{access.key().position, true});
+  });
   return keys;
 }
 
@@ -64,13 +66,13 @@ void keep_expiry(RowChange& change, const RowChange* unsent, int64_t of_key_ms) 
 // The key is gone. Nothing: its row stays as it is.
 std::optional<RowChange> removal_of(const Context& cx, const Store& store,
                                     const RowChange* unsent) {
-  if (deletes_rows(cx.spec)) return RowChange{RowChange::Kind::kDelete};
-  if (cx.spec.group == "hash") {  // its last field has gone
+  if (cx.spec.key_flags.has(KeyFlags::kDeletes)) return RowChange{RowChange::Kind::kDelete};
+  if (cx.spec.type == Type::kHash) {  // its last field has gone
     RowChange emptied{.row = {Row::Kind::kHash}};
     if (store.source.has_expiry()) keep_expiry(emptied, unsent, kNoExpiry);
     return emptied;
   }
-  if (cx.spec.group == "bitmap" || !store.source.has_expiry()) return std::nullopt;
+  if ((cx.spec.flags & kEditsBits) || !store.source.has_expiry()) return std::nullopt;
   RowChange expired = unsent != nullptr ? *unsent : RowChange{RowChange::Kind::kExpire};
   expired.row.expiry_ms = cx.keys.now_ms() - 1;
   expired.keeps_expiry = false;
@@ -109,7 +111,8 @@ void name_parts(RowChange& change, const Store& store, Context& cx, Args args,
   change.expiry_number = keeps_expiry && !has_expired ? 0 : number;
   if (change.row.kind == Row::Kind::kString && changed.value_changed && !has_expired)
     change.fields.emplace("", number);
-  for (const Bytes field : fields_written_by(cx.spec, args)) change.fields.emplace(field, number);
+  const KeyRange fields = key_range_by_rule(cx.spec.fields, args.words());
+  for (size_t i = 0; i < fields.count; i++) change.fields.emplace(args[fields.word(i)], number);
 }
 
 }  // namespace

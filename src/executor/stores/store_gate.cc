@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
-#include "base/numbers.h"
 #include "command/effects.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
@@ -54,12 +53,10 @@ StoreGate::~StoreGate() {
 }
 
 StoreGate::Verdict StoreGate::open() {
-  int db = q_.client.db;
   for_each_command(q_.request, [&](const CommandSpec& spec, const Args& args) {
-    if (spec.name == "select") db = parse_int(args[1]) == 0 ? 0 : parse_int(args[1]) ? 1 : db;
     refuse(writes_.check_script(spec, args));
-    for_each_access(spec, args, db, [&](const KeyAccess& access) { look_at(spec, args, access); });
   });
+  for_each_access(q_, [&](const KeyAccess& access) { look_at(access); });
   if (!error_.empty()) return Verdict::kRefused;
   if (fetches_.waits()) fetches_.sleep(now_ms_ != 0 ? now_ms_ : monotonic_clock_ms());
   if (fetches_.waits() || must_travel_) return Verdict::kWaits;
@@ -77,14 +74,13 @@ void StoreGate::close() {
 }
 
 void StoreGate::look_ahead() {
-  for_each_access(*q_.request.spec, q_.request.args, q_.client.db, [&](const KeyAccess& access) {
-    look_at(*q_.request.spec, q_.request.args, access);
-  });
+  for_each_access(*q_.request.spec, q_.request.args, q_.client.db,
+                  [&](const KeyAccess& access) { look_at(access); });
   answers_.clear();
 }
 
 bool StoreGate::only_reads() const {
-  const uint32_t flags =
+  const uint64_t flags =
       flags_of(*q_.request.spec, q_.request.args.words()) | queued_flags(q_.request);
   return !(flags & (kWrite | kMayReplicate));
 }
@@ -95,8 +91,9 @@ void StoreGate::refuse(std::string error) {
 
 // ---- one key
 
-void StoreGate::look_at(const CommandSpec& spec, const Args& args, const KeyAccess& access) {
-  const Key& key = access.key;
+void StoreGate::look_at(const KeyAccess& access) {
+  if (!speaks_for_client(access.spec)) return;
+  const Key key = access.key();
   Store* const store = error_.empty() ? server_.stores.of_key(access.db, key.bytes) : nullptr;
   // A request that will fail anyway may name keys whose shards are not held.
   if (store == nullptr ||
@@ -109,17 +106,16 @@ void StoreGate::look_at(const CommandSpec& spec, const Args& args, const KeyAcce
   if (store->writes() && !is_replica &&
       store->taken_over.load() != server_.replication.epoch.load())
     return wait_for_takeover(*store);
-  if (store->writes() && access.writes) {
-    refuse(is_replica ? std::string(err::kStoreOnReplica)
-                      : writes_.check(*store, spec, args, access, now_ms_));
+  if (store->writes() && access.writes()) {
+    refuse(is_replica ? std::string(err::kStoreOnReplica) : writes_.check(*store, access, now_ms_));
   }
   if (store->source.write == StoreWrite::kThrough && !is_replica) {
     const bool is_shown =
-        access.needs_row && server_.shards.of(key.position).outbox.unsent(key.bytes) != nullptr;
+        access.needs_old() && server_.shards.of(key.position).outbox.unsent(key.bytes) != nullptr;
     if (is_shown) shown_.push_back(key);
-    must_travel_ |= (is_shown || access.writes) && wait_ == nullptr && !is_inner_;
+    must_travel_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;
   }
-  if (!error_.empty() || !access.needs_row || keyspace.peek(0, key)) return;
+  if (!error_.empty() || !access.needs_old() || keyspace.peek(0, key)) return;
   if (is_inner_) {
     look_at_absent_inside(*store, key);
   } else if (is_replica) {

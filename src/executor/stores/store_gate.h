@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "command/key_access.h"
 #include "executor/admission/admission_request.h"
-#include "executor/stores/store_keys.h"
 #include "executor/stores/store_wait.h"
 #include "executor/stores/write_checks.h"
 
@@ -58,7 +58,7 @@ class StoreGate {
     FetchPointer fetch;  // nullptr: the outbox has said all
   };
 
-  void look_at(const CommandSpec& spec, const Args& args, const KeyAccess& access);
+  void look_at(const KeyAccess& access);
   void wait_for_takeover(Store& store);
   void look_at_absent(Store& store, const Key& key);
   void look_at_absent_inside(const Store& store, const Key& key);

@@ -7,8 +7,45 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "command/effects.h"
+#include "rdb/format.h"
 
 namespace cobnut {
+namespace {
+
+// Whether COPY or RESTORE brings a string, and so counts as SET.
+bool brings_string(const Stores& stores, const KeyAccess& access, Keys& keys) {
+  const Args& args = access.args;
+  if (access.spec.flags & kTakesPayload)
+    return args[3].empty() || static_cast<rdb::ValueType>(args[3][0]) == rdb::ValueType::kString;
+  if (const Found source = keys.peek(Key(args[1]))) return source->type() == Type::kString;
+  const Store* const of_source = stores.of_key(keys.db(), args[1]);
+  return of_source == nullptr || !of_source->source.has_hashes();
+}
+
+// Why the store cannot follow this write; empty: it can.
+std::string refusal_by_store(const Stores& stores, const Store& store, const KeyAccess& access,
+                             Keys& keys) {
+  const CommandSpec& spec = access.spec;
+  if (spec.flags & kRests) return {};
+  if (spec.flags & kMovesKey)
+    return "ERR " + to_upper(spec.name) +
+           " is not allowed for a key of a map that writes to a store";
+  const bool has_hashes = store.source.has_hashes();
+  bool fits = spec.type == (has_hashes ? Type::kHash : Type::kString);
+  if (spec.flags & (kCopiesKey | kTakesPayload)) {
+    fits = !has_hashes && brings_string(stores, access, keys);
+  } else if (spec.type == Type::kEnd) {
+    fits = !access.of_row.has(KeyFlags::kOw);  // SORT stores a list
+  }
+  if (!fits) {
+    return std::string("WRONGTYPE the store of this map holds only ") +
+           (has_hashes ? "hashes, which only commands for hashes may write" : "strings");
+  }
+  if (!(spec.flags & kGivesMemberTtl)) return {};
+  return "ERR a field of a map that writes to a store cannot have a TTL";
+}
+
+}  // namespace
 
 // The request waits while the condition holds. True: it has waited too long. The signal is taken
 // before the second look, so no change in between is missed.
@@ -19,38 +56,36 @@ bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition conditio
   return condition() && !gate_.wait_for(std::move(change), store.timeout_ms.load(), now_ms);
 }
 
-std::string WriteChecks::check(Store& store, const CommandSpec& spec, const Args& args,
-                               const KeyAccess& access, int64_t now_ms) {
+std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t now_ms) {
   // EXEC gets these errors from the command itself, as it does WRONGTYPE.
-  const bool is_own = &spec == q_.request.spec;
-  std::string error =
-      is_own ? refusal_by_store(q_.server.stores, store, spec, args, access, *q_.keys) : "";
+  const bool is_own = &access.spec == q_.request.spec;
+  std::string error = is_own ? refusal_by_store(q_.server.stores, store, access, *q_.keys) : "";
   if (!error.empty()) return error;
-  error = check_fields(store, spec, args, now_ms);
+  error = check_fields(store, access, now_ms);
   if (is_own && !error.empty()) return error;
   if (q_.client.never_waits) return {};
   if (store.source.write == StoreWrite::kThrough) {
     if (const std::string outage = store.write_outage(); !outage.empty()) return "STORE " + outage;
   }
-  return check_room(store, access.key, now_ms);
+  return check_room(store, access.key(), now_ms);
 }
 
 // The table may have got the column since the store was last asked.
-std::string WriteChecks::check_fields(Store& store, const CommandSpec& spec, const Args& args,
-                                      int64_t now_ms) {
-  if (!store.source.has_hashes() || spec.name == "hdel" || spec.name == "hgetdel") return {};
-  const std::vector<Bytes> fields = fields_written_by(spec, args);
-  const auto unknown =
-      std::ranges::find_if(fields, [&](Bytes field) { return store.lacks_column(field); });
-  if (unknown == fields.end()) return {};
+std::string WriteChecks::check_fields(Store& store, const KeyAccess& access, int64_t now_ms) {
+  if (!store.source.has_hashes() || access.of_row.has(KeyFlags::kDelete)) return {};
+  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.words());
+  size_t known = 0;
+  while (known < fields.count && !store.lacks_column(access.args[fields.word(known)])) known++;
+  if (known == fields.count) return {};
+  const Bytes unknown = access.args[fields.word(known)];
   uint64_t question = wait_ == nullptr ? 0 : wait_->columns_question;
   if (question == 0) question = store.ask_columns();
   if (wait_ != nullptr) wait_->columns_question = question;
   bool is_open = false;
   const auto awaits_answer = [&] { return is_open = !store.has_answered_columns(question); };
   if (!q_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open) return {};
-  if (!store.lacks_column(*unknown)) return check_fields(store, spec, args, now_ms);
-  return "ERR the table of this map has no column '" + printable(*unknown, 64) + "'";
+  if (!store.lacks_column(unknown)) return check_fields(store, access, now_ms);
+  return "ERR the table of this map has no column '" + printable(unknown, 64) + "'";
 }
 
 std::string WriteChecks::check_room(Store& store, const Key& key, int64_t now_ms) {

@@ -6,8 +6,8 @@
 
 #include <string>
 
+#include "command/key_access.h"
 #include "executor/admission/admission_request.h"
-#include "executor/stores/store_keys.h"
 #include "executor/stores/store_wait.h"
 
 namespace cobnut {
@@ -20,15 +20,14 @@ class WriteChecks {
 
   // Both return the error that refuses the request; empty: it runs, or `gate` makes it wait.
   // REQUIRES: the store writes, and the command writes to this key of it.
-  std::string check(Store& store, const CommandSpec& spec, const Args& args,
-                    const KeyAccess& access, int64_t now_ms);
+  std::string check(Store& store, const KeyAccess& access, int64_t now_ms);
   // A script cannot wait for keys that it has not declared. If it has filled an outbox with them,
   // its next run waits for room.
   std::string check_script(const CommandSpec& spec, const Args& args);
   void note_run();  // of the request
 
  private:
-  std::string check_fields(Store& store, const CommandSpec& spec, const Args& args, int64_t now_ms);
+  std::string check_fields(Store& store, const KeyAccess& access, int64_t now_ms);
   std::string check_room(Store& store, const Key& key, int64_t now_ms);
   template <typename Condition>
   bool is_late_while(Store& store, int64_t now_ms, Condition condition);

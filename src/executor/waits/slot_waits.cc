@@ -9,7 +9,7 @@ namespace cobnut {
 namespace {
 
 bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Server& server) {
-  const uint32_t flags = flags_of(spec, args.words());
+  const uint64_t flags = flags_of(spec, args.words());
   if (!(flags & (kWrite | kMayReplicate)) || (flags & kPubsub)) return false;
   if ((flags & kRests) || spec.keys.first == 0) return true;  // a script, FLUSHALL: any key
   bool may = false;

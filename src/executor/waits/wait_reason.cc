@@ -13,7 +13,7 @@ namespace {
 struct WaitRequest {
   const Request& request;
   Server& server;
-  uint32_t flags;  // of the command; for EXEC also of all that is queued
+  uint64_t flags;  // of the command; for EXEC also of all that is queued
   int64_t now_ms;
 };
 
@@ -34,7 +34,7 @@ bool needs_master(const WaitRequest& w) {
 }
 
 bool may_need_memory(const WaitRequest& w) {
-  constexpr uint32_t kWritingScript = kRests | kMayReplicate;
+  constexpr uint64_t kWritingScript = kRests | kMayReplicate;
   return (w.flags & kDenyOom) != 0 || (w.flags & kWritingScript) == kWritingScript ||
          (w.request.spec->prefix != nullptr && (w.flags & kMayReplicate));
 }
@@ -45,7 +45,7 @@ bool lacks_lease(const WaitRequest& w) { return needs_lapsed_lease(w.request, w.
 
 // The flags of a script do not tell whether it publishes, so it does not wait.
 bool may_publish(const WaitRequest& w) {
-  constexpr uint32_t kPublishes = kPubsub | kMayReplicate;
+  constexpr uint64_t kPublishes = kPubsub | kMayReplicate;
   return (w.flags & kPublishes) == kPublishes ||
          ((w.flags & kWrite) && (w.server.notifications.on() || w.server.tracking.on()));
 }
@@ -95,7 +95,7 @@ static_assert(has_row_for_each_reason(), "each reason to wait needs a row, in th
 
 std::optional<Hold> first_wait_reason(WaitWay way, HoldSet holds, const Request& request,
                                       Server& server, int64_t now_ms) {
-  const uint32_t flags = flags_of(*request.spec, request.args.words()) | queued_flags(request);
+  const uint64_t flags = flags_of(*request.spec, request.args.words()) | queued_flags(request);
   // A client that will get NOAUTH need not wait for it. Only its own loop may read its session.
   if (way != WaitWay::kGranted &&
       !AdmissionRequest{request, request.session->client, server, nullptr, flags}

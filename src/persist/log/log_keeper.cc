@@ -295,7 +295,7 @@ void LogKeeper::appended(const Effects& effects, uint32_t serial) {
   }
 }
 
-std::string LogKeeper::refusal(uint32_t flags) const {
+std::string LogKeeper::refusal(uint64_t flags) const {
   return server_.data_log.on.load() ? writer_.refusal(flags) : std::string();
 }
 

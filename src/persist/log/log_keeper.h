@@ -52,7 +52,7 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   void begin_generational_cycle() override { collector_.begin(LogCollector::Kind::kGenerational); }
   void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
-  std::string refusal(uint32_t flags) const override;
+  std::string refusal(uint64_t flags) const override;
   void back_up(const std::string& name, Done done) override {
     writer_.back_up(name, std::move(done));
   }

@@ -81,7 +81,7 @@ class LogWriter final : public LoopPort {
   void retry_soon();  // after a failure (W5)
   void set_rule(SyncRule rule) { rule_.store(rule); }
   void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
-  std::string refusal(uint32_t flags) const;          // as AppendOnlyLog::refusal()
+  std::string refusal(uint64_t flags) const;          // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
   // until it returns. An error of the disk means that it was not called.

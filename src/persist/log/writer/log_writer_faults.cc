@@ -57,7 +57,7 @@ void LogWriter::look_at_space() {
                            space != Space::kEnough || server_.data_log.failed.load());
 }
 
-std::string LogWriter::refusal(uint32_t flags) const {
+std::string LogWriter::refusal(uint64_t flags) const {
   if (server_.data_log.failed.load()) {
     const MutexLock guard(mutex_);
     return "MISCONF Errors writing to the data log: " + reason_ +
