@@ -32,9 +32,7 @@ Awaits Call::awaits_of_keys(const Effects& effects) const {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kRests))
     return kAwaitsNothing;
-  if (spec.keys.first == 0 || spec.name.starts_with("sort") || spec.name == "copy" ||
-      spec.name == "move")
-    return kAwaitsBoth;
+  if (spec.keys.first == 0 || (spec.flags & kReachesFurther)) return kAwaitsBoth;
   Awaits awaits = kAwaitsNothing;
   for_each_key(spec, request_.args, [&](const Key& key) {
     awaits |= effects.maps().policy_of(keys.db(), key.bytes).awaits;
@@ -115,7 +113,7 @@ Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
   ModeScope untouched(Keyspace::kUntouched);
-  if (client_.no_touch && !touches_anyway(request_.spec)) add_own_shards(untouched);
+  if (client_.no_touch && !(request_.spec->flags & kTouches)) add_own_shards(untouched);
   return outcome_ = perform(script, wait);
 }
 
