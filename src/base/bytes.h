@@ -11,17 +11,21 @@ namespace cobnut {
 
 using Bytes = std::string_view;
 
+// The value whose bytes begin here. They need not be aligned.
+template <typename T>
+[[gnu::always_inline]] inline T load_as(const char* from) {
+  T value;
+  memcpy(&value, from, sizeof(value));
+  return value;
+}
+
 namespace internal {
 // Their first and last bytes, which overlap where `size` is not twice as large.
 template <typename Word>
 inline bool same_ends(const char* a, const char* b, size_t size) {
-  const auto load = [](const char* at) {
-    Word word;
-    memcpy(&word, at, sizeof(word));
-    return word;
-  };
   const size_t last = size - sizeof(Word);
-  return ((load(a) ^ load(b)) | (load(a + last) ^ load(b + last))) == 0;
+  return ((load_as<Word>(a) ^ load_as<Word>(b)) |
+          (load_as<Word>(a + last) ^ load_as<Word>(b + last))) == 0;
 }
 }  // namespace internal
 

@@ -4,7 +4,6 @@
 
 #include <array>
 #include <bit>
-#include <cstring>
 
 namespace cobnut::rdb {
 namespace {
@@ -37,9 +36,7 @@ uint64_t crc64(uint64_t crc, Bytes bytes) {
   const char* at = bytes.data();
   size_t left = bytes.size();
   for (; left >= kSlices; left -= kSlices, at += kSlices) {
-    uint64_t word;
-    memcpy(&word, at, sizeof(word));
-    word ^= crc;
+    const uint64_t word = load_as<uint64_t>(at) ^ crc;
     crc = 0;
 #pragma GCC unroll 8
     for (size_t slice = 0; slice < kSlices; slice++)

@@ -9,12 +9,6 @@
 namespace cobnut {
 namespace {
 
-uint64_t word_at(const char* from) {
-  uint64_t word;
-  memcpy(&word, from, sizeof(word));
-  return word;
-}
-
 uint64_t count_words_simd(const char* from, size_t words) {
   uint64_t total = 0;
   for (size_t left = words / 2; left > 0;) {
@@ -25,7 +19,8 @@ uint64_t count_words_simd(const char* from, size_t words) {
     total += simd::total(sum);
     left -= vectors;
   }
-  return words % 2 == 0 ? total : total + static_cast<uint64_t>(std::popcount(word_at(from)));
+  return words % 2 == 0 ? total
+                        : total + static_cast<uint64_t>(std::popcount(load_as<uint64_t>(from)));
 }
 
 #if defined(__x86_64__)
@@ -35,9 +30,10 @@ __attribute__((target("popcnt"))) uint64_t count_words_popcnt(const char* from, 
   size_t i = 0;
   for (; i + 4 <= words; i += 4)
     for (size_t j = 0; j < 4; j++)
-      totals[j] += static_cast<uint64_t>(__builtin_popcountll(word_at(from + 8 * (i + j))));
+      totals[j] +=
+          static_cast<uint64_t>(__builtin_popcountll(load_as<uint64_t>(from + 8 * (i + j))));
   for (; i < words; i++)
-    totals[0] += static_cast<uint64_t>(__builtin_popcountll(word_at(from + 8 * i)));
+    totals[0] += static_cast<uint64_t>(__builtin_popcountll(load_as<uint64_t>(from + 8 * i)));
   return totals[0] + totals[1] + totals[2] + totals[3];
 }
 #endif
@@ -64,7 +60,7 @@ unsigned mask_within(uint64_t byte, uint64_t first, uint64_t last) {
 
 // Words from a source that ends somewhere in them.
 uint64_t padded_word(Bytes source, size_t offset) {
-  if (offset + 8 <= source.size()) return word_at(source.data() + offset);
+  if (offset + 8 <= source.size()) return load_as<uint64_t>(source.data() + offset);
   uint64_t word = 0;
   if (offset < source.size()) memcpy(&word, source.data() + offset, source.size() - offset);
   return word;
@@ -137,7 +133,8 @@ int64_t find_bit(Bytes bytes, bool bit, uint64_t first, uint64_t last) {
     if (wanted != 0)
       return static_cast<int64_t>(byte * 8) + std::countl_zero(static_cast<unsigned char>(wanted));
     byte++;
-    while (byte + 8 <= last >> 3 && word_at(bytes.data() + byte) == passed_word) byte += 8;
+    while (byte + 8 <= last >> 3 && load_as<uint64_t>(bytes.data() + byte) == passed_word)
+      byte += 8;
   }
   return -1;
 }

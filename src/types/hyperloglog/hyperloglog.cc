@@ -29,11 +29,7 @@ uint64_t murmur64(Bytes bytes) {
   };
   const char* at = bytes.data();
   size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) {
-    uint64_t word;
-    memcpy(&word, at, sizeof(word));
-    hash = (hash ^ mix(word)) * kFactor;
-  }
+  for (; left >= 8; left -= 8, at += 8) hash = (hash ^ mix(load_as<uint64_t>(at))) * kFactor;
   if (left > 0) {
     uint64_t word = 0;
     memcpy(&word, at, left);

@@ -47,24 +47,17 @@ bool read_length(const char* begin, const char* end, size_t* length, const char*
   return false;
 }
 
-template <typename Integer>
-Integer load(const char* from) {
-  Integer value;
-  memcpy(&value, from, sizeof(value));
-  return value;
-}
-
 // 2, 3, 4 or 8 bytes of a little-endian integer, its sign extended.
 int64_t read_integer(const char* from, int bytes) {
   switch (bytes) {
     case 2:
-      return load<int16_t>(from);
+      return load_as<int16_t>(from);
     case 3:
-      return load<int8_t>(from + 2) * (1 << 16) + load<uint16_t>(from);
+      return load_as<int8_t>(from + 2) * (1 << 16) + load_as<uint16_t>(from);
     case 4:
-      return load<int32_t>(from);
+      return load_as<int32_t>(from);
     default:
-      return load<int64_t>(from);
+      return load_as<int64_t>(from);
   }
 }
 
@@ -77,9 +70,7 @@ Text text_at(const char* entry) {
   const unsigned char first = byte_at(entry);
   if (first < 0xc0) return {1, size_t{first} & 63};
   if (first < 0xf0) return {2, (size_t{first} & 15) << 8 | byte_at(entry + 1)};
-  uint32_t bytes;
-  memcpy(&bytes, entry + 1, sizeof(bytes));
-  return {5, bytes};
+  return {5, load_as<uint32_t>(entry + 1)};
 }
 
 // Bytes of the encoding and what is in it besides a text's own bytes; 0: no such encoding.

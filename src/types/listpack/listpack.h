@@ -157,21 +157,13 @@ class View {
   explicit View(Bytes pack) : data_(pack.data()) {}
   explicit View(const char* pack) : data_(pack) {}
 
-  size_t bytes() const {
-    uint32_t total;
-    memcpy(&total, data_, sizeof(total));
-    return total;
-  }
+  size_t bytes() const { return load_as<uint32_t>(data_); }
   Bytes pack() const { return {data_, bytes()}; }
   size_t count() const {  // O(1) below 65535 elements
     const size_t counted = stored_count();
     return counted != kCountUnknown ? counted : count_by_walk();
   }
-  size_t stored_count() const {  // or kCountUnknown
-    uint16_t count;
-    memcpy(&count, data_ + 4, sizeof(count));
-    return count;
-  }
+  size_t stored_count() const { return load_as<uint16_t>(data_ + 4); }  // or kCountUnknown
   bool empty() const { return bytes() == kEmptyBytes; }
 
   // Forward: for (size_t at = first(); at != end();) read(&at)

@@ -90,9 +90,7 @@ Bytes MemberLeaf::record_hint(uint32_t i) const {
 
 OutsideMember MemberLeaf::outside(uint32_t i) const {
   DEBUG_ASSERT(is_outside(i));
-  OutsideMember where;
-  memcpy(&where, records() + end(i) - sizeof(where), sizeof(where));
-  return where;
+  return load_as<OutsideMember>(records() + end(i) - sizeof(OutsideMember));
 }
 
 TableMember MemberLeaf::element(uint32_t i) const {

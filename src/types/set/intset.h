@@ -38,23 +38,17 @@ class View {
     const char* from = data_ + kHeaderBytes + size_t{index} * width();
     switch (width()) {
       case 2:
-        return load<int16_t>(from);
+        return load_as<int16_t>(from);
       case 4:
-        return load<int32_t>(from);
+        return load_as<int32_t>(from);
       default:
-        return load<int64_t>(from);
+        return load_as<int64_t>(from);
     }
   }
   Place find(int64_t integer) const;
 
  private:
-  template <typename T>
-  static T load(const char* from) {
-    T value;
-    memcpy(&value, from, sizeof(value));
-    return value;
-  }
-  uint32_t header(size_t at) const { return load<uint32_t>(data_ + at); }
+  uint32_t header(size_t at) const { return load_as<uint32_t>(data_ + at); }
 
   const char* data_;
 };

@@ -26,9 +26,7 @@ size_t PendingTable::bytes_of(const LeafHeader& leaf, size_t rows) {
 }
 
 uint64_t PendingTable::read(const char* from, size_t bytes) {
-  uint64_t number;
-  memcpy(&number, from, sizeof(number));  // little endian
-  return number & mask_of(bytes);
+  return load_as<uint64_t>(from) & mask_of(bytes);  // little endian
 }
 
 StreamId PendingTable::id_at(const char* data, size_t row) {

@@ -51,8 +51,7 @@ int64_t special_deadline(Bytes stored) {
 
 Outside special_outside(Bytes stored) {
   if (!(stored[0] & kIsOutside)) return {nullptr, 0};
-  OutsideFields fields;
-  memcpy(&fields, stored.data() + payload_at(stored), sizeof(fields));
+  const auto fields = load_as<OutsideFields>(stored.data() + payload_at(stored));
   return {fields.block, fields.bytes};
 }
 

@@ -48,11 +48,7 @@ struct Leaf : Node {
   }
   const char* scores() const { return const_cast<Leaf*>(this)->scores(); }
 
-  double score(uint32_t i) const {
-    double score;
-    memcpy(&score, scores() + i * sizeof(double), sizeof(score));
-    return score;
-  }
+  double score(uint32_t i) const { return load_as<double>(scores() + i * sizeof(double)); }
   void set_score(uint32_t i, double score) {
     memcpy(scores() + i * sizeof(double), &score, sizeof(score));
   }

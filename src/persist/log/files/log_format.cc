@@ -21,9 +21,7 @@ void append(std::string& to, Number value) {
 
 template <typename Number>
 Number number_at(Bytes bytes, size_t offset) {
-  Number value;
-  memcpy(&value, bytes.data() + offset, sizeof value);
-  return value;
+  return load_as<Number>(bytes.data() + offset);
 }
 
 // `header`: a whole one, whose first 4 bytes are the place of this sum.

@@ -19,19 +19,12 @@ constexpr size_t kCycleRecordBytes = 16;  // alone in its frame
 constexpr Bytes kMissing = "the file is missing";
 constexpr Bytes kShort = "the end of the file is missing";
 
-template <typename Number>
-Number number_in(Bytes bytes, size_t offset) {
-  Number value;
-  memcpy(&value, bytes.data() + offset, sizeof value);
-  return value;
-}
-
 // Such a file is whole, but a later version of the server has written it.
 bool is_of_later_format(Bytes header) {
   constexpr size_t kSumAt = FileHeader::kBytes - sizeof(uint32_t);
   return header.size() == FileHeader::kBytes && header.starts_with("COBNUTLG") &&
-         number_in<uint16_t>(header, 10) > kFormat &&
-         number_in<uint32_t>(header, kSumAt) == sum_of(header.substr(0, kSumAt));
+         load_as<uint16_t>(&header[10]) > kFormat &&
+         load_as<uint32_t>(&header[kSumAt]) == sum_of(header.substr(0, kSumAt));
 }
 
 // A file that was made, and in which nothing was written before the server ended.

@@ -24,13 +24,6 @@ void copy_frame(char* to, Bytes records, int64_t now_ms, uint32_t flags, uint32_
   if (!records.empty()) memcpy(to + sizeof frame, records.data(), records.size());
 }
 
-template <typename Number>
-Number load_number(const char* place) {
-  Number value;
-  memcpy(&value, place, sizeof value);
-  return value;
-}
-
 }  // namespace
 
 // ---- what holders of shards do
@@ -153,10 +146,10 @@ void LogStream::need_format(uint16_t format) {
 bool take_frame(Chunk* chunk, StreamFrame* frame) {
   if (chunk->size == 0) return false;
   const char* const place = chunk->bytes;
-  const size_t bytes = load_number<uint64_t>(place + offsetof(LogStream::Frame, bytes));
+  const size_t bytes = load_as<uint64_t>(place + offsetof(LogStream::Frame, bytes));
   frame->records = {place + sizeof(LogStream::Frame), bytes};
-  frame->now_ms = load_number<int64_t>(place + offsetof(LogStream::Frame, now_ms));
-  frame->flags = load_number<uint32_t>(place + offsetof(LogStream::Frame, flags));
+  frame->now_ms = load_as<int64_t>(place + offsetof(LogStream::Frame, now_ms));
+  frame->flags = load_as<uint32_t>(place + offsetof(LogStream::Frame, flags));
   chunk->bytes += sizeof(LogStream::Frame) + bytes;
   chunk->size -= sizeof(LogStream::Frame) + bytes;
   frame->end = chunk->end - chunk->size;
@@ -169,7 +162,7 @@ Chunk logged_part(Chunk chunk) {
   };
   bool has_some = false;
   for (size_t at = 0; at < chunk.size && !has_some;) {
-    const auto frame = load_number<LogStream::Frame>(chunk.bytes + at);
+    const auto frame = load_as<LogStream::Frame>(chunk.bytes + at);
     has_some = has_unlogged(frame);
     at += sizeof frame + frame.bytes;
   }
@@ -180,7 +173,7 @@ Chunk logged_part(Chunk chunk) {
   part.bytes = part.block.get();
   std::string logged;
   for (size_t at = 0; at < chunk.size;) {
-    const auto frame = load_number<LogStream::Frame>(chunk.bytes + at);
+    const auto frame = load_as<LogStream::Frame>(chunk.bytes + at);
     Bytes records(chunk.bytes + at + sizeof frame, frame.bytes);
     at += sizeof frame + frame.bytes;
     if (has_unlogged(frame)) {
