@@ -40,9 +40,7 @@ class Source {
     if (lua_isnil(lua, -1)) return {};
     if (lua_isstring(lua, -1) == 0) luaL_error(lua, "reader function must return a string");
     lua_replace(lua, kPiecePlace);
-    size_t size = 0;
-    const char* const piece = lua_tolstring(lua, kPiecePlace, &size);
-    return {piece, size};
+    return text_at(lua, kPiecePlace);
   }
 
   Bytes text_;

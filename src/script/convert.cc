@@ -131,12 +131,6 @@ class ReplyReader {
   Bytes rest_;
 };
 
-Bytes text_at(lua_State* lua, int index) {
-  size_t size = 0;
-  const char* text = lua_tolstring(lua, index, &size);
-  return {text, size};
-}
-
 std::string without_line_breaks(Bytes text) {
   std::string line(text);
   for (char& c : line) {

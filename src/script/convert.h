@@ -14,6 +14,10 @@ constexpr const char* kCountedField = "ignore_error_stats_update";
 void push_reply(lua_State* lua, Bytes reply);
 // Pushes {err = "CODE text"}.
 void push_error(lua_State* lua, Bytes text);
+inline int raise_error(lua_State* lua, Bytes text) {
+  push_error(lua, text);
+  return lua_error(lua);
+}
 
 // Pops the value on top and writes it as a reply. `script_resp`: what redis.setresp() chose, which
 // decides how booleans look.

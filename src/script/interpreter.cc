@@ -53,9 +53,7 @@ Bytes push_text_field(lua_State* lua, int index, const char* name) {
   lua_pushstring(lua, name);
   lua_rawget(lua, index);
   if (lua_isstring(lua, -1) == 0) return {};
-  size_t size = 0;
-  const char* const text = lua_tolstring(lua, -1, &size);
-  return {text, size};
+  return text_at(lua, -1);
 }
 
 int panic(lua_State* lua) {

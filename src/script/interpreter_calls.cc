@@ -15,17 +15,6 @@ namespace {
 
 constexpr int kWordsMax = 1 << 20;  // of one redis.call, as a request may have
 
-int raise(lua_State* lua, Bytes text) {
-  push_error(lua, text);
-  return lua_error(lua);
-}
-
-Bytes text_at(lua_State* lua, int index) {
-  size_t size = 0;
-  const char* const text = lua_tolstring(lua, index, &size);
-  return {text, size};
-}
-
 // Turns the numbers among the arguments into texts, in their places: whole numbers without an
 // exponent, others so that they read back equal. False: one is neither number nor text.
 bool arguments_to_texts(lua_State* lua, int count) {
@@ -86,33 +75,33 @@ int Interpreter::generic_call(lua_State* lua, bool raises) {
 
 int Interpreter::may_run(lua_State* lua) {
   const int count = lua_gettop(lua);
-  if (count == 0) return raise(lua, "ERR Please specify at least one argument for this call");
+  if (count == 0) return raise_error(lua, "ERR Please specify at least one argument for this call");
   if (count > kWordsMax || !arguments_to_texts(lua, count))
-    return raise(lua, "ERR Command arguments must be strings or integers");
+    return raise_error(lua, "ERR Command arguments must be strings or integers");
   const auto size = static_cast<size_t>(count);
   auto* const words = static_cast<Bytes*>(lua_newuserdata(lua, size * sizeof(Bytes)));
   for (int i = 0; i < count; i++) words[i] = text_at(lua, i + 1);
   const int may = of(lua).host_ == nullptr ? -1 : of(lua).host_->may_run({words, size});
-  if (may < 0) return raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
+  if (may < 0) return raise_error(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   lua_pushboolean(lua, may);
   return 1;
 }
 
 int Interpreter::set_resp(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return raise(lua, "ERR redis.setresp() requires one argument.");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.setresp() requires one argument.");
   const double resp = lua_tonumber(lua, 1);
-  if (resp != 2 && resp != 3) return raise(lua, "ERR RESP version must be 2 or 3.");
+  if (resp != 2 && resp != 3) return raise_error(lua, "ERR RESP version must be 2 or 3.");
   of(lua).resp_ = static_cast<int>(resp);
   return 0;
 }
 
 int Interpreter::log(lua_State* lua) {
   const int count = lua_gettop(lua);
-  if (count < 2) return raise(lua, "ERR redis.log() requires two arguments or more.");
+  if (count < 2) return raise_error(lua, "ERR redis.log() requires two arguments or more.");
   if (lua_isnumber(lua, 1) == 0)
-    return raise(lua, "ERR First argument must be a number (log level).");
+    return raise_error(lua, "ERR First argument must be a number (log level).");
   const double level = lua_tonumber(lua, 1);
-  if (!(level >= 0 && level <= 3)) return raise(lua, "ERR Invalid log level.");
+  if (!(level >= 0 && level <= 3)) return raise_error(lua, "ERR Invalid log level.");
   lua_pushliteral(lua, "");
   for (int i = 2; i <= count; i++) {
     if (lua_isstring(lua, i) == 0) continue;

@@ -14,12 +14,6 @@ namespace {
 
 constexpr int kInstructionsBetweenLooks = 100'000;
 
-Bytes text_at(lua_State* lua, int index) {
-  size_t size = 0;
-  const char* const text = lua_tolstring(lua, index, &size);
-  return {text, size};
-}
-
 // Reads the fields of the table at 1, and leaves the callback on top. Returns what is wrong.
 const char* read_named(lua_State* lua, Function* function) {
   bool has_callback = false;

@@ -2,3 +2,16 @@
 #pragma once
 
 #include <lua5.1/lua.hpp>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+// The string or number at this index. A number becomes a string in its place.
+inline Bytes text_at(lua_State* lua, int index) {
+  size_t size = 0;
+  const char* const text = lua_tolstring(lua, index, &size);
+  return {text, size};
+}
+
+}  // namespace cobnut

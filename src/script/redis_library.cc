@@ -11,19 +11,8 @@
 namespace cobnut {
 namespace {
 
-int raise(lua_State* lua, Bytes text) {
-  push_error(lua, text);
-  return lua_error(lua);
-}
-
-Bytes text_at(lua_State* lua, int index) {
-  size_t size = 0;
-  const char* const text = lua_tolstring(lua, index, &size);
-  return {text, size};
-}
-
 int sha1hex(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return raise(lua, "ERR wrong number of arguments");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR wrong number of arguments");
   const Bytes text = text_at(lua, 1);
   char digits[41];
   const Sha1 sum = sha1(text);
@@ -59,10 +48,10 @@ constexpr int kReplicate = 3;  // REPL_ALL: to the log and to replicas
 
 // Everything is kept and replicated, which a script can't change here.
 int set_repl(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return raise(lua, "ERR redis.set_repl() requires one argument.");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.set_repl() requires one argument.");
   const auto flags = static_cast<int>(lua_tonumber(lua, 1));
   if ((flags & ~kReplicate) != 0)
-    return raise(
+    return raise_error(
         lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   return 0;
 }
