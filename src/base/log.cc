@@ -9,7 +9,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "base/current_folder.h"
+#include "base/files.h"
 #include "base/mutex.h"
 #include "base/text.h"
 

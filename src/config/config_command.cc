@@ -7,7 +7,7 @@
 #include <cstring>
 #include <optional>
 
-#include "base/current_folder.h"
+#include "base/files.h"
 #include "base/text.h"
 #include "config/map_fields.h"
 #include "config/option_table.h"

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/current_folder.h"
+#include "base/files.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"

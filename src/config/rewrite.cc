@@ -11,7 +11,9 @@
 #include <cstring>
 #include <vector>
 
+#include "base/files.h"
 #include "base/mutex.h"
+#include "base/sync_folder.h"
 #include "base/text.h"
 #include "config/config_file.h"
 #include "config/map_lines.h"
@@ -106,21 +108,6 @@ void add_conf_lines(std::string& text, const ConfigReading& before, const Option
   text += text_of(maps);
 }
 
-std::string parent_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
-}
-
-bool write_all(int fd, Bytes text) {
-  while (!text.empty()) {
-    const ssize_t written = write(fd, text.data(), text.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return false;
-    text.remove_prefix(static_cast<size_t>(written));
-  }
-  return true;
-}
-
 std::string without_links(const std::string& path) {
   char real[PATH_MAX];
   return realpath(path.c_str(), real) != nullptr ? std::string(real) : path;
@@ -178,11 +165,7 @@ Status replace_file(const std::string& name, Bytes text) {
     unlink(beside.c_str());
     return Error{std::string(strerror(error))};
   }
-  const int folder = open(parent_of(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder >= 0) {  // the rename is done; a folder that cannot be synced does not undo it
-    fsync(folder);
-    close(folder);
-  }
+  sync_folder(parent_of(path));  // the rename is done; a failure here does not undo it
   return Ok{};
 }
 

@@ -11,10 +11,10 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/files.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/sync_folder.h"
-#include "base/unnamed_file.h"
 #include "base/version.h"
 #include "rdb/crc64.h"
 
@@ -93,13 +93,8 @@ void FileWriter::add_library(Bytes code) {
 
 Status FileWriter::write_out(Bytes bytes) {
   if (form_.summed) sum_ = crc64(sum_, bytes);
-  while (!bytes.empty()) {
-    const ssize_t wrote = write(file_, bytes.data(), bytes.size());
-    if (wrote < 0 && errno == EINTR) continue;
-    if (wrote < 0) return failed("write");
-    bytes.remove_prefix(static_cast<size_t>(wrote));
-    written_ += static_cast<size_t>(wrote);
-  }
+  if (!write_all(file_, bytes)) return failed("write");
+  written_ += bytes.size();
   if (written_ - sync_begun_ >= kSyncedAtOnce) begin_sync();
   return Ok{};
 }

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/unnamed_file.h"
+#include "base/files.h"
 
 namespace cobnut::replication {
 namespace {

@@ -8,10 +8,10 @@
 #include <cstring>
 #include <utility>
 
+#include "base/files.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "base/unnamed_file.h"
 
 namespace cobnut::replication {
 namespace {
@@ -70,13 +70,8 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
 }
 
 Status IncomingSnapshot::write(Bytes bytes) {
-  while (!bytes.empty()) {
-    const ssize_t taken = ::write(file_, bytes.data(), bytes.size());
-    if (taken < 0 && errno == EINTR) continue;
-    if (taken < 0) return Error{std::string("cannot write its keys to a file: ") + strerror(errno)};
-    bytes.remove_prefix(static_cast<size_t>(taken));
-  }
-  return Ok{};
+  if (write_all(file_, bytes)) return Ok{};
+  return Error{std::string("cannot write its keys to a file: ") + strerror(errno)};
 }
 
 int IncomingSnapshot::release_file() { return std::exchange(file_, -1); }

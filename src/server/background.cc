@@ -12,7 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "base/current_folder.h"
+#include "base/files.h"
 #include "base/log.h"
 
 namespace cobnut {

@@ -6,12 +6,12 @@
 
 #include <algorithm>
 #include <cstring>
-#include <filesystem>
 #include <set>
 #include <sstream>
 #include <utility>
 
 #include "base/clock.h"
+#include "base/files.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/sha1.h"
@@ -24,11 +24,6 @@ namespace {
 constexpr char kFileName[] = "/stores.conf";
 constexpr int64_t kExpectedMs = 60'000;
 constexpr int64_t kSaveAgainMs = 1000;
-
-std::string own_folder() {
-  std::error_code ignored;
-  return std::filesystem::current_path(ignored);
-}
 
 // The same after a restart, and another one for a copy of the directory.
 std::string owner_of(const Options& options, const std::string& folder) {
@@ -45,7 +40,7 @@ std::string owner_of(const Options& options, const std::string& folder) {
 
 Tenure::Tenure(Server& server, const Options& options)
     : server_(server),
-      folder_(own_folder()),
+      folder_(current_folder()),
       owner_(owner_of(options, folder_)),
       had_replicas_ms_(monotonic_clock_ms()) {
   const std::string path = folder_ + kFileName;

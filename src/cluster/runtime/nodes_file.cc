@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "base/current_folder.h"
+#include "base/files.h"
 #include "base/log.h"
 #include "cluster/nodes_text.h"
 #include "config/config_file.h"

@@ -9,6 +9,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "base/files.h"
+
 namespace cobnut::data_log {
 namespace {
 

@@ -12,6 +12,7 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "base/files.h"
 #include "config/option_checks.h"
 #include "persist/log/files/log_newest.h"
 
@@ -32,12 +33,6 @@ int sync_file(const std::string& path) {
   const int error = file >= 0 && fsync(file) == 0 ? 0 : errno;
   if (file >= 0) close(file);
   return error;
-}
-
-std::string parent_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  if (slash == std::string::npos) return ".";
-  return slash == 0 ? "/" : path.substr(0, slash);
 }
 
 int sync_parent(const std::string& path) {

@@ -23,7 +23,6 @@ inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
 // Brings to disk what was written to a file.
 int sync_file(const std::string& path);
-std::string parent_of(const std::string& path);
 // For a folder that may be new. A parent that may not be read cannot be synced, which is no error.
 int sync_parent(const std::string& path);
 

@@ -1,0 +1,19 @@
+// Small tools for files and paths. Any thread.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+// The absolute path of the working folder. Empty: errno says why it is not known.
+std::string current_folder();
+std::string parent_of(const std::string& path);
+
+// Opens a file in this folder for reading and writing. It has no name, and is gone when nobody has
+// it open any more. -1: errno says why there is none.
+int open_unnamed_file(const std::string& folder);
+bool write_all(int file, Bytes bytes);  // false: errno says why
+
+}  // namespace cobnut
