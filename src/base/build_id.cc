@@ -5,8 +5,9 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdio>
 #include <cstring>
+
+#include "base/text.h"
 
 namespace cobnut {
 namespace {
@@ -48,13 +49,7 @@ std::string build_id() {
   std::string id;
   dl_iterate_phdr(look_at, &id);
   id.resize(kBytes);
-  std::string digits;
-  for (const char byte : id) {
-    char hex[4];
-    snprintf(hex, sizeof hex, "%02x", static_cast<unsigned char>(byte));
-    digits += hex;
-  }
-  return digits;
+  return hex_digits({reinterpret_cast<const uint8_t*>(id.data()), id.size()});
 }
 
 }  // namespace cobnut

@@ -10,6 +10,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/quoting.h"
+
 namespace cobnut {
 namespace {
 
@@ -21,8 +23,6 @@ constexpr char kDigitPairs[] =
 
 constexpr size_t kFloatTextMax =
     5 * 1024;  // bytes; Redis's MAX_LONG_DOUBLE_CHARS: %.17Lf of LDBL_MAX fits
-
-bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 int count_digits(uint64_t value) {
   int digits = 1;

@@ -41,4 +41,10 @@ size_t format_decimal(double value, char* out);
 // and what is too large is UINT64_MAX. nullopt when malformed or negative.
 std::optional<uint64_t> parse_memory(Bytes text);
 
+// For figures. The ratio is 0 when there is nothing to compare with.
+inline double ratio(uint64_t a, uint64_t b) {
+  return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b);
+}
+inline uint64_t beyond(uint64_t a, uint64_t b) { return a > b ? a - b : 0; }
+
 }  // namespace cobnut

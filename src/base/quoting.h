@@ -12,6 +12,11 @@
 namespace cobnut {
 
 inline bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }  // as isspace(3)
+inline Bytes trimmed(Bytes text) {
+  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
+  return text;
+}
 
 // Decodes the quoted part that begins after its opening quote at `from` to `to`, which has room
 // for as many bytes. Returns what follows the closing quote; nullptr: there is none, or what

@@ -146,6 +146,13 @@ std::string to_lower(Bytes text) {
   return out;
 }
 
+std::string hex_digits(std::span<const uint8_t> bytes) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::string digits;
+  for (const uint8_t byte : bytes) digits += {kDigits[byte >> 4], kDigits[byte & 15]};
+  return digits;
+}
+
 std::string to_upper(Bytes text) {
   std::string out(text);
   for (char& c : out) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "base/bytes.h"
@@ -20,6 +21,7 @@ GlobBeginning glob_beginning(Bytes pattern);
 bool equal_ignore_case(Bytes a, Bytes b);  // ASCII only
 std::string to_lower(Bytes text);
 std::string to_upper(Bytes text);
+std::string hex_digits(std::span<const uint8_t> bytes);  // two for each, in lower case
 // In double quotes, with \n \r \t \a \b \" \\ and \xNN for what does not print: MONITOR, redis-cli.
 void append_quoted(std::string& to, Bytes text);
 // For people to read, in messages and logs: UTF-8 as it is, but control characters, terminal

@@ -17,12 +17,6 @@ namespace {
 
 constexpr int kIncludesMax = 16;  // files that include each other in a circle end here
 
-Bytes trimmed(Bytes line) {
-  while (!line.empty() && is_space(line.front())) line.remove_prefix(1);
-  while (!line.empty() && is_space(line.back())) line.remove_suffix(1);
-  return line;
-}
-
 // The files that `name` stands for, sorted. A pattern may match none.
 std::vector<std::string> files_of(const std::string& path) {
   if (path.find_first_of("*?[") == std::string::npos) return {path};

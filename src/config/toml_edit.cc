@@ -231,12 +231,7 @@ std::string toml_value(const MapDefinition& map, const MapField& field) {
 std::string toml_value(const Options& options, const Option& option) {
   const std::string text = option_file_text(options, option);
   if (option.is_bool()) return text == "yes" ? "true" : "false";
-  if (option.is_list()) {
-    std::string list;
-    for (const std::string& word : split_words(text))
-      list += (list.empty() ? "" : ", ") + toml_string(word);
-    return "[" + list + "]";
-  }
+  if (option.is_list()) return toml_list(text);
   const bool is_size = option.unit == OptionUnit::kMemory && !text.ends_with('%');
   const std::string shown = is_size ? size_text(parse_uint(text).value_or(0)) : text;
   const bool bare = option.is_real() ||

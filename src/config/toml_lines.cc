@@ -13,12 +13,6 @@
 namespace cobnut {
 namespace {
 
-Bytes trimmed(Bytes text) {
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
 Bytes without_comment(Bytes text) {
   for (size_t at = text.find('#'); at != Bytes::npos; at = text.find('#', at + 1)) {
     if (at > 0 && is_space(text[at - 1])) text = text.substr(0, at);
@@ -43,12 +37,7 @@ std::string as_toml(const Option* option, const std::string& value) {
     if (word == "yes" || word == "true" || word == "on" || word == "1") return "true";
     return word == "no" || word == "false" || word == "off" || word == "0" ? "false" : "";
   }
-  if (option->is_list()) {
-    std::string list;
-    for (const std::string& word : split_words(value))
-      list += (list.empty() ? "" : ", ") + toml_string(word);
-    return "[" + list + "]";
-  }
+  if (option->is_list()) return toml_list(value);
   const bool digits = value.find_first_not_of("0123456789") == std::string::npos;
   if (!option->is_number()) return toml_string(value);
   if (digits || (option->is_real() && parse_double(value))) return value;
@@ -137,6 +126,12 @@ size_t foreign_letter(Bytes text) {
       at++;
   }
   return Bytes::npos;
+}
+
+std::string toml_list(Bytes words) {
+  std::vector<std::string> items = split_words(words);
+  for (std::string& item : items) item = toml_string(item);
+  return "[" + join(items, ", ") + "]";
 }
 
 std::string toml_string(Bytes text) {

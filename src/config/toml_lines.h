@@ -23,6 +23,7 @@ std::optional<TomlAdvice> advice_for_toml_line(Bytes line, bool twice);
 size_t foreign_letter(Bytes text);
 
 std::string toml_string(Bytes text);             // in double quotes
+std::string toml_list(Bytes words);              // an array of these words, which blanks separate
 size_t line_start(Bytes text, uint32_t number);  // of line `number`, from 1
 
 }  // namespace cobnut

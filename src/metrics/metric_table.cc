@@ -30,13 +30,6 @@ Value human(const Facts& facts) {
   return human_bytes(facts.*kField);
 }
 
-// 0 when there is nothing to compare with.
-double ratio(uint64_t a, uint64_t b) {
-  return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b);
-}
-
-uint64_t beyond(uint64_t a, uint64_t b) { return a > b ? a - b : 0; }
-
 std::string percent(uint64_t a, uint64_t b) {
   char text[32];
   return {text, static_cast<size_t>(snprintf(text, sizeof text, "%.2f%%", ratio(a, b) * 100))};

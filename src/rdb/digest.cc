@@ -1,7 +1,6 @@
 #include "rdb/digest.h"
 
-#include <cstdio>
-
+#include "base/text.h"
 #include "rdb/codec.h"
 
 namespace cobnut::rdb {
@@ -32,15 +31,7 @@ void Digest::mix(Bytes bytes) {
   sum_ = sha1(this->bytes());
 }
 
-std::string Digest::hex() const {
-  std::string text;
-  for (const uint8_t byte : sum_) {
-    char digits[3];
-    snprintf(digits, sizeof digits, "%02x", byte);
-    text += digits;
-  }
-  return text;
-}
+std::string Digest::hex() const { return hex_digits(sum_); }
 
 Digest value_digest(const Entry& entry, int64_t now_ms) {
   Digest digest;

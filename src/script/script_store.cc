@@ -1,11 +1,11 @@
 #include "script/script_store.h"
 
-#include <cstdio>
 #include <optional>
 #include <utility>
 
 #include "base/quoting.h"
 #include "base/sha1.h"
+#include "base/text.h"
 #include "script/function_store.h"
 
 namespace cobnut {
@@ -44,15 +44,7 @@ std::string read_flags(Bytes names, ScriptFlags* flags) {
 
 }  // namespace
 
-std::string script_sha(Bytes text) {
-  std::string digits;
-  for (const uint8_t byte : sha1(text)) {
-    char two[3];
-    snprintf(two, sizeof two, "%02x", byte);
-    digits += two;
-  }
-  return digits;
-}
+std::string script_sha(Bytes text) { return hex_digits(sha1(text)); }
 
 Result<Script> make_script(Bytes text) {
   static std::atomic<uint64_t> last_id{0};

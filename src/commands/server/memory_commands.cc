@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"
@@ -32,11 +33,6 @@ void cmd_memory_usage(Context& cx, Args args) {
 }
 
 // -- MEMORY STATS
-
-uint64_t beyond(uint64_t a, uint64_t b) { return a > b ? a - b : 0; }
-double ratio(uint64_t a, uint64_t b) {
-  return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b);
-}
 
 void reply_field(Context& cx, Bytes name, uint64_t value) {
   cx.reply.bulk(name);
