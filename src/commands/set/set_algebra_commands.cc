@@ -3,6 +3,7 @@
 // No result of a read is built as a set unless it must be free of doubles (SUNION): members are
 // found, counted and replied as views into the sets, which nothing changes meanwhile.
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "base/text.h"
@@ -15,33 +16,36 @@ namespace {
 
 using Views = std::vector<SetView>;
 
-// The sets of the keys `first` and after, in their order; absent ones are left out, and `*absent`
-// tells whether the first one is, and how many are. False: WRONGTYPE is replied.
-struct Absent {
-  bool first = false;
-  size_t count = 0;
+struct Operands {
+  Views views;  // in the order of their keys; absent sets are left out
+  bool lacks_first = false, lacks_any = false;
 };
-bool open_sets(Context& cx, Args args, size_t first, Views* views, Absent* absent) {
+
+// The sets of the keys `first` and after. Nothing: WRONGTYPE is replied.
+std::optional<Operands> open_sets(Context& cx, Args args, size_t first) {
   // Finding a key may remove it, or another one, when it is due: that is done first.
   for (size_t i = first; i < args.key_count(); i++) {
-    if (!type_or_absent(cx, cx.keys.find(args.key(i)), Type::kSet)) return false;
+    if (!type_or_absent(cx, cx.keys.find(args.key(i)), Type::kSet)) return std::nullopt;
   }
-  views->reserve(args.key_count() - first);
+  Operands sets;
+  sets.views.reserve(args.key_count() - first);
   for (size_t i = first; i < args.key_count(); i++) {
     const Found found = cx.keys.peek(args.key(i));
     if (found) {
-      views->push_back(set_view(cx, found));
+      sets.views.push_back(set_view(cx, found));
     } else {
-      absent->first |= i == first;
-      absent->count++;
+      sets.lacks_first |= i == first;
+      sets.lacks_any = true;
     }
   }
-  return true;
+  return sets;
 }
 
 // Visits what is in all of the sets until `visit` returns false. Sorts them.
 template <typename Visit>
-void intersect_sets(Views& views, const Visit& visit) {
+void intersect_sets(Operands& sets, const Visit& visit) {
+  if (sets.lacks_any) return;
+  Views& views = sets.views;
   std::ranges::sort(views, {}, &SetView::size);
   const std::span<const SetView> others = std::span(views).subspan(1);
   views[0].visit_while([&](const SetMember& member) {
@@ -59,7 +63,9 @@ void unite_sets(const Views& views, SetBuilder* result) {
 // Visits what is in the first of the sets and in none of the others. Where these are many and
 // small, their union answers with one lookup for all of them.
 template <typename Visit>
-void subtract_sets(Context& cx, const Key& key, const Views& views, const Visit& visit) {
+void subtract_sets(Context& cx, const Key& key, const Operands& sets, const Visit& visit) {
+  if (sets.lacks_first) return;
+  const Views& views = sets.views;
   const SetView& first = views[0];
   if (views.size() == 1) return first.for_each(visit);
   Views others(views.begin() + 1, views.end());
@@ -99,30 +105,24 @@ void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
 // -- commands
 
 void cmd_sinter(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 0, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
   std::vector<SetText> members;
-  if (absent.count == 0) {
-    intersect_sets(views, [&](const SetMember& member) {
-      members.push_back(member);
-      return true;
-    });
-  }
+  intersect_sets(*sets, [&](const SetMember& member) {
+    members.push_back(member);
+    return true;
+  });
   reply_members(cx, members);
 }
 
 void cmd_sinterstore(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 1, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 1);
+  if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  if (absent.count == 0) {
-    intersect_sets(views, [&](const SetMember& member) {
-      result.add(member);
-      return true;
-    });
-  }
+  intersect_sets(*sets, [&](const SetMember& member) {
+    result.add(member);
+    return true;
+  });
   store_set(cx, args, result, Event::kSinterstore);
 }
 
@@ -141,56 +141,45 @@ void cmd_sintercard(Context& cx, Args args) {
     limit = static_cast<size_t>(*wanted);
   }
   ASSERT_EQ(args.key_count(), static_cast<size_t>(*keys));  // the router counts alike
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 0, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
   size_t count = 0;
-  if (absent.count == 0) {
-    intersect_sets(views, [&](const SetMember&) { return ++count != limit; });
-  }
+  intersect_sets(*sets, [&](const SetMember&) { return ++count != limit; });
   cx.reply.integer(static_cast<int64_t>(count));
 }
 
 void cmd_sunion(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 0, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite_sets(views, &result);
+  unite_sets(sets->views, &result);
   cx.reply.set(result.size());
   if (result.empty()) return;
   result.view().for_each([&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); });
 }
 
 void cmd_sunionstore(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 1, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 1);
+  if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite_sets(views, &result);
+  unite_sets(sets->views, &result);
   store_set(cx, args, result, Event::kSunionstore);
 }
 
 void cmd_sdiff(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 0, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
   std::vector<SetText> members;
-  if (!absent.first) {
-    subtract_sets(cx, args.key(0), views,
-                  [&](const SetMember& member) { members.push_back(member); });
-  }
+  subtract_sets(cx, args.key(0), *sets,
+                [&](const SetMember& member) { members.push_back(member); });
   reply_members(cx, members);
 }
 
 void cmd_sdiffstore(Context& cx, Args args) {
-  Views views;
-  Absent absent;
-  if (!open_sets(cx, args, 1, &views, &absent)) return;
+  std::optional<Operands> sets = open_sets(cx, args, 1);
+  if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  if (!absent.first) {
-    subtract_sets(cx, args.key(0), views, [&](const SetMember& member) { result.add(member); });
-  }
+  subtract_sets(cx, args.key(0), *sets, [&](const SetMember& member) { result.add(member); });
   store_set(cx, args, result, Event::kSdiffstore);
 }
 
