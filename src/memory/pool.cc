@@ -211,29 +211,6 @@ size_t Pool::span_used_bytes(uint32_t span) const {
   return bytes;
 }
 
-size_t Pool::list_blocks(uint32_t span, Handle* out) const {
-  ASSERT_OP(span, <, span_limit_);
-  const Span* info = infos_[span];
-  size_t count = 0;
-  for (uint32_t frame = 0; info != nullptr && frame < kFramesPerSpan; frame++) {
-    const Run& run = info->runs[frame];
-    if (run.size_class == kFrameFree || run.first_frame != frame) continue;
-    uint64_t is_free[kBlocksPerSpanMax / 64] = {};  // by granule
-    for (uint16_t block = run.free_list; block != kNoBlock;
-         block = read_link(at(span << 12 | block))) {
-      ASSERT_OP(block, <, run.fresh);
-      is_free[block / 64] |= uint64_t{1} << block % 64;
-    }
-    const size_t before = count;
-    const uint32_t step = kSizeClass[run.size_class].granules;
-    for (uint32_t block = frame * kFrameGranules; block < run.fresh; block += step) {
-      if ((is_free[block / 64] >> block % 64 & 1) == 0) out[count++] = span << 12 | block;
-    }
-    ASSERT_EQ(count - before, run.allocated);
-  }
-  return count;
-}
-
 uint32_t Pool::take_run(uint32_t size_class) {
   const SizeClass& shape = kSizeClass[size_class];
   uint32_t span = kNone;

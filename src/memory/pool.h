@@ -89,9 +89,6 @@ class Pool {
   };
   // Adds up all runs: about 50 us for 1000 spans.
   void add_use(std::span<ClassUse, kSizeClasses> classes) const;
-  // Writes the handles of the span's allocated blocks, by address; returns how many (at most
-  // kBlocksPerSpanMax).
-  size_t list_blocks(uint32_t span, Handle* out) const;
 
  private:
   struct Run;

@@ -54,26 +54,17 @@ void release(Pool& pool, Model& model, size_t index) {
   REQUIRE(pool.used_bytes() == model.used);
 }
 
-// The pool's own enumeration names exactly the blocks of the model.
-void check_enumeration(const Pool& pool, const Model& model) {
-  std::vector<Handle> listed(Pool::kBlocksPerSpanMax);
-  size_t count = 0, used = 0, spans = 0;
+// Each span counts exactly the blocks that the model has in it.
+void check_spans(const Pool& pool, const Model& model) {
+  std::vector<size_t> bytes(pool.span_limit());
+  for (const auto& [handle, block] : model.blocks)
+    bytes.at(Pool::span_of(handle)) += Pool::block_bytes(block.bytes);
+  size_t spans = 0;
   for (uint32_t span = 0; span < pool.span_limit(); span++) {
-    const size_t found = pool.list_blocks(span, listed.data());
-    size_t bytes = 0;
-    for (size_t i = 0; i < found; i++) {
-      REQUIRE(Pool::span_of(listed[i]) == span);
-      REQUIRE(model.blocks.contains(listed[i]));
-      bytes += pool.block_bytes_of(listed[i]);
-    }
-    REQUIRE(std::is_sorted(listed.begin(), listed.begin() + static_cast<ptrdiff_t>(found)));
-    REQUIRE(bytes == pool.span_used_bytes(span));
-    count += found;
-    used += bytes;
-    spans += bytes != 0;
+    REQUIRE(bytes[span] == pool.span_used_bytes(span));
+    spans += bytes[span] != 0;
   }
-  CHECK(count == model.blocks.size());
-  CHECK(used == pool.used_bytes());
+  CHECK(model.used == pool.used_bytes());
   CHECK(spans * kSpanBytes == pool.committed_bytes());  // no empty span is held
 }
 
@@ -104,7 +95,7 @@ TEST_CASE("random sizes against a model, growing and shrinking") {
         } else {
           release(pool, model, random() % model.handles.size());
         }
-        if (i % 20'000 == 19'999) check_enumeration(pool, model);
+        if (i % 20'000 == 19'999) check_spans(pool, model);
       }
       REQUIRE(pages.mapped_bytes() - pages.free_bytes() == pool.committed_bytes());
       while (!model.handles.empty()) release(pool, model, random() % model.handles.size());
@@ -192,7 +183,7 @@ TEST_CASE("retired spans take no blocks, and go with their last one") {
     REQUIRE(!pool.is_retired(model.handles.back()));
     if (i % 3 == 0) release(pool, model, random() % model.handles.size());
   }
-  check_enumeration(pool, model);
+  check_spans(pool, model);
   for (size_t i = 0; i < model.handles.size(); i++) {
     const Handle from = model.handles[i];
     if (!pool.is_retired(from) || i % 16 == 0) continue;
@@ -206,7 +197,7 @@ TEST_CASE("retired spans take no blocks, and go with their last one") {
   for (uint32_t span = 0; span < pool.span_limit(); span++) pool.reopen(span);
   for (const Handle handle : model.handles) REQUIRE(!pool.is_retired(handle));
   for (int i = 0; i < 5'000; i++) allocate(pool, model, random_size(random), 'z');
-  check_enumeration(pool, model);
+  check_spans(pool, model);
   Pool::ClassUse classes[kSizeClasses];
   pool.add_use(classes);
   size_t blocks = 0;

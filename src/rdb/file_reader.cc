@@ -237,7 +237,6 @@ class FileParser {
     std::string name_buffer, value_buffer;
     const Bytes name = in_.text(&name_buffer);
     const Bytes value = in_.text(&value_buffer);
-    if (name == "redis-ver" || name == "valkey-ver") facts_.written_by = value;
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
     if (name == kNoEvictFact) {
       next_.stays = true;

@@ -43,7 +43,6 @@ struct FileKey {
 struct FileFacts {
   uint64_t keys = 0;
   size_t bytes = 0;                    // of the file that were read
-  std::string written_by;              // the version of the server
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
   std::map<std::string, std::string, std::less<>> side_facts;  // by what follows kSideFactPrefix
