@@ -306,7 +306,8 @@ void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& ba
   batch.attempt.passed_sweep = failed_keys_ <= kFailedKeysMax ? passed_sweep_ : 0;
   batch.attempt.others_have_tried = batch.others_have_tried >= sent.number;
   const Judgement judgement = judge(entry.trouble, batch.attempt);
-  entry.trouble = judgement.trouble;
+  // Its slot may have left meanwhile. Then it gets no retry (O9).
+  if (!entry.is_outdated()) entry.trouble = judgement.trouble;
   sweep_.note_retry(entry.trouble.retry_ms);
   batch.is_of_keys &= judgement.is_of_key;
   if (!judgement.is_of_key && !context_.stops.load()) {
