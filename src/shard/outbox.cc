@@ -1,5 +1,7 @@
 #include "shard/outbox.h"
 
+#include "base/assert.h"
+
 namespace cobnut {
 namespace {
 
@@ -82,6 +84,7 @@ void Outbox::clear() {
   }
   index_.clear();
   entries_.clear();
+  ASSERT_EQ(bytes_, size_t{0});  // O12: nothing of it is still counted
 }
 
 }  // namespace cobnut

@@ -238,6 +238,7 @@ bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
                              load->role == server.replication.epoch.load() &&
                              load->row.makes_key(keys.now_ms()) && !keys.peek(key);
       if (!has_room_left || !is_wanted) continue;
+      ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
       const MapTable& maps = server.maps.in_force();
       has_room_left = (!maps[map].is_limited() || has_room(maps, map, {.keys = 1, .bytes = 1})) &&
                       (own_limit(server) == 0 || server.budget.used() < data_limit(server)) &&

@@ -55,6 +55,8 @@ int64_t StoreWriter::round() {
     paused_until_ms_ = 0;
   }
   if (const std::optional<int64_t> sleep_ms = session_.advance(role)) return *sleep_ms;
+  ASSERT_EQ(context_.store.taken_over.load(), role);   // O6
+  ASSERT_EQ(context_.store.fenced_role.load(), role);  // O7
   if (now_ms < paused_until_ms_) return std::min(paused_until_ms_ - now_ms, kWriterSleepMs);
   if (std::exchange(swept_session_, session_.number()) != session_.number()) {
     sweep_.abandon();
@@ -156,6 +158,7 @@ void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
         std::ranges::upper_bound(begin, by_shard.end(), shard_of(*begin), {}, shard_of);
     context_.with_own_shard(shard_of(*begin), [&](Shard& shard, MapNumber map, Effects* effects) {
       if (server_.replication.epoch.load() != role) return;
+      ASSERT(!server_.replication.is_replica.load());  // O5
       for (Unsent* each : std::span(begin, end)) f(*each, shard, map, effects);
     });
     begin = end;
@@ -184,6 +187,7 @@ StoreWriter::Batch StoreWriter::collect(uint64_t role) {
     if (entry == nullptr || !is_sent_here(*entry, map) || entry->answer != Answer::kNone ||
         (!entry->set_aside.empty() && entry->trouble.retry_ms == 0))
       return;
+    ASSERT(!entry->is_outdated());  // O9
     unsent.number = entry->number;
     unsent.change = entry->change;
     batch.needs.raise(shard.log_needs, shard.keyspace.map_table()[map].awaits);
@@ -261,7 +265,7 @@ Failed StoreWriter::send(Batch& batch) {
 
 void StoreWriter::settle(Batch& batch, uint64_t role) {
   batch.attempt.now_ms = monotonic_clock_ms();
-  for_each_entry(batch, role, [&](Unsent& sent, Shard& shard, MapNumber, Effects* effects) {
+  for_each_entry(batch, role, [&](Unsent& sent, Shard& shard, MapNumber map, Effects* effects) {
     const Key key(sent.step.key);
     if (!sent.is_judged) return;
     if (shard.outbox.find(key.bytes) == nullptr) {
@@ -272,6 +276,7 @@ void StoreWriter::settle(Batch& batch, uint64_t role) {
       return;
     }
     shard.outbox.edit(key, [&](OutboxEntry& entry) {
+      ASSERT(entry.map != map || entry.answer == Answer::kNone);  // O4: no other batch has had it
       sent.result.failed ? note_failure(entry, sent, batch) : note_stored(entry, sent);
     });
     settle_entry(shard, key, effects);
@@ -318,6 +323,7 @@ void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& ba
                                  failure.cause);
   }
   if (!judgement.gives_up) return context_.health.note_error(failure.cause);
+  ASSERT(!failure.ends_session());  // O11
   if (!entry.set_aside.empty()) return;
   context_.health.note_refusal(sent.step.key, failure.cause);
   entry.settle_tickets(sent.number, failure.cause);

@@ -106,6 +106,7 @@ bool apply_parts(Server& server, std::span<const Bytes> words, Effects* effects)
 
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
                       std::shared_ptr<const RowChange> change, bool is_through, Effects* effects) {
+  ASSERT(change != nullptr || is_through);  // O6: only write-through travels without its value
   Shard& shard = server.shards.of(key.position);
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
   const Store* const store = server.stores.of(map);
@@ -136,6 +137,7 @@ void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effect
   Shard& shard = server.shards.of(key.position);
   shard.fetches.cancel(key.bytes);  // the entry may begin or end to stand for the row
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
+    ASSERT(entry.number != 0);  // the entry was there
     const std::string number = std::to_string(entry.number), text(reason);
     const Bytes words[] = {kOutboxCommand, key.bytes, "ASIDE", number, text};
     if (effects != nullptr) effects->write_outbox(words);

@@ -28,6 +28,7 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
     const bool is_of_client = change.by != 0 && change.kind != Mutation::Kind::kNotice &&
                               change.event != Event::kBless && change.event != Event::kUnbless;
     if (!is_of_client || change.is_whole() || change.db != 0) continue;
+    ASSERT(change.event != Event::kLoaded && change.event != Event::kEvicted);  // O1
     ChangedKey& key =
         keys.try_emplace(change.key.bytes, ChangedKey{change.key.position}).first->second;
     key.value_changed |= change.kind != Mutation::Kind::kExpiry;
@@ -126,12 +127,17 @@ void note_store_changes(Context& cx, Args args) {
     std::optional<RowChange> change = change_of(cx, *store, key, changed, unsent);
     if (!change) continue;
     const uint64_t number = cx.server.stores.next_number();
+    DEBUG_ASSERT(outbox.find(name) == nullptr || outbox.find(name)->number < number);  // O4
     name_parts(*change, *store, cx, args, changed, number);
     if (unsent != nullptr) change->follow(*unsent);
+    ASSERT(change->scope != RowChange::Scope::kWhole || unsent != nullptr);  // O8
     const bool is_through = store->source.write == StoreWrite::kThrough;
     put_outbox_entry(cx.server, key, number, std::make_shared<const RowChange>(std::move(*change)),
                      is_through, &effects);
-    if (is_through) effects.add_ticket(outbox.ticket(key), store->timeout_ms.load());
+    if (!is_through) continue;
+    TicketPointer ticket = outbox.ticket(key);
+    ASSERT(!ticket->has_fired());  // O10: no answer to an earlier change ends this wait
+    effects.add_ticket(std::move(ticket), store->timeout_ms.load());
   }
 }
 
