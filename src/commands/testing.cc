@@ -194,7 +194,7 @@ std::string TestServer::run(const std::vector<std::string>& request) {
     session.transaction->keep_words();
     call.reply.simple("QUEUED");
   } else {
-    call.run();
+    store_wait == nullptr ? call.run() : call.run(Way::kRun, nullptr, store_wait);
   }
   effects.finish();
   output.close();

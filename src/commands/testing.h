@@ -12,6 +12,7 @@
 #include "clients/session.h"
 #include "command/table.h"
 #include "commands/families.h"
+#include "executor/stores/store_wait.h"
 #include "keyspace/mutation.h"
 #include "process/server.h"
 
@@ -35,6 +36,7 @@ class TestServer final : public MutationListener {
   Session session;  // the client that asks; commands of Route::kLoop get it
   Client& client = session.client;
   int64_t now_ms = 1'700'000'000'000;  // 2023-11-14
+  StoreWait* store_wait = nullptr;     // nullptr: requests run as in a batch
 
   // What happened to keys since the last call: "set:k expire:k"; not events of kind kNone.
   std::string events();

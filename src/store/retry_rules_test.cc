@@ -22,13 +22,13 @@ uint32_t tries_until_given_up(Try attempt) {
 
 }  // namespace
 
-TEST_CASE("an unknown error belongs to a write-behind only if others have passed beside it") {
+TEST_CASE("O11: an unknown error belongs to a write-behind only if others have passed beside it") {
   CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 4}) == 0);
   CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 5}) == 3);
   CHECK(tries_until_given_up({.kind = Kind::kFailed, .is_through = true}) == 3);
 }
 
-TEST_CASE("a lock, a rate limit and an outage set nothing aside") {
+TEST_CASE("O11: a lock, a rate limit and an outage set nothing aside") {
   for (const Kind kind : {Kind::kLater, Kind::kSlowDown, Kind::kAway})
     CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_sweep = 9}) == 0);
 }

@@ -23,7 +23,8 @@ class StoreWriter {
   StoreWriter(StoreContext& context, std::function<void()> wake_loader)
       : context_(context), server_(context.server), session_(context, std::move(wake_loader)) {}
 
-  void run();
+  void run();       // rounds, until the store stops
+  int64_t round();  // sends at most one batch, and returns how long to sleep
 
   // -- any thread
   void wake() { bell_.ring(); }
@@ -49,7 +50,6 @@ class StoreWriter {
     bool is_of_keys = true;   // none of its failures speaks against the store
   };
 
-  int64_t round();  // returns how long to sleep
   const OutboxLoad& outbox_load() const;
   bool begin_sweep(uint64_t role, int64_t now_ms);
   bool plan_slice(size_t index, uint64_t role, std::string& from);

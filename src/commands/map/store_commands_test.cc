@@ -1,0 +1,273 @@
+// The rules of src/store/README.md that commands show. They test executor/stores, which knows no
+// command. The test plays the loader and the writer.
+#include <doctest/doctest.h>
+
+#include <deque>
+#include <map>
+#include <random>
+#include <string>
+#include <utility>
+
+#include "cluster/runtime/group_data.h"
+#include "commands/testing.h"
+#include "executor/stores/outbox_records.h"
+#include "executor/stores/test_stores.h"
+
+namespace cobnut::testing {
+namespace {
+
+constexpr char kWaitsForStore[] = "";  // a request that waits has no reply
+
+struct StoredMap {
+  explicit StoredMap(StoreWrite write = StoreWrite::kBehind, const char* columns = kStringColumns)
+      : store(add_store(server, write, columns)) {
+    store.taken_over.store(0);
+  }
+
+  std::string run(const std::string& line) { return node.run(line); }
+  Outbox& outbox_of(Bytes key) { return server.shards.of(key_position(key)).outbox; }
+  const OutboxEntry& entry(Bytes key) {
+    REQUIRE(outbox_of(key).find(key) != nullptr);
+    return *outbox_of(key).find(key);
+  }
+  // The names of the fields that the store is to write.
+  std::string changed_fields(Bytes key) {
+    std::string names;
+    for (const auto& field : entry(key).change->fields) names += field.first;
+    return names;
+  }
+  static void answer(Fetch& fetch, Row row) {
+    fetch.row = std::move(row);
+    fetch.fresh_until_ms = INT64_MAX;
+    fetch.fire();
+  }
+  // Runs a request that misses, answers its load, and runs it again.
+  std::string run_with_row(const std::string& line, Row row) {
+    store.asked.clear();
+    REQUIRE(run(line) == kWaitsForStore);
+    REQUIRE(store.asked.size() == 1);
+    answer(*store.asked[0], std::move(row));
+    return run(line);
+  }
+  void note_stored(Bytes key) { remove_outbox_entry(server, Key(key), nullptr); }
+
+  TestServer node;
+  Server& server = node.server;
+  FakeStore& store;
+};
+
+struct StoredHashes : StoredMap {
+  StoredHashes() : StoredMap(StoreWrite::kBehind, kHashColumns) {}
+};
+
+struct WrittenThrough : StoredMap {
+  WrittenThrough() : StoredMap(StoreWrite::kThrough) {}
+  std::string run(const std::string& line, StoreWait& wait) {
+    node.store_wait = &wait;
+    return node.run(line);
+  }
+};
+
+Row string_row(const std::string& text) { return {Row::Kind::kString, {text}}; }
+
+}  // namespace
+
+TEST_CASE_FIXTURE(StoredMap, "O1: a client's change enters the outbox, also DEL of an absent key") {
+  CHECK(run("mset m:a 1 other 2") == "+OK");
+  CHECK(entry("m:a").change->row.texts == std::vector<std::string>{"1"});
+  CHECK(run("del m:b") == ":0");
+  CHECK(entry("m:b").change->kind == RowChange::Kind::kDelete);
+  CHECK(entry("m:b").number > entry("m:a").number);
+  CHECK(server.stores.outbox_keys() == 2);
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O1: what only changes memory stays out of the outbox") {
+  Row row = string_row("row");
+  row.expiry_ms = node.now_ms + 1000;
+  REQUIRE(run_with_row("get m:a", row) == "\"row\"");
+  SUBCASE("an eviction") { CHECK(run("map.evict m:a") == ":1"); }
+  SUBCASE("a flush") { CHECK(run("flushall") == "+OK"); }
+  SUBCASE("expiry in the background") {
+    node.now_ms += 60'000;
+    node.run_background();
+  }
+  SUBCASE("expiry that a client's write finds") {
+    node.now_ms += 60'000;
+    CHECK(run_with_row("set m:a 1 xx", {}) == "nil");
+  }
+  SUBCASE("a replayed command") {
+    node.client.replays = true;
+    CHECK(run("del m:a") == ":1");
+  }
+  CHECK(run("dbsize") == ":0");
+  CHECK(server.stores.outbox_keys() == 0);
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O1: a key that a migration brings stays out of the outbox") {
+  run("set other value");
+  const std::string payload = run("dump other");
+  CHECK(run("restore-asking m:a 0 " + payload) == "+OK");
+  CHECK(server.stores.outbox_keys() == 0);
+  CHECK(run("restore m:a 0 " + payload + " replace") == "+OK");
+  CHECK(server.stores.outbox_keys() == 1);
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O2: a miss is answered from the outbox") {
+  run("set m:a new");
+  run("del m:b");
+  run("flushall");
+  CHECK(run("mget m:a m:b") == "[\"new\", nil]");
+  run("map.evict m:a");
+  CHECK(run("append m:a er") == ":5");
+  CHECK(store.asked.empty());
+}
+
+TEST_CASE_FIXTURE(StoredMap,
+                  "O3: a load from before a change is not used, with or without answer") {
+  for (const bool is_answered : {false, true}) {
+    for (const std::string change : {"set m:a 1", "del m:a", "flushall", "map.evict m:a", ""}) {
+      CAPTURE(is_answered);
+      CAPTURE(change);
+      run("flushall");
+      REQUIRE(run("get m:a") == kWaitsForStore);
+      const FetchPointer load = store.asked.back();
+      if (is_answered) answer(*load, string_row("old"));
+      if (change.empty()) {
+        store.taken_over.store(++server.replication.epoch);
+      } else {
+        run(change);
+      }
+      if (server.stores.outbox_keys() > 0) {
+        note_stored("m:a");
+        run("map.evict m:a");
+      }
+      if (!is_answered) answer(*load, string_row("old"));
+      CHECK(run_with_row("get m:a", string_row("new")) == "\"new\"");
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O6: a new master serves the map only after its takeover") {
+  run("mset m:a 1 other 2");
+  server.replication.epoch++;
+  CHECK(run("get m:a") == kWaitsForStore);
+  CHECK(run("set m:a 3") == kWaitsForStore);
+  CHECK(run("get other") == "\"2\"");
+  store.taken_over.store(server.replication.epoch.load());
+  CHECK(run("get m:a") == "\"1\"");
+}
+
+TEST_CASE_FIXTURE(StoredHashes, "O8: an entry names only the parts that clients have changed") {
+  using Scope = RowChange::Scope;
+  CHECK(run_with_row("hset m:a x 5", {Row::Kind::kHash, {"x", "1", "y", "2", "z", "3"}}) == ":0");
+  CHECK(changed_fields("m:a") == "x");
+  run("hdel m:a y");
+  CHECK(changed_fields("m:a") == "xy");
+  CHECK(entry("m:a").change->scope == Scope::kPatch);
+  CHECK(!entry("m:a").change->changes_expiry());
+
+  note_stored("m:a");
+  run("expire m:a 100");
+  CHECK(changed_fields("m:a").empty());
+  CHECK(entry("m:a").change->changes_expiry());
+
+  run("del m:a");
+  run("hset m:a z 4");
+  CHECK(entry("m:a").change->scope == Scope::kReplace);
+  CHECK(run_with_row("hset m:b z 4", {}) == ":1");
+  CHECK(entry("m:b").change->scope == Scope::kCreate);
+}
+
+TEST_CASE_FIXTURE(StoredHashes, "O9: an outdated entry is not served, until the operator says so") {
+  run_with_row("hset m:a x old", {});
+  set_outbox_entry_aside(server, Key("m:a"), outdated::kReplaced, nullptr);
+  run("map.evict m:a");
+  CHECK(run_with_row("hget m:a x", {Row::Kind::kHash, {"x", "newer"}}) == "\"newer\"");
+  SUBCASE("a later write takes over none of its parts") {
+    run("hset m:a y 1");
+    CHECK(changed_fields("m:a") == "y");
+    CHECK(entry("m:a").set_aside.empty());
+  }
+  SUBCASE("MAP.STORE RETRY lets it stand for the row again") {
+    CHECK(run("map.store m:* retry") == ":1");
+    CHECK(run("hget m:a x") == "\"old\"");
+  }
+}
+
+TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through waits for it") {
+  StoreWait writer, reader, repeater, later;
+  CHECK(run("set m:a 1", writer) == "+OK");
+  CHECK(run("get m:a", reader) == "\"1\"");
+  CHECK(run("setnx m:a 1", repeater) == ":0");
+  const uint64_t first = entry("m:a").number;
+  CHECK(run("set m:a 2", later) == "+OK");
+  for (StoreWait* wait : {&writer, &reader, &repeater}) CHECK(wait->next_ticket(0) != nullptr);
+
+  std::string error;
+  SUBCASE("the store takes the first write") {}
+  SUBCASE("the store refuses it") { error = "no"; }
+  outbox_of("m:a").edit(Key("m:a"), [&](OutboxEntry& own) { own.settle_tickets(first, error); });
+  for (StoreWait* wait : {&writer, &reader, &repeater}) {
+    CHECK(wait->next_ticket(0) == nullptr);
+    CHECK(wait->tickets_error() == (error.empty() ? "" : "STORE no"));
+  }
+  CHECK(later.next_ticket(0) != nullptr);
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and group records go with the membership") {
+  run("set m:a 1");
+  REQUIRE(server.group_records.set(nullptr, "name", "text"));
+  const TicketPointer ticket = outbox_of("m:a").ticket(Key("m:a"));
+  cluster::drop_group_data(server, nullptr);
+  CHECK(run("dbsize") == ":0");
+  CHECK(server.side_data.empty());
+  CHECK(server.stores.outbox_keys() == 0);
+  CHECK(ticket->has_fired());
+  CHECK(!ticket->error.empty());
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O1 to O3: random commands beside slow loads see their last write") {
+  std::mt19937 random(57);
+  std::map<std::string, std::string> written, rows;  // an empty value: there is none
+  std::deque<std::pair<FetchPointer, std::string>> loads;
+  const auto send = [&](const std::string& key) {
+    if (outbox_of(key).find(key) == nullptr) return;
+    const Row& row = entry(key).change->row;
+    rows[key] = row.texts.empty() ? "" : row.texts[0];
+    note_stored(key);
+  };
+  int hits = 0;
+  for (int step = 0; step < 5000; step++) {
+    CAPTURE(step);
+    const std::string key = "m:" + std::to_string(random() % 3), text = std::to_string(step);
+    const auto choice = random() % 12;
+    if (choice == 0) {
+      node.run({"set", key, written[key] = text});
+    } else if (choice == 1) {
+      run("del " + key);
+      written[key].clear();
+    } else if (choice == 2) {
+      if (node.run({"append", key, text}) != kWaitsForStore) written[key] += text;
+    } else if (choice == 3) {
+      run(step % 8 == 0 ? "flushall" : "map.evict " + key);
+    } else if (choice < 6) {
+      send(key);
+    } else if (choice < 8 && !loads.empty()) {
+      const auto& [fetch, value] = loads.front();
+      answer(*fetch, value.empty() ? Row{} : string_row(value));
+      loads.pop_front();
+    } else if (const std::string reply = run("get " + key); reply != kWaitsForStore) {
+      REQUIRE(reply == (written[key].empty() ? "nil" : in_quotes(written[key])));
+      hits++;
+    }
+    for (const FetchPointer& fetch : std::exchange(store.asked, {}))
+      loads.emplace_back(fetch, rows[fetch->key]);
+  }
+  CHECK(hits > 1000);
+  for (const auto& [key, value] : written) {
+    send(key);
+    CHECK(rows[key] == value);
+  }
+}
+
+}  // namespace cobnut::testing

@@ -1,0 +1,141 @@
+#include "executor/stores/outbox_records.h"
+
+#include <doctest/doctest.h>
+
+#include <random>
+#include <string>
+#include <vector>
+
+#include "command/record.h"
+#include "executor/stores/test_stores.h"
+#include "executor/testing.h"
+
+namespace cobnut::testing {
+namespace {
+
+struct OutboxNode : Harness {
+  OutboxNode() { add_store(server, StoreWrite::kBehind, kHashColumns); }
+
+  const OutboxEntry* find(Bytes key) { return shard_of(key).outbox.find(key); }
+  void put(Bytes key, uint64_t number, RowChange change, bool is_through = false) {
+    put_outbox_entry(server, Key(key), number, std::make_shared<const RowChange>(std::move(change)),
+                     is_through, nullptr);
+  }
+  bool apply(std::vector<Bytes> words) {
+    words.insert(words.begin(), kOutboxCommand);
+    return apply_outbox_record(server, words, nullptr);
+  }
+  void apply_all(Bytes records) {
+    std::vector<Bytes> words;
+    for (Record record; !records.empty();) {
+      REQUIRE(read_record(&records, &words, &record));
+      REQUIRE(apply_outbox_record(server, record.words, nullptr));
+    }
+  }
+  // The entry that its records make on another node.
+  const OutboxEntry& copy_to(OutboxNode& other, Bytes key) {
+    std::string records;
+    append_outbox_records(records, key, *find(key));
+    other.apply_all(records);
+    REQUIRE(other.find(key) != nullptr);
+    return *other.find(key);
+  }
+};
+
+RowChange new_string() { return {.row = {Row::Kind::kString, {"value"}}}; }
+
+}  // namespace
+
+TEST_CASE_FIXTURE(OutboxNode, "O6, O8: records make the same entry, with its changed parts") {
+  const RowChange changes[] = {
+      {.row = {Row::Kind::kString, {"value"}, 1234}},
+      {.kind = RowChange::Kind::kDelete},
+      {.kind = RowChange::Kind::kExpire, .row = {.expiry_ms = 1234}},
+      {.row = {Row::Kind::kHash, {"x", "1", "y", "2"}, 1234},
+       .keeps_expiry = true,
+       .scope = RowChange::Scope::kPatch,
+       .fields = {{"gone", 7}, {"x", 7}}},
+      {.row = {Row::Kind::kHash}, .scope = RowChange::Scope::kReplace, .expiry_number = 7}};
+  OutboxNode other;
+  for (const RowChange& change : changes) {
+    put("m:a", 7, change);
+    const RowChange& copy = *copy_to(other, "m:a").change;
+    CHECK(copy.kind == change.kind);
+    CHECK(copy.row.texts == change.row.texts);
+    CHECK(copy.row.expiry_ms == change.row.expiry_ms);
+    CHECK(copy.changes_expiry() == change.changes_expiry());
+    CHECK(copy.scope == change.scope);
+    CHECK(copy.fields == change.fields);
+  }
+  set_outbox_entry_aside(server, Key("m:a"), "too long", nullptr);
+  CHECK(copy_to(other, "m:a").set_aside == "too long");
+  CHECK(other.server.stores.next_number() == 8);
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "O6: a write-through travels without its value") {
+  OutboxNode other;
+  put("m:a", 7, new_string(), true);
+  CHECK(copy_to(other, "m:a").is_through);
+  CHECK(other.shard_of("m:a").outbox.unsent("m:a") == nullptr);
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "O4: a record about an earlier change leaves the entry alone") {
+  put("m:a", 7, new_string());
+  CHECK(apply({"m:a", "ASIDE", "6", "too long"}));
+  CHECK(apply({"m:a", "DONE", "6"}));
+  REQUIRE(find("m:a") != nullptr);
+  CHECK(find("m:a")->set_aside.empty());
+  CHECK(apply({"m:a", "DONE", "7"}));
+  CHECK(find("m:a") == nullptr);
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "O3: each change of an entry cancels the load of its key") {
+  Fetches& fetches = shard_of("m:a").fetches;
+  const std::vector<Bytes> records[] = {
+      {"m:a", "PUT", "7", "through"}, {"m:a", "ASIDE", "7", "why"}, {"m:a", "DONE", "7"}};
+  for (const std::vector<Bytes>& words : records) {
+    fetches.add(std::make_shared<Fetch>("m:a", 1, 0));
+    CHECK(apply(words));
+    CHECK(fetches.find("m:a") == nullptr);
+  }
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "O9: a start sets aside what has no store, or comes from a dump") {
+  OutboxNode log;
+  put("m:a", 1, new_string());
+  put("storeless", 2, new_string());
+  log.apply_all(set_aside_at_start(server, false));
+  CHECK(shard_of("m:a").outbox.unsent("m:a") != nullptr);
+  CHECK(shard_of("storeless").outbox.unsent("storeless") == nullptr);
+  log.apply_all(set_aside_at_start(server, true));
+  CHECK(server.stores.unsent_keys() == 0);
+  REQUIRE(log.server.stores.outbox_keys() == 2);
+  CHECK(log.find("m:a")->set_aside == outdated::kOldFile);
+  CHECK(log.find("storeless")->set_aside == outdated::kNoStore);
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "a random record is refused, or leaves an entry that can be copied") {
+  const std::vector<std::vector<Bytes>> choices = {
+      {"m:a"},
+      {"PUT", "PUT", "ASIDE", "DONE", "other"},
+      {"1", "1", "2", "0", "-1", "9223372036854775807", "9223372036854775808"},
+      {"string", "hash", "delete", "expire", "through", "1", "", outdated::kOldLog},
+      {"-1", "5", "patch", "whole"},
+      {"0", "1"},
+      {"x"},
+      {"y"}};
+  std::mt19937 random(57);
+  OutboxNode other;
+  int accepted = 0;
+  for (int i = 0; i < 10'000; i++) {
+    std::vector<Bytes> words(random() % (choices.size() + 1));
+    for (size_t at = 0; at < words.size(); at++)
+      words[at] = choices[at][random() % choices[at].size()];
+    accepted += apply(words);
+    if (find("m:a") != nullptr) REQUIRE(copy_to(other, "m:a").number == find("m:a")->number);
+  }
+  CHECK(accepted > 500);
+  CHECK(accepted < 5000);
+}
+
+}  // namespace cobnut::testing
