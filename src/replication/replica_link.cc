@@ -53,12 +53,6 @@ void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset
   send();
 }
 
-void ReplicaLink::refuse(Bytes line) {
-  text_.append(line).append("\r\n");
-  refused_ = true;
-  send();
-}
-
 // -- what goes out
 
 // Called when text_ is out: the next part of the snapshot, if there is one.
@@ -113,8 +107,6 @@ bool ReplicaLink::write_some() {
   const bool is_text = text_at_ < text_.size();
   if (is_text) {
     pieces[count++] = {text_.data() + text_at_, text_.size() - text_at_};
-  } else if (refused_) {
-    close("");
   } else if (state_ == State::kOnline) {
     if (reader_->is_lost()) {
       close_too_slow();

@@ -59,7 +59,6 @@ class ReplicaLink final : private Stream::Owner {
   // REQUIRES: the snapshot is the data at this offset, and the backlog has all bytes after it.
   void begin(const std::string& id, Backlog& backlog, uint64_t offset,
              std::shared_ptr<const Snapshot> snapshot);
-  void refuse(Bytes line);  // "-NOMASTERLINK ..": it tries again on another connection
 
   void send();  // what the socket takes, after the backlog or the snapshot has grown
   // Whether it has got the whole backlog, and the next bytes can go to its socket as they are.
@@ -112,7 +111,6 @@ class ReplicaLink final : private Stream::Owner {
   Loop* loop_ = nullptr;
   Stream stream_{*this};
   State state_ = State::kWaits;
-  bool refused_ = false;
   bool was_too_slow_ = false;
 
   std::string text_;  // goes out before the stream: lines, and a piece of the snapshot

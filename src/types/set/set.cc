@@ -253,15 +253,6 @@ bool SetBuilder::add(Bytes member, int64_t deadline_ms) {
   return !place;
 }
 
-bool SetBuilder::erase(const SetText& member) {
-  if (!started_) return false;
-  if (form_ != Form::kTable) return erase_from_pack(buffer_, form_, member);
-  char digits[kIntTextMax];
-  const MemberPlace place = table_->find(member.text(digits));
-  if (place) table_->erase(place);
-  return static_cast<bool>(place);
-}
-
 // The next form, which has room for the member.
 void SetBuilder::grow(const SetText& member) {
   // Integers that are too many for an intset are too many for a listpack, says Redis.

@@ -180,7 +180,6 @@ class SetBuilder {
   // So many members will be added, at least one. Redis chooses the encoding by what a command
   // names, even if some members are the same. REQUIRES: nothing was added.
   void expect(size_t members) { expected_ = members; }
-  bool erase(const SetText& member);  // whether it was there
   // From now on it is a table, whatever the limits say.
   MemberTable& make_table();
   // Begins with what is in another set's pack, in its form. REQUIRES: nothing was added; no table.

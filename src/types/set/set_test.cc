@@ -319,8 +319,6 @@ TEST_CASE("a builder that is given up gives all back") {
     SetBuilder builder(s.keyspace.heap(), kDefaults);
     for (const std::string& member : numbers(5000)) builder.add(Bytes(member));
     CHECK(builder.size() == 5000);
-    CHECK(builder.erase(set_text("7")));
-    CHECK(!builder.erase(set_text("7")));
   }
   while (s.keyspace.background(1000)) {
   }
