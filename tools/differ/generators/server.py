@@ -182,7 +182,7 @@ def command_rule(words, ours, theirs):
         sets = [set(reply) & shared for reply in replies]
         return sets[0] == sets[1] and type(replies[0]) is type(replies[1]), *replies
     if name == b"GETKEYS" and len(words) > 2 and words[2].upper() in (b"XREAD", b"XREADGROUP"):
-        if isinstance(replies[0], resp.Error):  # of words that are no options: see DEVIATIONS_MONITORING.md
+        if isinstance(replies[0], resp.Error):  # of words that are no options: see redis-compat/DIFFERENCES.md
             return True, *replies
     return rules.same(words, *replies), *replies
 
@@ -213,7 +213,7 @@ def hello_rule(words, ours, theirs):
 
 
 def debug_rule(words, ours, theirs):
-    """A key that is due has a digest there until somebody asks for it: see DEVIATIONS_MONITORING.md. That
+    """A key that is due has a digest there until somebody asks for it: see redis-compat/DIFFERENCES.md. That
     digests are equal is tested with values that do not expire."""
     name = words[1].upper() if len(words) > 1 else b""
     if name in (b"DIGEST", b"DIGEST-VALUE") and not isinstance(theirs, resp.Error):
