@@ -58,9 +58,10 @@ void write(Level level, const char* name, const char* scope, const char* format,
 }  // namespace
 
 void hide_user_data(bool hides) { g_hides_user_data.store(hides); }
+bool hides_user_data() { return g_hides_user_data.load(); }
 
 std::string user_data(Bytes text, size_t bytes_max) {
-  return g_hides_user_data.load() ? "*redacted*" : printable(text, bytes_max);
+  return hides_user_data() ? "*redacted*" : printable(text, bytes_max);
 }
 
 void set_level(Level level) { g_level.store(level, std::memory_order_relaxed); }

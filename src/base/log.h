@@ -14,6 +14,7 @@ enum class Level { kDebug, kVerbose, kNotice, kWarning, kNothing };  // redis.co
 
 void set_level(Level level);
 void hide_user_data(bool hides);  // hide-user-data-from-log
+bool hides_user_data();
 // For a text that may hold a key or a value: its printable beginning, or a mark that it is hidden.
 std::string user_data(Bytes text, size_t bytes_max);
 Status open_file(const std::string& path);  // empty: stdout

@@ -12,6 +12,7 @@
 #include "persist/dump/dump_file.h"
 #include "persist/log/files/test_log.h"
 #include "rdb/codec.h"
+#include "types/list/list_value.h"
 
 namespace cobnut::testing {
 namespace {
@@ -98,6 +99,7 @@ class Index final : public MutationListener {
   // It covers neither the encoding, nor when a consumer of a stream was seen.
   static std::string term_of(const Entry* entry) {
     if (entry == nullptr) return {};
+    if (entry->type() == Type::kList && list_size({const_cast<Entry*>(entry)}) == 0) return "empty";
     rdb::Digest digest;
     rdb::codec_of(entry->type()).digest(digest, *entry, kNothingDue);
     return digest.hex() + std::to_string(entry->expiry_ms());

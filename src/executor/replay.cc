@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "command/arguments.h"
@@ -138,10 +139,10 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
-    return Error{"the value of " + printable(key.bytes, kNameShown) + " is malformed"};
+    return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != Written::kOk)
-    return Error{"no memory for the value of " + printable(key.bytes, kNameShown)};
+    return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};
   loaded.stored();
   PastUse use;
   if (record.last_use_s == Record::kNoLastUse)
@@ -168,7 +169,7 @@ Status Replay::rename(const Record& record) {
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, target);
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
       Written::kOk)
-    return Error{"no memory for the value of " + printable(to.bytes, kNameShown)};
+    return Error{"no memory for the value of " + log::user_data(to.bytes, kNameShown)};
   return Ok{};
 }
 
@@ -304,7 +305,7 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
 // The command and its key, for people.
 std::string Replay::shown(const Record& record) {
   std::string text = printable(record.words[0], kNameShown);
-  if (record.key_word != 0) text += " " + printable(record.key_name(), kNameShown);
+  if (record.key_word != 0) text += " " + log::user_data(record.key_name(), kNameShown);
   return text;
 }
 

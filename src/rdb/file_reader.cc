@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/log.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "rdb/codec.h"
@@ -128,8 +129,8 @@ class FileParser {
 
   std::string shown_key() const {
     constexpr size_t kShown = 512;  // bytes
-    return "key " + in_quotes(next_.name.substr(0, kShown)) + " of database " +
-           std::to_string(next_.db);
+    return (log::hides_user_data() ? "a key" : "key " + in_quotes(next_.name.substr(0, kShown))) +
+           " of database " + std::to_string(next_.db);
   }
 
   Error unknown_type() {

@@ -216,6 +216,7 @@ void Applier::failed(std::span<const Bytes> words, Bytes reply) {
   error_code_ = reply.substr(0, std::min(reply.find(' '), ErrorStats::kCodeMax));
   const std::string key = words.size() > 1 ? " " + in_quotes(words[1].substr(0, kShown)) : "";
   std::string failure = printable(words[0], kShown) + key + ": " + printable(reply, 2 * kShown);
+  if (log::hides_user_data()) failure = printable(words[0], kShown) + ": " + printable(error_code_);
   // The clients of a writable replica may have made it differ on purpose.
   const Options& options = server_.options.current();
   if (options.propagation_error_behavior != PropagationErrors::kIgnore &&
