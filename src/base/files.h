@@ -10,6 +10,7 @@ namespace cobnut {
 // The absolute path of the working folder. Empty: errno says why it is not known.
 std::string current_folder();
 std::string parent_of(const std::string& path);
+std::string first_word_in(const std::string& path);  // empty: there is no such file
 
 // Opens a file in this folder for reading and writing. It has no name, and is gone when nobody has
 // it open any more. -1: errno says why there is none.

@@ -3,18 +3,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 
 #include "base/cgroup.h"
+#include "base/files.h"
 #include "base/numbers.h"
 
 namespace cobnut {
 namespace {
 
 uint64_t number_in(const std::string& path) {  // UINT64_MAX: no such file, or "max"
-  std::ifstream file(path);
-  std::string word;
-  return file >> word ? parse_uint(word).value_or(UINT64_MAX) : UINT64_MAX;
+  return parse_uint(first_word_in(path)).value_or(UINT64_MAX);
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <utility>
 
 #include "base/bytes.h"
 #include "clients/clients.h"

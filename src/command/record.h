@@ -9,7 +9,7 @@
 //        and is_log_only
 //   kWords: their count, then each as text
 //   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
-//           rdb::value_body()
+//           rdb::append_value_body()
 //   kCycle: u32 from, u32 marks
 //   all others: record_content.h
 //   0 to 7 zero bytes

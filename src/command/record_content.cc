@@ -1,13 +1,13 @@
 #include "command/record_content.h"
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "command/record_bytes.h"
 
 namespace cobnut {
 namespace {
 
 using record_bytes::append_fixed;
-using record_bytes::append_length;
 using record_bytes::append_text;
 using record_bytes::Rest;
 
@@ -21,16 +21,6 @@ std::string bytes_of_hex(Bytes digits) {
     bytes.push_back(static_cast<char>(high << 4 | low));
   }
   return bytes;
-}
-
-std::string hex_of(Bytes bytes) {
-  std::string digits;
-  for (const char byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    digits.push_back(kDigits[value >> 4]);
-    digits.push_back(kDigits[value & 15]);
-  }
-  return digits;
 }
 
 void append(std::string& to, Record::Kind kind, uint16_t db, const std::string& content) {
@@ -53,7 +43,9 @@ std::string record_of(const Bookmark& bookmark) {
 std::optional<Bookmark> bookmark_in(const Record& record) {
   if (record.kind != Record::Kind::kBookmark) return std::nullopt;
   Rest rest{record.value};
-  Bookmark bookmark{.id = hex_of(rest.raw(Bookmark::kIdDigits / 2)), .db = record.db};
+  const Bytes id = rest.raw(Bookmark::kIdDigits / 2);
+  Bookmark bookmark{.id = hex_digits({reinterpret_cast<const uint8_t*>(id.data()), id.size()}),
+                    .db = record.db};
   bookmark.offset = rest.fixed<int64_t>();
   if (rest.failed) return std::nullopt;
   return bookmark;
@@ -119,15 +111,6 @@ std::optional<MarksContent> marks_in(const Record& record) {
 }
 
 // ---- stores and prefixes
-
-void append_store(std::string& to, const StoreContent& store) {
-  std::string content;
-  append_fixed(content, store.what);
-  append_fixed(content, store.number);
-  append_text(content, store.map);
-  append_text(content, store.key);
-  append(to, Record::Kind::kStore, 0, content);
-}
 
 std::optional<StoreContent> store_in(const Record& record) {
   if (record.kind != Record::Kind::kStore) return std::nullopt;

@@ -58,7 +58,7 @@ struct MarksContent {
   }
 };
 
-struct StoreContent {
+struct StoreContent {  // no version writes it, but a log that has one must open
   uint8_t what = 0;
   uint64_t number = 0;
   Bytes map, key;
@@ -94,7 +94,6 @@ std::optional<RenameContent> rename_in(const Record& record);
 // The server never writes a record of a store. That one is for tests.
 void append_part(std::string& to, const Record& record, const PartContent& part);
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
-void append_store(std::string& to, const StoreContent& store);
 void append_clear(std::string& to, uint16_t db, const ClearContent& clear);
 
 }  // namespace cobnut

@@ -32,7 +32,8 @@ struct Samples {
                   .count = 9,
                   .counts = Bytes("\1\1", 2),
                   .used = Bytes("\0\1", 2)});
-    append_store(store, {.what = 2, .number = 99, .map = "map", .key = "key"});
+    const Bytes of_store("\2\143\0\0\0\0\0\0\0\3map\3key", 17);  // what 2, number 99
+    append_record(store, {.kind = Record::Kind::kStore, .key_word = 0, .value = of_store});
     append_clear(clear, 4, {.prefix = "a:", .longer = {"a:b:", ""}});
     rename = rename_record(5, {RenameContent::Command::kRenamenx, 5, "old", ""});
   }

@@ -29,7 +29,9 @@ void for_each_entry(const Keyspace& keyspace, const Visit& visit) {
 
 std::string saved_form(const Entry* entry) {
   if (entry == nullptr) return "nothing";
-  return rdb::value_body(*entry) + std::to_string(entry->expiry_ms()) + (entry->stays() ? "!" : "");
+  std::string form = std::to_string(entry->expiry_ms()) + (entry->stays() ? "!" : " ");
+  rdb::append_value_body(form, *entry);
+  return form;
 }
 
 // Notes how each key looked when the keyspace first said that it would change.

@@ -1,7 +1,5 @@
 #include "config/map_lines.h"
 
-#include <algorithm>
-
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/redis_conf.h"

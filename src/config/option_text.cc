@@ -1,5 +1,4 @@
 // Option values from text and to text.
-#include <algorithm>
 #include <bit>
 #include <climits>
 

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/lookalikes.h"

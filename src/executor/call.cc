@@ -1,6 +1,5 @@
 #include "executor/call.h"
 
-#include "base/clock.h"
 #include "base/ticks.h"
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"

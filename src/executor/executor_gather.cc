@@ -1,10 +1,8 @@
 // The first half of a batch: chooses its requests, and enters their shards.
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/log.h"
-#include "base/text.h"
 #include "clients/transaction.h"
 #include "command/table.h"
 #include "executor/admission/admission.h"

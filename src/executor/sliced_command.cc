@@ -1,10 +1,8 @@
 #include "executor/sliced_command.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/clock.h"
-#include "base/errors.h"
 #include "base/text.h"
 #include "command/effects.h"
 #include "executor/admission/client_memory.h"

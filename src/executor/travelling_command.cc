@@ -7,7 +7,6 @@
 #include "base/errors.h"
 #include "clients/transaction.h"
 #include "command/effects.h"
-#include "command/table.h"
 #include "executor/admission/client_memory.h"
 #include "executor/call.h"
 #include "executor/key_serving.h"

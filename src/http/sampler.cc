@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
 #include "command/table.h"
 #include "commands/server/metric_facts.h"
 #include "config/option_table.h"

@@ -20,8 +20,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -88,8 +86,7 @@ struct KeyspaceStats {
     Counter expiring;  // Keyspace::expiring_size()
   };
   std::vector<Database> databases;
-  Counter pool_used,
-      pool_held;     // bytes, as of the last defragment(): blocks, and the spans for them
+  Counter pool_used, pool_held;  // bytes, as of the last defragment(): blocks, and their spans
   Counter returned;  // new keys that found the tag which they had left (Table::first_age())
 };
 

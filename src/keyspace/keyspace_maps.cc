@@ -1,6 +1,5 @@
 // What maps add to the changes of keys: the number in the entry, the map's TTL and its weight. The
 // rules M1 to M3 stand in shard_maps.h. Nothing here runs while there is no map.
-#include <algorithm>
 #include <utility>
 
 #include "keyspace/keyspace_parts.h"

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "base/text.h"
 #include "base/ticks.h"
 #include "base/version.h"
 #include "metrics/metric_rows.h"

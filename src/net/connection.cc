@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "executor/admission/client_memory.h"
 #include "loop/tls.h"

@@ -68,10 +68,7 @@ std::string digest_of(std::vector<MapDefinition> maps) {
     all += encode_request(words);
   }
   const Sha1 sum = sha1(all);
-  std::string digest;
-  for (const uint8_t byte : std::span(sum).first(kDigestBytes))
-    digest += {"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]};
-  return digest;
+  return hex_digits(std::span(sum).first(kDigestBytes));
 }
 
 // The patterns of keys that the log may lack under the table `after`, though it is to hold them.

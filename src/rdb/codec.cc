@@ -1,6 +1,5 @@
 #include "rdb/codec.h"
 
-#include <cstring>
 #include <iterator>
 
 #include "base/assert.h"
@@ -44,12 +43,6 @@ void append_value_body(std::string& to, const Entry& entry) {
   Writer out(std::move(to), LongTexts::kPlain);
   ASSERT(codec_of(entry.type()).save(out, entry, INT64_MIN));
   to = out.take();
-}
-
-std::string value_body(const Entry& entry) {
-  std::string body;
-  append_value_body(body, entry);
-  return body;
 }
 
 bool is_known_type(uint8_t type) { return codec_that_reads(type) != nullptr; }

@@ -72,7 +72,6 @@ const Codec& codec_of(Type type);
 std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer = {});
 // The value type and the value, uncompressed, with the members that are due. load() reads it.
 void append_value_body(std::string& to, const Entry& entry);
-std::string value_body(const Entry& entry);
 
 bool is_known_type(uint8_t type);  // whether load() reads it
 

@@ -20,6 +20,12 @@
 namespace cobnut::rdb {
 namespace {
 
+std::string value_body(const Entry& entry) {
+  std::string body;
+  append_value_body(body, entry);
+  return body;
+}
+
 using namespace std::literals;
 
 struct Sample {

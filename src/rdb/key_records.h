@@ -3,7 +3,6 @@
 // second. Owner: one thread at a time.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 
 #include "keyspace/keyspace.h"

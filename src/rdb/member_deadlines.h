@@ -17,7 +17,7 @@ struct WithoutDeadlines {
   std::map<int64_t, std::vector<std::string>> by_deadline;  // Unix ms, and its members
 };
 
-// `body`: as value_body() writes it (codec.h). Bytes after it are passed over.
+// `body`: as append_value_body() writes it (codec.h). Bytes after it are passed over.
 bool has_deadlines(Bytes body);
 // REQUIRES: has_deadlines(). Takes as much memory as the value.
 WithoutDeadlines without_deadlines(Bytes body);

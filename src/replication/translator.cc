@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
-#include "base/text.h"
 #include "replication/converter.h"
 
 namespace cobnut::replication {

@@ -41,9 +41,9 @@ class ReplyReader {
       case '*':
         return line.front() == '-' ? lua_pushboolean(lua_, 0) : push_array(count(line));
       case '~':
-        return push_set(count(line));
+        return push_table(count(line), true);
       case '%':
-        return push_map(count(line));
+        return push_table(count(line), false);
       case '_':
         return lua_pushnil(lua_);
       case '#':
@@ -91,25 +91,15 @@ class ReplyReader {
       lua_rawseti(lua_, -2, static_cast<int>(i));
     }
   }
-  void push_map(size_t size) {
+  void push_table(size_t size, bool is_set) {  // else a map
     lua_createtable(lua_, 0, 1);
     lua_createtable(lua_, 0, static_cast<int>(std::min<size_t>(size, INT32_MAX)));
     for (size_t i = 0; i < size; i++) {
       push();
-      push();
+      is_set ? lua_pushboolean(lua_, 1) : push();
       lua_rawset(lua_, -3);
     }
-    lua_setfield(lua_, -2, "map");
-  }
-  void push_set(size_t size) {
-    lua_createtable(lua_, 0, 1);
-    lua_createtable(lua_, 0, static_cast<int>(std::min<size_t>(size, INT32_MAX)));
-    for (size_t i = 0; i < size; i++) {
-      push();
-      lua_pushboolean(lua_, 1);
-      lua_rawset(lua_, -3);
-    }
-    lua_setfield(lua_, -2, "set");
+    lua_setfield(lua_, -2, is_set ? "set" : "map");
   }
   void push_double(Bytes text) {
     lua_createtable(lua_, 0, 1);

@@ -17,7 +17,6 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/numbers.h"
 #include "script/convert.h"
 #include "script/libraries.h"
 #include "script/lua_strings.h"

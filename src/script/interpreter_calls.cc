@@ -3,7 +3,6 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
-#include "base/version.h"
 #include "script/convert.h"
 #include "script/interpreter.h"
 #include "script/libraries.h"

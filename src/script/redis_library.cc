@@ -1,7 +1,6 @@
 #include "script/redis_library.h"
 
 #include <cstdio>
-#include <utility>
 
 #include "base/sha1.h"
 #include "base/version.h"

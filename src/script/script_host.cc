@@ -5,7 +5,6 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
-#include "base/errors.h"
 #include "base/fiber.h"
 #include "base/log.h"
 #include "command/effects.h"

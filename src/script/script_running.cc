@@ -1,7 +1,6 @@
 #include "script/script_running.h"
 
 #include <algorithm>
-#include <cstring>
 #include <memory>
 #include <set>
 

@@ -1,7 +1,5 @@
 #include "server/map_tender.h"
 
-#include <utility>
-
 #include "base/clock.h"
 #include "base/log.h"
 #include "executor/held_shards.h"

@@ -7,17 +7,11 @@
 #include <fstream>
 
 #include "base/cgroup.h"
+#include "base/files.h"
 #include "base/numbers.h"
 
 namespace cobnut {
 namespace {
-
-std::string first_word(const std::string& path) {  // empty: there is no such file
-  std::ifstream file(path);
-  std::string word;
-  file >> word;
-  return word;
-}
 
 // Both are microseconds: of CPU time, and of the period in which it may be used. A quota of "max"
 // or -1 is none.
@@ -32,8 +26,8 @@ double cgroup_cpus(const std::string& root) {
   const CgroupFolders folders = cgroup_folders(root, "cpu");
   double least = INFINITY;
   for (const std::string& folder : folders.version1) {
-    least = std::min(least, cpus_of(first_word(folder + "/cpu.cfs_quota_us"),
-                                    first_word(folder + "/cpu.cfs_period_us")));
+    least = std::min(least, cpus_of(first_word_in(folder + "/cpu.cfs_quota_us"),
+                                    first_word_in(folder + "/cpu.cfs_period_us")));
   }
   for (const std::string& folder : folders.version2) {
     std::ifstream file(folder + "/cpu.max");

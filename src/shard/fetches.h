@@ -14,7 +14,6 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
-#include <utility>
 
 #include "keyspace/keyspace.h"
 #include "shard/row.h"

@@ -4,7 +4,6 @@
 #include <mutex>
 
 #include "base/assert.h"
-#include "base/interleave.h"
 #include "base/spin.h"
 #include "shard/shard_lock.h"
 

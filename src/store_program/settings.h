@@ -2,7 +2,6 @@
 // No error of this file repeats a value, because the address or a header may contain a password.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>

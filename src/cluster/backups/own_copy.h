@@ -2,8 +2,6 @@
 // it tells its group. The bus thread.
 #pragma once
 
-#include <optional>
-
 #include "cluster/backups/lead.h"
 
 namespace cobnut::cluster {

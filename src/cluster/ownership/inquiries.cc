@@ -1,6 +1,5 @@
 #include "cluster/ownership/inquiries.h"
 
-#include "cluster/backups/group.h"
 #include "cluster/ownership/slot_changes.h"
 #include "cluster/state/outbox.h"
 #include "cluster/state/slot_owners.h"

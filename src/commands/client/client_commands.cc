@@ -1,14 +1,10 @@
 // CLIENT: the connections of this process, as its clients may see, name and close them.
-#include <algorithm>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
-#include "base/numbers.h"
 #include "base/text.h"
 #include "clients/session.h"
 #include "command/arguments.h"
-#include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/client/client_names.h"
 #include "commands/client/client_tracking.h"

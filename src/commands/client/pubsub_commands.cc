@@ -1,6 +1,4 @@
 // Publish and subscribe. clients/channels.h says who gets which message when.
-#include "base/errors.h"
-#include "base/text.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"

@@ -1,5 +1,4 @@
 // Hashes: reading them.
-#include <limits>
 #include <unordered_set>
 #include <vector>
 

@@ -4,7 +4,6 @@
 #include <cmath>
 #include <string>
 
-#include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "command/well_formed.h"

@@ -1,5 +1,4 @@
 // BLESS and STICK: keys that eviction spares until they are deleted.
-#include <string>
 #include <vector>
 
 #include "base/text.h"

@@ -1,6 +1,5 @@
 // DUMP and RESTORE: a value with all that is in it as one run of bytes, which this server, Redis
 // and Valkey understand (rdb/).
-#include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/effects.h"

@@ -1,5 +1,4 @@
 // Times to live: setting them, reading them, taking them away.
-#include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/effects.h"

@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
 
 #include "command/command.h"
 #include "keyspace/keyspace.h"

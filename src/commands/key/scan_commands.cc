@@ -1,5 +1,4 @@
 // Walks over the keys: KEYS, SCAN and RANDOMKEY.
-#include <algorithm>
 #include <string>
 #include <vector>
 

@@ -8,7 +8,6 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/map/entry_query.h"
-#include "config/map_fields.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/client_memory.h"
 #include "executor/remove_key.h"

@@ -1,6 +1,5 @@
 // COMMANDLOG: the latest commands that took long, or had a large request or reply. SLOWLOG shows
 // the slow ones alone.
-#include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"

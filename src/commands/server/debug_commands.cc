@@ -5,12 +5,10 @@
 #include <cmath>
 #include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/numbers.h"

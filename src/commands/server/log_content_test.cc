@@ -123,7 +123,10 @@ TEST_CASE("log content: after damage in an older file, its records are counted f
 // The value of a key, as a part has it.
 std::string body_of(TestServer& server, Bytes key) {
   const Key name(key);
-  return rdb::value_body(*server.server.shards.of(name.position).keyspace.peek(0, name).entry);
+  std::string body;
+  rdb::append_value_body(body,
+                         *server.server.shards.of(name.position).keyspace.peek(0, name).entry);
+  return body;
 }
 
 TEST_CASE("log content: parts take the place of the members in their range") {
@@ -179,7 +182,8 @@ TEST_CASE("log content: prefixes that are cleared, spared keys, and stores") {
             made({"SET", "m", "1"}));
   std::string records;
   append_clear(records, ClearContent::kAllDatabases, {.prefix = "map:", .longer = {"map:deep:"}});
-  append_store(records, {.what = 1, .number = 5, .map = "map", .key = ""});
+  const Bytes of_store("\1\5\0\0\0\0\0\0\0\3map\0", 14);  // what 1, number 5
+  append_record(records, {.kind = Record::Kind::kStore, .key_word = 0, .value = of_store});
   TestServer source;
   source.run("rpush l a b");
   const std::string value = body_of(source, "l");

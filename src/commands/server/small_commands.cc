@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <string>
 
-#include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "base/version.h"

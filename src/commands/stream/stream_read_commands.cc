@@ -1,6 +1,5 @@
 // XREAD and XREADGROUP: what is new in several streams, for everybody or for one group's consumer.
 // With BLOCK they wait until one of the streams has something.
-#include <algorithm>
 #include <string>
 #include <unordered_map>
 

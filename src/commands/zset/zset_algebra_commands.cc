@@ -1,13 +1,11 @@
 // Unions, intersections and differences of sorted sets, replied, stored or counted.
 #include <algorithm>
 #include <cmath>
-#include <string>
 #include <vector>
 
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/zset/zset_commands.h"
 #include "process/server.h"

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/scan_arguments.h"
-#include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/values.h"
 #include "commands/zset/zset_commands.h"

@@ -1,6 +1,5 @@
 #include "executor/stores/loaded_rows.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "command/effects.h"

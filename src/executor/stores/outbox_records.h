@@ -14,7 +14,6 @@
 // All functions REQUIRE that the shard of the key is held. `effects`: nullptr if nobody listens.
 #pragma once
 
-#include <functional>
 #include <span>
 #include <string>
 

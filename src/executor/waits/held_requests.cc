@@ -1,6 +1,5 @@
 #include "executor/waits/held_requests.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace cobnut {

@@ -23,7 +23,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <vector>
 
 #include "clients/owned_words.h"

@@ -1,7 +1,5 @@
 #include "keyspace/listeners/watches.h"
 
-#include <utility>
-
 namespace cobnut {
 
 // Calls f(watch) for each watch of the key, until it returns false.

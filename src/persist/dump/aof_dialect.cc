@@ -4,7 +4,6 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "keyspace/values/collection.h"
 #include "types/stream/stream.h"
 
 namespace cobnut {

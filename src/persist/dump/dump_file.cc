@@ -1,9 +1,6 @@
 #include "persist/dump/dump_file.h"
 
-#include "base/clock.h"
 #include "base/log.h"
-#include "base/text.h"
-#include "command/record_content.h"
 #include "executor/replay.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/errors.h"
 #include "base/log.h"
 #include "base/machine_memory.h"
 #include "base/numbers.h"

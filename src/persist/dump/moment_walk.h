@@ -9,7 +9,6 @@
 
 #include <atomic>
 #include <functional>
-#include <string>
 #include <vector>
 
 #include "base/result.h"

@@ -5,7 +5,6 @@
 #include <thread>
 #include <utility>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "command/effects.h"

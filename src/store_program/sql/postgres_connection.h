@@ -8,7 +8,6 @@
 #include <postgresql/libpq-fe.h>
 
 #include <memory>
-#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>

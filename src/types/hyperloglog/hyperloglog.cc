@@ -5,8 +5,6 @@
 #include <cmath>
 #include <cstring>
 
-#include "base/assert.h"
-
 namespace cobnut::hll {
 namespace {
 

@@ -1,7 +1,5 @@
 #include "types/listpack/listpack.h"
 
-#include <algorithm>
-
 #include "base/assert.h"
 
 namespace cobnut::listpack {

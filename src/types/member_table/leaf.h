@@ -18,7 +18,6 @@
 #pragma once
 
 #include <cstdint>
-#include <cstring>
 
 #include "base/assert.h"
 #include "base/bytes.h"

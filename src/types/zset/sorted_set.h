@@ -19,7 +19,6 @@
 #include <cstdint>
 #include <functional>
 #include <span>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/hash.h"

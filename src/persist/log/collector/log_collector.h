@@ -23,7 +23,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 
 #include "base/mutex.h"
 #include "base/thread.h"

@@ -1,10 +1,8 @@
 // Older files of which the newest cycle has left some records where they were, and bookmarks.
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <bit>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "command/record.h"

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <ctime>
-#include <memory>
 #include <vector>
 
 #include "base/text.h"
