@@ -72,12 +72,12 @@ build:          ## the release build with the test programs, in build/; UNITY=no
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,all)
 
-test:           ## build and run every test; the last line is "N passed, N failed"
+test:           ## build, then run the unit tests and a selection of each suite; the last line is "N passed, N failed"
 	@tools/setup run test package
 	@$(MAKE) --no-print-directory build
 	@tools/run_tests build $(TESTS)
 
-check:          ## what must hold before a merge: a build without warnings, every test, lint
+check:          ## what must hold before a merge: a build without warnings, the tests of `make test`, lint
 	@tools/setup run test lint package
 	@$(CMAKE) -B build-check -DWERROR=ON -DUNITY=$(or $(UNITY),no)
 	@$(call BUILD,build-check,all)
@@ -124,7 +124,7 @@ fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in bu
 	  -DSANITIZE=address,undefined -DCMAKE_CXX_FLAGS=-fsanitize=fuzzer-no-link
 	@tools/fuzz build-fuzz $(FUZZ_SECONDS) $(JOBS)
 
-bench:          ## CPU per operation and memory per key, beside redis-server; options in BENCH="--rows get,set"
+bench:          ## CPU, memory and latency beside redis-server; BENCH="--rows get,set", or "--compare PROGRAM ..." for the manual's figures
 	@tools/setup run bench
 	@$(MAKE) --no-print-directory build
 	@python3 -m tools.bench $(BENCH)

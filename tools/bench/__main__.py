@@ -3,8 +3,8 @@ on disk, replicas, clusters, TLS, maps, stores and compression. The peer is Debi
 valkey-server 8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
-rows. `--compare` measures the figures of the front page instead, and the targets beside the newest
-peers, with several peers at once.
+rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
+judges the targets beside the best of them.
 
 The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
 a shared machine says more about the neighbours. The server is pinned to core 0 and the load
@@ -24,8 +24,10 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, comparison, compression, cores, exchanges, hits, large, load, log_disk, log_rename,
-               log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, targets, tls, upkeep)
+from . import (backups, cluster, compression, cores, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps,
+               memory, observe, pages, replicas, report, snapshot, stores, tls, upkeep)
+from .compare import comparison
+from .compare.run import Run
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
@@ -228,10 +230,9 @@ def command_of(options: argparse.Namespace) -> str:
 
 def compare(options: argparse.Namespace) -> None:
     kinds = [cobnut(options.binary), *map(Kind, options.compare)]
-    run = targets.Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options),
-                      options.steady_writes)
+    run = Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options), options.steady_writes)
     result = comparison.measure(run, command_of(options))
-    print(f"{pages.details(result)}\n\n{pages.scaling_table(result.scaling)}")
+    print(f"{pages.caption(result)}\n\n{pages.for_terminal(result.tables, result.servers)}")
     if options.write_docs:
         print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
 
@@ -243,7 +244,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--peer", default="",
                         help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
-                        help="in place of the rows: the front page's figures and the targets, beside all these servers")
+                        help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual")
     parser.add_argument("--client", default="build/read_through",

@@ -7,7 +7,7 @@ import contextlib
 import os
 import statistics
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from tests.harness import until
 from tests.harness.slots import tag_of
@@ -24,9 +24,9 @@ ALONE_SECONDS_MAX = 3
 
 
 @contextlib.contextmanager
-def backed(kind: Kind, masters: int) -> Iterator[list[Metered]]:
+def backed(kind: Kind, masters: int, more_options: Sequence[str] = ()) -> Iterator[list[Metered]]:
     """The last node is the replica of the first."""
-    options = MASTER_OPTIONS + (["--backup-count", "1"] if kind.is_cobnut else [])
+    options = [*MASTER_OPTIONS, *more_options, *(["--backup-count", "1"] if kind.is_cobnut else [])]
     with cluster.started(kind, masters, 1, options) as nodes:
         settled = {"cluster_backups_missing": "0", "cluster_roster_settled": "1"}
         if kind.is_cobnut:
@@ -34,15 +34,20 @@ def backed(kind: Kind, masters: int) -> Iterator[list[Metered]]:
         yield nodes
 
 
-def rate_and_ms(kind: Kind, program: str, clients: int, writes: int) -> list[float]:
-    with backed(kind, 1) as (master, _):
-        words = [program, str(master.port), str(clients), str(writes), "set" if kind.is_cobnut else "wait"]
-        rate, us = load.run(master, words, None).split()
-        return [float(rate), int(us) / 1000]
+def rate_and_ms(master: Metered, program: str, clients: int, writes: int) -> list[float]:
+    """SETs a second, and their 99th percentile."""
+    words = [program, str(master.port), str(clients), str(writes), "set" if master.is_cobnut else "wait"]
+    rate, us = load.run(master, words, None).split()
+    return [float(rate), int(us) / 1000]
 
 
-def alone_seconds(kind: Kind) -> float:
-    with backed(kind, 3) as (master, _, _, replica):
+def failover_seconds(kind: Kind) -> float:
+    with backed(kind, 3, cluster.SHORT_TIMEOUT) as (master, _, _, replica):
+        return cluster.seconds_until_promoted(master, replica)
+
+
+def alone_seconds(kind: Kind, options: Sequence[str] = ()) -> float:
+    with backed(kind, 3, options) as (master, _, _, replica):
         key = tag_of(0)
         until("the master takes a write", lambda: master.ask("SET", key, "backed") == b"OK")
         killed = time.monotonic()
@@ -58,8 +63,9 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kin
     if wanted(SET):
         program = os.path.join(os.path.dirname(steady_writes), "backed_writes")
         for clients, writes in WRITES.items():
-            mine, its = load.medians_of_each([ours, peer], rounds,
-                                             lambda kind: rate_and_ms(kind, program, clients, amount(writes)))
+            with backed(ours, 1) as (one, _), backed(peer, 1) as (other, _):
+                mine, its = load.medians_of_each([one, other], rounds,
+                                                 lambda master: rate_and_ms(master, program, clients, amount(writes)))
             report.line(f"{SET}: SETs a second, {clients} at a time", mine[0], its[0], None, None)
             report.line(f"{SET}: ms of a SET, 99th percentile", mine[1], its[1], None, None)
             if clients == 1:

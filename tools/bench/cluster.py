@@ -22,6 +22,7 @@ from .kinds import Kind, Metered
 CPU, FAILOVER, MOVE, MIGRATE = ROW_NAMES = ["cluster_cpu", "cluster_failover", "cluster_move", "cluster_migrate"]
 COMMANDS = [["GET", f"key:{load.R}"], ["SET", f"key:{load.R}", "x" * 64]]
 NODE_TIMEOUT_MS = 1000  # of the row cluster_failover
+SHORT_TIMEOUT = ["--cluster-node-timeout", str(NODE_TIMEOUT_MS)]
 KILLS_OF_ROUND = 3
 MOVED_SLOTS = 100
 
@@ -63,17 +64,21 @@ def cpu_us(kind: Kind, rounds: int, keys: int, operations: int) -> list[list[flo
             server, load.benchmark(server, command, 16, operations, keys), operations)) for command in COMMANDS]
 
 
+def seconds_until_promoted(master: Metered, replica: Metered) -> float:
+    """Kills the master of the first slot, and waits until its replica takes a write."""
+    key = tag_of(0)
+    until("the master takes a write", lambda: master.ask("SET", key, "before") == b"OK")
+    until("the replica has the key", lambda: replica.ask("DBSIZE") == 1)
+    time.sleep(random.uniform(1, 2) * NODE_TIMEOUT_MS / 1000)  # a master dies at any moment between two heartbeats
+    killed = time.monotonic()
+    master.kill()
+    until("the replica takes a write", lambda: replica.ask("SET", key, "after") == b"OK", pause=0.005)
+    return time.monotonic() - killed
+
+
 def failover_seconds(kind: Kind) -> float:
-    options = ["--cluster-node-timeout", str(NODE_TIMEOUT_MS), "--repl-diskless-sync-delay", "0"]
-    with started(kind, 3, 3, options) as nodes:
-        master, replica, key = nodes[0], nodes[3], tag_of(0)
-        master.ask("SET", key, "before")
-        until("the replica has the key", lambda: replica.ask("DBSIZE") == 1)
-        time.sleep(random.uniform(1, 2) * NODE_TIMEOUT_MS / 1000)  # a master dies at any moment between two heartbeats
-        killed = time.monotonic()
-        master.kill()
-        until("the replica takes a write", lambda: replica.ask("SET", key, "after") == b"OK", pause=0.005)
-        return time.monotonic() - killed
+    with started(kind, 3, 3, [*SHORT_TIMEOUT, "--repl-diskless-sync-delay", "0"]) as nodes:
+        return seconds_until_promoted(nodes[0], nodes[3])
 
 
 def get_times_ms(node: Metered, keys: Sequence[str], goes_on: Callable[[], bool],

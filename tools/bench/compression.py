@@ -47,6 +47,7 @@ def packages() -> list[bytes]:
     return records
 
 
+@functools.cache  # several servers get the same records
 def record(number: int) -> bytes:
     dice, original = random.Random(number), packages()[number % len(packages())]
     return CHECKSUM.sub(lambda old: dice.randbytes(len(old[0]) // 2).hex().encode(), original)
@@ -69,31 +70,39 @@ def write_lines(folder: str, values: Iterable[bytes]) -> str:
     return path
 
 
-def cpu_rows(servers: Sequence[Metered], client: str, rounds: int, keys: int, operations: int) -> None:
-    """`servers`: ours with compression, ours without, and the peer."""
+def get_and_set_us(servers: Sequence[Metered], client: str, turns: int, keys: int,
+                   operations: int) -> list[list[float]]:
+    """The costs of GET on each server, and those of SET."""
     gets = load.whole_rounds(operations, 1)
     with tempfile.TemporaryDirectory() as folder:
         values = write_lines(folder, map(record, range(keys, keys + VALUES_OF_CLIENT)))
-        rows: list[tuple[str, Callable[[Metered], float], Limits]] = [
-            ("GET", lambda each: load.cpu_us(each, load.benchmark(each, ["GET", f"key:{load.R}"], 1, gets, keys), gets),
-             GET_LIMITS),
-            ("SET", lambda each: set_us(each, client, values, 1, operations, keys), SET_LIMITS)]
-        for name, measure, limits in rows:
-            compressed, plain, peer = load.medians(servers, load.turns_of(rounds, 1), measure)
-            report.beside_any(f"compression_cpu: µs of {name}, no pipeline", compressed, peer, limits)
-            report.line("the same without compression", plain, peer, None, None)
+        return [load.medians(servers, turns, lambda each: load.cpu_us(
+                    each, load.benchmark(each, ["GET", f"key:{load.R}"], 1, gets, keys), gets)),
+                load.medians(servers, turns, lambda each: set_us(each, client, values, 1, operations, keys))]
+
+
+def cpu_rows(servers: Sequence[Metered], client: str, rounds: int, keys: int, operations: int) -> None:
+    """`servers`: ours with compression, ours without, and the peer."""
+    costs = get_and_set_us(servers, client, load.turns_of(rounds, 1), keys, operations)
+    for name, limits, (compressed, plain, peer) in zip(("GET", "SET"), (GET_LIMITS, SET_LIMITS), costs):
+        report.beside_any(f"compression_cpu: µs of {name}, no pipeline", compressed, peer, limits)
+        report.line("the same without compression", plain, peer, None, None)
+
+
+def bytes_per_key(server: Metered, keys: int) -> float:
+    """Fills the empty server."""
+    server.ask("PING")
+    empty = memory.settled_rss(server)
+    fill(server, keys)
+    return (memory.settled_rss(server) - empty) / keys
 
 
 def record_rows(wanted: Callable[[str], bool], client: str, ours: Kind, peer: Kind, rounds: int, keys: int,
                 operations: int) -> None:
     with (ours.server(core=load.SERVER_CORE, options=ON) as compressed, ours.server(core=load.SERVER_CORE) as plain,
           peer.server(core=load.SERVER_CORE) as other):
-        servers, sizes = [compressed, plain, other], []
-        for server in servers:
-            server.ask("PING")
-            empty = memory.settled_rss(server)
-            fill(server, keys)
-            sizes.append((memory.settled_rss(server) - empty) / keys)
+        servers = [compressed, plain, other]
+        sizes = [bytes_per_key(server, keys) for server in servers]
         if wanted("compression_memory"):
             stored, saved = (compressed.number("memory", f"cobnut_{name}_bytes")
                              for name in ("compressed", "compression_saved"))

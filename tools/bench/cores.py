@@ -10,6 +10,7 @@ cores_shards_get                as the first, with 128 shards
 cores_sockets_get, cores_sockets_zipf_set  with the time that sockets would take
 """
 import os
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -17,10 +18,10 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from . import load, pages
-from .figures import Figure, Limits, Scaling
+from .figures import NONE, Figure, Limits, Table
 
-RUN_MS = 1500
-UNIFORM, ZIPF = Limits(1.8, 1.9), Limits(1.5, 1.7)  # two threads against one
+RUN_MS = 800
+UNIFORM, ZIPF = Limits(1.8, 1.9, False), Limits(1.5, 1.7, False)  # two threads against one
 SOCKET_US = 10  # about what receiving a pipeline and sending its replies take
 
 
@@ -68,8 +69,16 @@ def per_second(program: str, row: Row, threads: int, keys: int, run_ms: int) -> 
                           "--threads", str(threads), "--dir", folder, *row.options])
 
 
+def scaling_figure(row: Row, rates: list[float]) -> Figure:
+    """The gain of the second thread comes first, because the limits are about it."""
+    if len(rates) == 1:
+        return Figure(row.case, [NONE, *rates])
+    return Figure(row.case, [rates[1] / rates[0], *rates], row.limits)
+
+
 def measure(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,
-            amount: Callable[[int], int]) -> Scaling:
+            amount: Callable[[int], int]) -> list[Table]:
+    """With one core, there are no ratios and no cache line changes cores."""
     program = os.path.join(os.path.dirname(steady_writes), "cores")
     counts = thread_counts(len(os.sched_getaffinity(0)))
     run_ms = min(amount(RUN_MS), RUN_MS)
@@ -77,12 +86,16 @@ def measure(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys
     for row in filter(lambda row: wanted(row.name), ROWS):
         print(row.name, file=sys.stderr, flush=True)
         rates = load.medians(counts, rounds, lambda threads: per_second(program, row, threads, keys, run_ms))
-        figures.append(Figure(row.case, rates, limits=row.limits))
-        handovers += [figure_of([program, "handover"])] if len(counts) > 1 else []
-    return Scaling(counts, figures, handovers)
+        figures.append(scaling_figure(row, rates))
+        handovers.append(figure_of([program, "handover"]) if len(counts) > 1 else NONE)
+    columns = ["2 threads against 1", *(f"{count} thread{'s' * (count > 1)}" for count in counts)]
+    handover = Figure("a cache line moves from one core to another",
+                      [statistics.median(handovers), min(handovers), max(handovers)])
+    return [Table("threads", "commands per second, without sockets", figures, columns),
+            Table("cache line", "ns", [handover], ["median", "least", "most"])]
 
 
 def run(wanted: Callable[[str], bool], steady_writes: str, rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     if any(map(wanted, ROW_NAMES)):
-        print(f"\n{pages.scaling_table(measure(wanted, steady_writes, rounds, keys, amount))}", flush=True)
+        print(f"\n{pages.for_terminal(measure(wanted, steady_writes, rounds, keys, amount))}", flush=True)

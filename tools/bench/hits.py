@@ -3,11 +3,13 @@
 The client is read_through.cc: 1M keys of 16 bytes with values of 100, batches of 32 GETs, then the
 SETs of those that were missed. The limits are in MB, and the must is an absolute ratio.
 """
+import concurrent.futures
+import contextlib
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
-from .kinds import Kind
+from .kinds import Kind, Metered
 
 # name, load, maxmemory, policy, must, aim
 ROWS = [
@@ -19,15 +21,20 @@ ROWS = [
     ("hits_once_20mb", "once", "20mb", "allkeys-lru", 0.44, 0.45),
 ]
 DRIFT_BELOW_REDIS = 0.01  # at most
+READS = 6_000_000
 
 
-def hit_ratio(kind: Kind, client: str, load: str, maxmemory: str, policy: str) -> float:
-    """The ratio that one fresh server reaches."""
-    with kind.server() as server:
+def hit_ratios(kinds: Sequence[Kind], client: str, load: str, maxmemory: str, policy: str,
+               reads: int = READS) -> list[float]:
+    """The ratio that a fresh server of each kind reaches. They run at once, since no time is measured."""
+    def ratio(server: Metered) -> float:
         server.order("CONFIG", "SET", "maxmemory", maxmemory, "maxmemory-policy", policy)
-        run = subprocess.run([client, str(server.port), load], stdin=subprocess.DEVNULL,
-                             stdout=subprocess.PIPE, check=True, text=True)
-        return float(run.stdout)
+        return float(subprocess.run([client, str(server.port), load, "1", str(reads)], stdin=subprocess.DEVNULL,
+                                    stdout=subprocess.PIPE, check=True, text=True).stdout)
+
+    with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor() as pool:
+        ratios = list(pool.map(ratio, [stack.enter_context(kind.server()) for kind in kinds]))
+    return ratios
 
 
 def verdict_of(figure: float, peer: float, must: float | None, aim: float | None) -> str:
@@ -47,8 +54,8 @@ def run(wanted: Callable[[str], bool], client: str, ours: Kind, peer: Kind,
           + "|---" * 7 + "|")
     for name, load, maxmemory, policy, must, aim in rows:
         print(f"{name}", file=sys.stderr, flush=True)
-        mine, its = (hit_ratio(kind, client, load, maxmemory, policy) for kind in (ours, peer))
-        other = f"{hit_ratio(third, client, load, maxmemory, policy):.3f}" if third else ""
+        mine, its, *more = hit_ratios([ours, peer, third] if third else [ours, peer], client, load, maxmemory, policy)
+        other = f"{more[0]:.3f}" if more else ""
         print(f"| {name}, {policy} | {mine:.3f} | {its:.3f} | {other} | "
               f"{must or f'{peer.name} - {DRIFT_BELOW_REDIS}'} | {aim or ''} | "
               f"{verdict_of(mine, its, must, aim)} |", flush=True)

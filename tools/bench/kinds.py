@@ -1,5 +1,6 @@
 """The kinds of server that the benchmarks compare, and what they need of a running one: to fill it and to meter it."""
 import contextlib
+import functools
 import itertools
 import os
 import random
@@ -11,6 +12,7 @@ from tests.harness import Server, programs, resp
 KEY_BYTES = 16
 REQUESTS_PER_ROUND_TRIP = 2000
 CPUCLOCK_SCHED = 2
+OK = b"+OK\r\n"
 
 
 def key(number: int, prefix: str = "key") -> bytes:
@@ -18,11 +20,12 @@ def key(number: int, prefix: str = "key") -> bytes:
     return b"%s:%012d" % (prefix.encode(), number)
 
 
-def shuffled(count: int) -> list[int]:
+@functools.cache
+def shuffled(count: int) -> tuple[int, ...]:
     """The numbers below `count`, in the same random order in every run."""
     numbers = list(range(count))
     random.Random(1).shuffle(numbers)
-    return numbers
+    return tuple(numbers)
 
 
 class Metered(Server):
@@ -54,9 +57,16 @@ class Metered(Server):
 
     def load_strings(self, keys: int, value_bytes: int, ttl_seconds: int = 0) -> None:
         """Sets key:000000000000 and the following keys, in random order as a cache would see them."""
-        value = b"x" * value_bytes
-        ttl = (b"EX", ttl_seconds) if ttl_seconds else ()
-        self.load((b"SET", key(i), value, *ttl) for i in shuffled(keys))
+        ttl = ("EX", ttl_seconds) if ttl_seconds else ()
+        # One encoded request serves for all keys. `load` would spend most of a benchmark's time on encoding.
+        head, _, tail = resp.encode(("SET", key(0), b"x" * value_bytes, *ttl)).partition(key(0))
+        numbers = shuffled(keys)
+        with self.connect() as client, client.socket.makefile("rb") as replies:
+            for first in range(0, keys, REQUESTS_PER_ROUND_TRIP):
+                batch = numbers[first:first + REQUESTS_PER_ROUND_TRIP]
+                client.socket.sendall(b"".join([head + key(i) + tail for i in batch]))
+                if (got := replies.read(len(OK) * len(batch))) != OK * len(batch):
+                    raise RuntimeError(f"{self.name} refused to be loaded: {got.replace(OK, b'')[:200]!r}")
 
 
 class Kind:

@@ -15,7 +15,7 @@ import functools
 import os
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from tests.harness import maps, programs, until
 
@@ -32,6 +32,8 @@ NEW_KEYS = 2_000_000_000  # so many names that nearly each SET creates a key
 READS_A_SECOND, READ_KEYS = 10_000, 10_000
 LIBRARY = """#!lua name=bench
 redis.register_function('bump', function(keys) redis.call('HINCRBY', keys[1], 'visits', 1) end)"""
+TWO_MAPS = ["--maxmemory-policy", "allkeys-lru", "--map", "key:* max-size 20mb eviction lfu",
+            "--map", "flood:* eviction lru"]
 BUMP_ALL = ["MAP.FCALL", "bump", "MATCH", "user:*"]
 
 
@@ -52,19 +54,21 @@ def cpu_us(server: Metered, command: list[str], operations: int, names: int) -> 
     return load.cpu_us(server, load.benchmark(server, command, 16, operations, names), operations)
 
 
-def cpu_rows(ours: Kind, turns: int, keys: int, operations: int) -> None:
+def get_and_set_us(ours: Kind, turns: int, keys: int, operations: int) -> dict[str, list[float]]:
+    """For each command its cost with 31 maps, and without."""
     with ours.server(core=load.SERVER_CORE) as mapped, ours.server(core=load.SERVER_CORE) as plain:
         define_31(mapped, keys)
         for server in (mapped, plain):
             server.load_strings(keys, len(VALUE))
         counts = [maps.stats(mapped, name.decode()[:-1])["keys"] for name in mapped.ask("MAP.LIST")]
         assert len(counts) == 31 and all(counts) and sum(counts) == keys, f"the maps have {counts} keys"
-        for command in (["GET", f"key:{R}"], ["SET", f"key:{R}", VALUE]):
-            mine, its = load.medians([mapped, plain], turns, lambda server: cpu_us(server, command, operations, keys))
-            cost_row(f"{CPU}, {command[0]} with 31 maps; without: µs/op", mine, its, CPU_MUST)
+        return {command[0]: load.medians([mapped, plain], turns,
+                                         lambda server: cpu_us(server, command, operations, keys))
+                for command in (["GET", f"key:{R}"], ["SET", f"key:{R}", VALUE])}
 
 
-def evict_row(ours: Kind, turns: int, keys: int, operations: int) -> None:
+def evict_us(ours: Kind, turns: int, keys: int, operations: int) -> tuple[float, float]:
+    """A SET into a full map, and into a server at maxmemory."""
     with ours.server(core=load.SERVER_CORE) as mapped, ours.server(core=load.SERVER_CORE) as plain:
         mapped.order("MAP.SET", "new:*", "eviction", "lru")
         for server in (mapped, plain):
@@ -76,7 +80,7 @@ def evict_row(ours: Kind, turns: int, keys: int, operations: int) -> None:
                                  lambda server: cpu_us(server, ["SET", f"new:{R}", VALUE], operations, NEW_KEYS))
         evicted = [maps.stats(mapped, "new:")["evicted"], plain.number("stats", "evicted_keys")]
         assert min(evicted) > turns * operations / 2, f"{turns * operations} SETs have evicted only {evicted} keys"
-    cost_row(f"{EVICT}, SET into a full map; at maxmemory: µs/op", mine, its, EVICT_MUST)
+    return mine, its
 
 
 @contextlib.contextmanager
@@ -85,17 +89,15 @@ def flooded(server: Metered) -> Iterator[None]:
     words = load.benchmark(server, ["SET", f"flood:{R}", VALUE], 16, 1_000_000, NEW_KEYS, clients=4, options=["-l"])
     with subprocess.Popen(words, stdout=subprocess.DEVNULL, preexec_fn=programs.die_with_parent) as flood:
         try:
-            until("the flood has filled the server", lambda: maps.stats(server, "flood:")["evicted"])
+            until("the flood has filled the server", lambda: server.number("stats", "evicted_keys"))
             yield
             assert flood.poll() is None, "the flood has ended early"
         finally:
             flood.kill()
 
 
-def hit_ratio(ours: Kind, client: str, reads: int, has_flood: bool) -> float:
-    with ours.server(core=load.SERVER_CORE, options=["--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru",
-                                                     "--map", "key:* max-size 20mb eviction lfu",
-                                                     "--map", "flood:* eviction lru"]) as server:
+def hit_ratio(ours: Kind, client: str, reads: int, has_flood: bool, options: Sequence[str] = TWO_MAPS) -> float:
+    with ours.server(core=load.SERVER_CORE, options=["--maxmemory", "64mb", *options]) as server:
         with flooded(server) if has_flood else contextlib.nullcontext():
             return float(load.run(server, [client, str(server.port), "zipf", "1", str(reads)]))
 
@@ -141,13 +143,19 @@ def seconds_of(work: Callable[[], object]) -> float:
     return time.perf_counter() - began
 
 
-def fcall_row(ours: Kind, client: str, rounds: int, keys: int) -> None:
+def fcall_seconds(ours: Kind, client: str, rounds: int, keys: int) -> tuple[float, float]:
+    """MAP.FCALL, and a client with SCAN and FCALL."""
     with ours.server(core=load.SERVER_CORE) as server:
         load_hashes(server, keys)
         ways: list[Callable[[], object]] = [functools.partial(walk, server, [*BUMP_ALL, "NORESULT"], keys),
                                             lambda: load.run(server, [client, str(server.port), "bump", "user:*"])]
         inside, outside = load.medians(ways, rounds, seconds_of)
         walk(server, [*BUMP_ALL, "WHERE", "visits", "=", str(2 * rounds), "NORESULT"], keys)  # no key was left out
+    return inside, outside
+
+
+def fcall_row(ours: Kind, client: str, rounds: int, keys: int) -> None:
+    inside, outside = fcall_seconds(ours, client, rounds, keys)
     report.row(f"{FCALL}, MAP.FCALL; SCAN and FCALL: seconds", f"{inside:.3f} ({outside / inside:.2f}x faster)",
                f"{outside:.3f}", f"{FCALL_MUST}x", "", report.verdict(inside / outside, 1 / FCALL_MUST, None))
 
@@ -162,9 +170,11 @@ def run(wanted: Callable[[str], bool], read_through: str, steady_writes: str, ou
         return
     turns, operations = load.turns_of(rounds, 16), load.whole_rounds(amount(400_000), 16)
     if wanted(CPU):
-        cpu_rows(ours, turns, keys, operations)
+        for command, (mine, its) in get_and_set_us(ours, turns, keys, operations).items():
+            cost_row(f"{CPU}, {command} with 31 maps; without: µs/op", mine, its, CPU_MUST)
     if wanted(EVICT):
-        evict_row(ours, turns, keys, operations)
+        cost_row(f"{EVICT}, SET into a full map; at maxmemory: µs/op", *evict_us(ours, turns, keys, operations),
+                 EVICT_MUST)
     if wanted(HITS):
         hits_row(ours, read_through, amount(6_000_000))
     if wanted(LATENCY):

@@ -1,5 +1,5 @@
 """Tests the plot and the rewriting of the manual: `python3 -m tools.bench.pages_test`."""
-import shutil
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -8,15 +8,14 @@ from xml.etree import ElementTree
 from tests.harness import ROOT
 
 from . import cores, pages, plot
-from .figures import Comparison, Figure, Limits, Metric, Scaling, rounded
+from .figures import NONE, Comparison, Figure, Limits, Table, rounded
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
-    Metric("Server CPU", "µs", "lower", [Figure("GET", [2.0, 8.0], in_readme=True), Figure("SET", [0.3, 0.1]),
-                                         Figure("large", [300, 200], in_plot=False)]),
-    Metric("Utilization", "%", "", [Figure("GET", [90, 100], in_plot=False)]),
-], "On some machine.", "make bench", Scaling([1, 2, 4], [Figure("SET", [100, 185, 300], limits=Limits(1.8, 1.9))],
-                                             [280, 40, 60]), "some machine")
+    Table("cpu", "µs", [Figure("GET", [2.0, 8.0], Limits(0.9, 0.8), in_plot=True),
+                        Figure("SET", [0.3, 0.1], in_plot=True), Figure("large", [300, NONE])], title="Server CPU"),
+    Table("flood", "% of hits", [Figure("alone", [90, 100, 80])], ["a", "b", "c"]),
+], "Some load.", "some machine", "make bench")
 
 
 class Plot(unittest.TestCase):
@@ -31,9 +30,9 @@ class Plot(unittest.TestCase):
 
     def test_it_names_servers_values_and_conditions(self) -> None:
         words = "".join(ElementTree.fromstring(plot.draw(COMPARISON)).itertext())
-        for wanted in ("A & <B> 2.0", "8.00", "lower is better", "On some machine."):
+        for wanted in ("A & <B> 2.0", "8.00", "Server CPU", "Some load. Measured on some machine."):
             self.assertIn(wanted, words)
-        self.assertNotIn("Utilization", words)
+        self.assertNotIn("large", words)
 
     def test_rounding(self) -> None:
         self.assertEqual([rounded(value) for value in (0.704, 9.996, 27.54, 99.96, 1043.2, 123_456, 1_234_567)],
@@ -42,55 +41,79 @@ class Plot(unittest.TestCase):
 
 class Targets(unittest.TestCase):
     def test_a_ratio_is_to_the_best_peer(self) -> None:
-        metrics = [Metric("CPU", "µs", "lower", [Figure("GET", [2, 8, 4], limits=Limits(0.45, 0.3)),
-                                                 Figure("SET", [1, 1, 1])]),
-                   Metric("Rate", "1/s", "higher", [Figure("GET", [8, 2, 4], limits=Limits(1.5, 2.5))]),
-                   Metric("Hits", "%", "higher", [Figure("Zipf", [84, 1, 1], limits=Limits(82.5, 83.6, False))])]
-        self.assertEqual(pages.targets(COMPARISON._replace(metrics=metrics)).splitlines()[2:], [
-            "| GET | CPU, as a ratio to the best peer | 0.50 | 0.45 | 0.3 | MISSED |",
-            "| GET | Rate, as a ratio to the best peer | 2.00 | 1.5 | 2.5 | must |",
+        tables = [Table("cpu", "µs", [Figure("GET", [2, 8, 4], Limits(0.45, 0.3)), Figure("SET", [1, 1, 1])]),
+                  Table("rate", "1/s", [Figure("GET", [8, 2, 4], Limits(1.5, 2.5))]),
+                  Table("hits", "%", [Figure("Zipf", [84, 1, 1], Limits(82.5, 83.6, is_ratio=False))])]
+        self.assertEqual(pages.targets(tables).splitlines()[2:], [
+            "| GET | µs, as a ratio to the best peer | 0.50 | 0.45 | 0.3 | MISSED |",
+            "| GET | 1/s, as a ratio to the best peer | 2.00 | 1.5 | 2.5 | must |",
             "| Zipf | % | 84.0 | 82.5 | 83.6 | aim |"])
 
     def test_two_threads_are_judged_against_one(self) -> None:
-        self.assertIn("| SET | 100 | 185 | 300 | 1.85 | 1.8 | 1.9 | must |", pages.cores(COMPARISON))
-        self.assertIn("took 60.0 ns from one core to another (40.0 to 280 during", pages.cores(COMPARISON))
-        alone = Scaling([1], [Figure("SET", [100], limits=Limits(1.8, 1.9))])
-        self.assertIn("| SET | 100 |  |  |  |  |", pages.scaling_table(alone))
+        row = cores.Row("cores_set", "SET", "set", "uniform", cores.UNIFORM)
+        figures = [cores.scaling_figure(row, [100, 185, 300]), cores.scaling_figure(row, [100])]
+        self.assertEqual(pages.targets([Table("threads", "1/s", figures)]).splitlines()[2:],
+                         ["| SET | 1/s | 1.85 | 1.8 | 1.9 | must |"])
 
     def test_thread_counts_end_with_the_cores(self) -> None:
         self.assertEqual([cores.thread_counts(count) for count in (1, 2, 6, 8)],
                          [[1], [1, 2], [1, 2, 4, 6], [1, 2, 4, 8]])
 
 
-class Pages(unittest.TestCase):
-    """Works on copies of the real pages, so it also fails if one of them loses its marks."""
+def marked(name: str, text: str = "old\n") -> str:
+    return f"{pages.BEGIN.format(name)}\n{text}{pages.END}\n"
 
+
+class Pages(unittest.TestCase):
     def setUp(self) -> None:
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.root / "docs").mkdir()
-        for name in pages.TABLES:
-            shutil.copy(Path(ROOT, name), self.root / name)
+        self.first, self.second = (self.root / name for name in pages.PAGES)
+        self.first.write_text(f"before\n{marked('run')}between\n{marked('cpu')}after\n", encoding="utf-8")
+        self.second.write_text(marked("flood"), encoding="utf-8")
 
-    def files(self) -> dict[str, str]:
-        return {path.name: path.read_text(encoding="utf-8") for path in self.root.rglob("*.*")}
+    def files(self) -> dict[Path, str]:
+        return {path: path.read_text(encoding="utf-8") for path in self.root.rglob("*.*")}
 
     def test_only_the_marked_parts_change(self) -> None:
         pages.write(COMPARISON, self.root)
-        for name in pages.TABLES:
-            self.assertEqual(pages.around_marks(self.root / name), pages.around_marks(Path(ROOT, name)))
-        written = self.files()
-        self.assertIn("| GET: µs | 2.00 | 8.00 |\n\nOn some machine.\n\n    make bench\n", written["README.md"])
-        self.assertIn("| large | 300 | 200 |", written["BENCHMARKS.md"])
-        self.assertEqual(written["comparison.svg"], plot.draw(COMPARISON))
+        run = marked("run", f"{pages.caption(COMPARISON)}\n\n")
+        cpu = marked("cpu", "| µs | Cobnut 1.0 | A & <B> 2.0 |\n|---|--:|--:|\n| GET | 2.00 | 8.00 |\n"
+                            "| SET | 0.30 | 0.10 |\n| large | 300 |  |\n\n")
+        flood = marked("flood", "| % of hits | a | b | c |\n|---|--:|--:|--:|\n| alone | 90.0 | 100 | 80.0 |\n\n")
+        written = {self.first: f"before\n{run}between\n{cpu}after\n", self.second: flood,
+                   self.root / pages.PLOT: plot.draw(COMPARISON)}
+        self.assertEqual(self.files(), written)
         pages.write(COMPARISON, self.root)
         self.assertEqual(self.files(), written)
 
     def test_wrong_marks_change_no_file(self) -> None:
-        for text in ("", pages.BEGIN, pages.END + pages.BEGIN, (pages.BEGIN + pages.END) * 2):
-            (self.root / "docs/BENCHMARKS.md").write_text(text, encoding="utf-8")
+        begin = pages.BEGIN.format("flood")
+        for text in ("", begin, pages.END + begin, marked("flood") * 2, marked("flood") + marked("cpu"),
+                     marked("flood") + marked("unknown")):
+            self.second.write_text(text, encoding="utf-8")
             before = self.files()
             self.assertRaises(RuntimeError, pages.write, COMPARISON, self.root)
             self.assertEqual(self.files(), before)
+
+
+class Manual(unittest.TestCase):
+    """Reads the real pages."""
+
+    def setUp(self) -> None:
+        self.text = "".join(Path(ROOT, name).read_text(encoding="utf-8") for name in pages.PAGES)
+
+    def test_each_table_has_one_place(self) -> None:
+        """Otherwise `--write-docs` would fail only after the whole run."""
+        sources = "".join(path.read_text(encoding="utf-8")
+                          for path in [Path(cores.__file__), *Path(ROOT, "tools/bench/compare").glob("*.py")])
+        self.assertCountEqual(pages.MARKED.findall(self.text), ["run", *re.findall(r'Table\("([a-z ]+)"', sources)])
+
+    def test_the_front_page_quotes_the_tables(self) -> None:
+        """Its bold numbers are copied by hand after a run."""
+        quoted = re.findall(r"\*\*(\d[\d.,]*)[^*]*\*\*", Path(ROOT, "README.md").read_text(encoding="utf-8"))
+        self.assertTrue(quoted)
+        self.assertEqual([number for number in quoted if f"| {number} |" not in self.text], [])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Draws a comparison as SVG: a row of bar charts for each metric, and a chart for each case.
+"""Draws a comparison as SVG: a row of bar charts for each table that has marked figures, and a chart for each case.
 
 Bars begin at zero. Each chart has its own scale, because a pipeline changes the figures tenfold. The picture brings its
 own background, so it is legible on any page, and it follows the reader's choice of light or dark.
@@ -7,14 +7,14 @@ import textwrap
 from collections.abc import Iterator
 from html import escape
 
-from .figures import Comparison, Figure, Metric, rounded
+from .figures import Comparison, Figure, Table, rounded
 
 # In pixels.
 WIDTH = 880
 MARGIN = 20
 NAMES_WIDTH = 108
 LABEL_WIDTH = 84  # after the longest bar, for its value
-HEADINGS_HEIGHT = 48  # the metric and the cases
+HEADINGS_HEIGHT = 48  # the title and the cases
 BAR_HEIGHT, BAR_PITCH = 15, 20
 ROW_GAP = 16
 NOTE_PITCH = 16
@@ -64,12 +64,12 @@ def chart(figure: Figure, left: float, top: float, width: float) -> Iterator[str
         yield text(left + length + 5, baseline(top, server), rounded(value))
 
 
-def row(metric: Metric, servers: list[str], top: float) -> Iterator[str]:
-    yield (f'<text x="{MARGIN}" y="{top + 16:.0f}" class="title">{escape(metric.title)}'
-           f'<tspan dx="10" class="faint">{escape(metric.legend())}</tspan></text>')
+def row(table: Table, servers: list[str], top: float) -> Iterator[str]:
+    yield (f'<text x="{MARGIN}" y="{top + 16:.0f}" class="title">{escape(table.title)}'
+           f'<tspan dx="10" class="faint">{escape(table.heading)}</tspan></text>')
     for server, name in enumerate(servers):
         yield text(MARGIN, baseline(top, server), name, "" if server else "strong")
-    figures = metric.plotted()
+    figures = table.plotted()
     width = (WIDTH - 2 * MARGIN - NAMES_WIDTH) / len(figures)
     for column, figure in enumerate(figures):
         yield from chart(figure, MARGIN + NAMES_WIDTH + column * width, top, width)
@@ -78,10 +78,11 @@ def row(metric: Metric, servers: list[str], top: float) -> Iterator[str]:
 def draw(comparison: Comparison) -> str:
     shapes: list[str] = []
     y = MARGIN - 4
-    for metric in filter(Metric.plotted, comparison.metrics):
-        shapes += row(metric, comparison.servers, y)
+    for table in filter(Table.plotted, comparison.tables):
+        shapes += row(table, comparison.servers, y)
         y += HEADINGS_HEIGHT + len(comparison.servers) * BAR_PITCH + ROW_GAP
-    for line in textwrap.wrap(f"{comparison.conditions} Each chart has its own scale, from zero.", NOTE_COLUMNS):
+    note = f"{comparison.load} Measured on {comparison.machine}. Each chart has its own scale, from zero."
+    for line in textwrap.wrap(note, NOTE_COLUMNS):
         shapes.append(text(MARGIN, y + 8, line, "faint"))
         y += NOTE_PITCH
     height = y + MARGIN - 8

@@ -21,7 +21,7 @@ import socket
 import sqlite3
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from tests.harness import HOST, postgres, programs, stores, until
 from tests.harness.postgres import Postgres
@@ -67,7 +67,15 @@ def rate_row(label: str, ours: float, other: float, must: float) -> None:
                report.verdict(other / ours, 1 / must, None))
 
 
-def hit_row(ours: Kind, database: Postgres, turns: int, keys: int, operations: int) -> None:
+@contextlib.contextmanager
+def database_with(rows: int) -> Iterator[Postgres]:
+    with Postgres("fsync=on", "shared_buffers=128MB") as database:
+        database.sql(TABLES.format(value=VALUE, rows=rows))
+        yield database
+
+
+def hit_us(ours: Kind, database: Postgres, turns: int, keys: int, operations: int) -> tuple[float, float]:
+    """In a map with a store, and in one without."""
     with (ours.server(core=load.SERVER_CORE, options=map_flags(database, "key:*", "cached")) as stored,
           ours.server(core=load.SERVER_CORE, options=["--map", "key:*"]) as plain):
         for server in (stored, plain):
@@ -75,10 +83,11 @@ def hit_row(ours: Kind, database: Postgres, turns: int, keys: int, operations: i
         mine, its = load.medians([stored, plain], turns,
                                  lambda server: maps.cpu_us(server, ["GET", f"key:{R}"], operations, keys))
         assert not stores.facts(stored, "key:*")["loads"], "a GET has missed"
-    maps.cost_row(f"{HIT}, GET in a map with a store; without: µs/op", mine, its, HIT_MUST)
+    return mine, its
 
 
-def misses_row(ours: Kind, database: Postgres, client: str, rounds: int, rows: int) -> None:
+def miss_rates(ours: Kind, database: Postgres, client: str, rounds: int, rows: int) -> tuple[float, float]:
+    """Through the store, and by clients that ask the database themselves."""
     def measure(has_store: bool) -> float:
         with ours.server(options=map_flags(database, "key:*", "cached") if has_store else []) as server:
             server.load([("GET", "key:none")])  # by then the store is connected
@@ -88,7 +97,7 @@ def misses_row(ours: Kind, database: Postgres, client: str, rounds: int, rows: i
         return rate
 
     mine, its = load.medians([True, False], rounds, measure)
-    rate_row(f"{MISSES}, GET through the store; GET, SELECT and SET: keys a second", mine, its, MISSES_MUST)
+    return mine, its
 
 
 def behind_rate(ours: Kind, database: Postgres, writes: int) -> float:
@@ -111,13 +120,14 @@ def upsert_rate(database: Postgres, writes: int) -> float:
     return float(found[1])
 
 
-def behind_row(ours: Kind, database: Postgres, rounds: int, writes: int) -> None:
+def write_rates(ours: Kind, database: Postgres, rounds: int, writes: int) -> tuple[float, float]:
+    """By write-behind, and by single upserts."""
     def measure(has_store: bool) -> float:
         database.sql("TRUNCATE written; CHECKPOINT")
         return behind_rate(ours, database, writes) if has_store else upsert_rate(database, max(1, writes // 200))
 
     mine, its = load.medians([True, False], rounds, measure)
-    rate_row(f"{BEHIND}, write-behind; single upserts: rows a second", mine, its, BEHIND_MUST)
+    return mine, its
 
 
 def latency_row(ours: Kind, database: Postgres, client: str, rounds: int, seconds: float) -> None:
@@ -165,14 +175,17 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: i
         report.row("stores", "not there yet", "", "", "", "")
         return
     rows, operations = amount(200_000), load.whole_rounds(amount(400_000), 16)
-    with Postgres("fsync=on", "shared_buffers=128MB") as database:
-        database.sql(TABLES.format(value=VALUE, rows=rows))
+    with database_with(rows) as database:
         if wanted(HIT):
-            hit_row(ours, database, load.turns_of(rounds, 16), keys, operations)
+            maps.cost_row(f"{HIT}, GET in a map with a store; without: µs/op",
+                          *hit_us(ours, database, load.turns_of(rounds, 16), keys, operations), HIT_MUST)
         if wanted(MISSES):
-            misses_row(ours, database, os.path.join(os.path.dirname(steady_writes), "store_misses"), rounds, rows)
+            client = os.path.join(os.path.dirname(steady_writes), "store_misses")
+            rate_row(f"{MISSES}, GET through the store; GET, SELECT and SET: keys a second",
+                     *miss_rates(ours, database, client, rounds, rows), MISSES_MUST)
         if wanted(BEHIND):
-            behind_row(ours, database, rounds, operations)
+            rate_row(f"{BEHIND}, write-behind; single upserts: rows a second",
+                     *write_rates(ours, database, rounds, operations), BEHIND_MUST)
         if wanted(LATENCY):
             latency_row(ours, database, steady_writes, rounds, max(1, amount(100_000) / READS_A_SECOND))
         if wanted(WAITERS):

@@ -43,7 +43,7 @@ def lowest_rss(server: Metered, seconds: int) -> float:
 
 
 def after_deletes(kind: Kind, keys: int) -> tuple[float, ...]:
-    order = shuffled(keys)
+    order = list(shuffled(keys))
     kept = order[:keys // KEEP_ONE_OF]
     with kind.server(core=SERVER_CORE) as server:
         server.load(set_commands(kept))
