@@ -6,7 +6,7 @@
 // Shard channels count as keys, since they have slots too. Pure.
 #pragma once
 
-#include <optional>
+#include <utility>
 
 #include "command/request.h"
 
@@ -20,9 +20,10 @@ struct KeyAccess {
   int selected_db;
   // Of the key. For the target of COPY and MOVE it may be out of range: the command then fails.
   int db;
-  size_t word;                                   // where the key stands
-  KeyFlags of_row;                               // whatever the options of the request are
-  mutable std::optional<KeyFlags> of_request{};  // see flags()
+  size_t word;                    // where the key stands
+  KeyFlags of_row;                // whatever the options of the request are
+  mutable KeyFlags of_request{};  // flags() keeps its answer here
+  mutable bool knows_of_request = false;
 
   Bytes name() const { return args[word]; }
   // It hashes the name, unless the executor has done so.
@@ -34,8 +35,8 @@ struct KeyAccess {
   // value, and kDeletes that it may delete the key.
   KeyFlags flags() const {
     if (spec.key_flags_of == nullptr) return of_row;
-    if (!of_request) of_request = spec.key_flags_of(args);
-    return of_request->bits | (of_request->has(KeyFlags::kAnyWord) ? 0 : of_row.bits);
+    if (!std::exchange(knows_of_request, true)) of_request = spec.key_flags_of(args);
+    return of_request.bits | (of_request.has(KeyFlags::kAnyWord) ? 0 : of_row.bits);
   }
 
   bool writes() const {
