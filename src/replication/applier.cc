@@ -11,6 +11,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "base/ticks.h"
+#include "command/record_content.h"
 #include "command/request.h"
 #include "command/table.h"
 #include "executor/held_shards.h"
