@@ -376,7 +376,7 @@ TEST_CASE("every row can be found, and has what COMMAND needs") {
   TestServer server;
   size_t rows = 0;
   for (const auto& family : command_families()) {
-    for (const CommandSpec& spec : family) {
+    for (const CommandSpec& spec : *family.rows) {
       INFO(spec.name);
       REQUIRE(command_table().find(spec.name) != nullptr);
       CHECK_EQ(command_table().find(spec.name)->name, spec.name);

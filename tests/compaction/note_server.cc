@@ -73,7 +73,8 @@ constexpr CommandSpec kNoteCommands[] = {
 
 int run(std::span<const char* const> words) {
   std::vector families(command_families().begin(), command_families().end());
-  families.emplace_back(kNoteCommands);
+  const std::span<const CommandSpec> notes(kNoteCommands);
+  families.push_back({&notes});
   const CommandTable commands(families);
   Result<CommandLine> line = parse_command_line(words);
   ASSERT(line.ok());

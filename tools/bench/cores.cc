@@ -26,6 +26,7 @@
 #include "config/flags.h"
 #include "cores_loop.h"
 #include "executor/held_shards.h"
+#include "keyspace/upkeep.h"
 #include "persist/change_feed.h"
 #include "persist/dump/dump_saver.h"
 #include "persist/log/log_keeper.h"
@@ -144,7 +145,7 @@ class Process {
     constexpr int64_t kSliceUs = 500;
     for (size_t i = 0; i < server_.shards.size(); i++) {
       for (bool more = true; more;)  // tables finish growing
-        with_shard(server_, i, [&] { more = server_.shards[i]->keyspace.background(kSliceUs); });
+        with_shard(server_, i, [&] { more = server_.shards[i]->keyspace.upkeep().run(kSliceUs); });
     }
   }
 
