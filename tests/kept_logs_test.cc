@@ -316,7 +316,8 @@ class LaterLog {
   }
   static std::string store() {
     std::string record;
-    append_store(record, {.what = 1, .number = 9, .map = "map", .key = "key"});
+    const Bytes content("\1\11\0\0\0\0\0\0\0\3map\3key", 17);  // what 1, number 9
+    append_record(record, {.kind = Record::Kind::kStore, .key_word = 0, .value = content});
     return record;
   }
 
