@@ -7,6 +7,8 @@ import { port, run } from './testing.mjs';
 
 const JOBS = Number(process.argv[3] ?? 10_000);
 const connection = new Redis({ port, host: '127.0.0.1', maxRetriesPerRequest: null });
+// By default QueueEvents reads from "$", and misses a job that ends before its own connection is up.
+const fromFirstEvent = { connection, lastEventId: '0' };
 
 const tests = {
   async many_jobs_with_retries() {
@@ -40,7 +42,7 @@ const tests = {
     assert.deepEqual(names, ['first', 'second', 'last', 'delayed']);
   },
   async results_of_children() {
-    const events = new QueueEvents('sums', { connection });
+    const events = new QueueEvents('sums', fromFirstEvent);
     const worker = new Worker('sums', async (job) => {
       const values = Object.values(await job.getChildrenValues());
       return values.reduce((sum, value) => sum + value, job.data);
@@ -51,7 +53,7 @@ const tests = {
     assert.equal(await job.waitUntilFinished(events), 6);
   },
   async job_that_fails() {
-    const [queue, events] = [new Queue('failing', { connection }), new QueueEvents('failing', { connection })];
+    const [queue, events] = [new Queue('failing', { connection }), new QueueEvents('failing', fromFirstEvent)];
     const worker = new Worker('failing', async () => { throw new Error('for good'); }, { connection });
     const job = await queue.add('job', 0, { attempts: 2, backoff: 1 });
     await assert.rejects(job.waitUntilFinished(events), /for good/);
