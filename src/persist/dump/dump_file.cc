@@ -1,6 +1,7 @@
 #include "persist/dump/dump_file.h"
 
 #include "base/log.h"
+#include "command/record_content.h"
 #include "executor/replay.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
