@@ -1,37 +1,35 @@
-// The sequencer: one leaf mutex under which a multi-shard job joins the grant queues of all its
-// shards, so that any two of them stand in the same order in every queue that they share. Only
-// multi-shard commands that found a busy shard come here; 30-50 ns per shard in the section.
-#include <mutex>
+#include "shard/sequencer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/spin.h"
-#include "shard/shard_lock.h"
 
 namespace cobnut {
-namespace {
 
-// Adaptive: the section is far shorter than a sleep, unless its owner was preempted.
-class Sequencer {
- public:
-  void lock() {
-    for (int i = 0; i < kSpins; i++) {
-      if (mutex_.try_lock()) return;
-      spin_pause();
-    }
-    mutex_.lock();
+Sequencer& sequencer() {
+  static Sequencer of_process;
+  return of_process;
+}
+
+// It spins first: a section is far shorter than a sleep, unless its owner was preempted.
+std::unique_lock<std::mutex> Sequencer::lock() {
+  constexpr int kSpins = 64;  // of 20 to 40 ns with the failed attempt: one or two sections
+  for (int i = 0; i < kSpins; i++) {
+    if (mutex_.try_lock()) return {mutex_, std::adopt_lock};
+    spin_pause();
   }
-  void unlock() { mutex_.unlock(); }
+  return std::unique_lock(mutex_);
+}
 
- private:
-  static constexpr int kSpins = 64;  // of ~20-40 ns with the failed attempt: one or two sections
-  std::mutex mutex_;
-};
+// ---- jobs
 
-constinit Sequencer sequencer;
+void submit(MultiShardJob* job, LoopPort& me) { sequencer().submit(job, me); }
 
-}  // namespace
-
-void submit(MultiShardJob* job, LoopPort& me) {
+void Sequencer::submit(MultiShardJob* job, LoopPort& me) {
   // A copy, since the job may be granted, run and freed before this function ends.
   const std::vector<ShardLock*> locks = job->locks;
   ASSERT(!locks.empty());
@@ -41,18 +39,83 @@ void submit(MultiShardJob* job, LoopPort& me) {
   if (job->links_.size() < locks.size()) {
     std::vector<MultiShardJob::Link>(locks.size()).swap(job->links_);
   }
-  MultiShardJob::Link* const links = job->links_.data();
-  for (size_t i = 0; i < locks.size(); i++) links[i].job = job;
+  for (size_t i = 0; i < locks.size(); i++) job->links_[i].job = job;
   job->pending_.store(static_cast<uint32_t>(locks.size()));
-
   {
-    std::lock_guard<Sequencer> section(sequencer);
-    for (size_t i = 0; i < locks.size(); i++) locks[i]->append(&links[i]);
+    const auto section = lock();
+    if (job->shares_token() && (users_ == kScript || !takers_.empty())) return jobs_.push_back(job);
+    append(job);
   }
-  for (ShardLock* lock : locks) lock->attend(me);
+  for (ShardLock* shard : locks) shard->attend(me);
 }
 
+// The job cannot end meanwhile unless it has its last shard, so only that append is its last use.
+void Sequencer::append(MultiShardJob* job) {
+  if (job->shares_token()) users_++;
+  for (size_t i = 0, count = job->locks.size(); i < count; i++)
+    job->locks[i]->append(&job->links_[i]);
+}
+
+void Sequencer::end_sharing() {
+  auto section = lock();
+  TokenTaker* const next = --users_ == 0 ? pass_on() : nullptr;
+  section.unlock();
+  if (next != nullptr) next->token_is_free();
+}
+
+// ---- scripts
+
+bool Sequencer::take_token(TokenTaker& taker) {
+  const auto section = lock();
+  const auto place = std::ranges::find(takers_, &taker, &Waiting::taker);
+  if (!offers_token(taker)) {
+    if (place == takers_.end()) takers_.push_back({&taker, monotonic_clock_us()});
+    return false;
+  }
+  if (place != takers_.end()) takers_.erase(place);
+  users_.store(kScript, std::memory_order_relaxed);
+  heir_.store(nullptr, std::memory_order_relaxed);
+  return true;
+}
+
+void Sequencer::give_token_back(LoopPort& me) {
+  std::vector<ShardLock*> wanted;
+  auto section = lock();
+  ASSERT_EQ(users_.load(), kScript);
+  turns_++;
+  TokenTaker* const next = jobs_.empty() ? pass_on() : nullptr;
+  users_.store(0, std::memory_order_relaxed);
+  for (MultiShardJob* job : jobs_) {
+    wanted.insert(wanted.end(), job->locks.begin(), job->locks.end());
+    append(job);
+  }
+  jobs_.clear();
+  section.unlock();
+  if (next != nullptr) next->token_is_free();
+  for (ShardLock* shard : wanted) shard->attend(me);
+}
+
+// The token becomes free. Returns the loop that is to hear of that.
+TokenTaker* Sequencer::pass_on() {
+  if (takers_.empty()) return nullptr;
+  const Waiting& longest = takers_.front();
+  if (monotonic_clock_us() - longest.since_us >= kFairAfterUs) heir_ = longest.taker;
+  return longest.taker;
+}
+
+void Sequencer::await_running_scripts() {
+  auto section = lock();
+  for (const uint64_t turn = turns_; users_ == kScript && turns_ == turn; section.lock()) {
+    section.unlock();
+    std::this_thread::sleep_for(std::chrono::microseconds(100));
+  }
+}
+
+// ---- a job that has all its shards
+
 void MultiShardJob::granted(LoopPort& me) {
+  if (shares_token()) sequencer().end_sharing();
+  if (hands_over()) return;
   if (runs_on == nullptr || runs_on == &me) {
     me.enqueue(this);
   } else {

@@ -15,6 +15,15 @@ uint32_t released(uint32_t word, bool work_left) {
 
 }  // namespace
 
+bool ShardLock::try_upgrade() {
+  for (uint32_t word = kReader; !word_.compare_exchange_weak(word, (word - kReader) | kHeld);) {
+    interleave();
+    if ((word & kReaders) != kReader) return false;
+  }
+  holder_.set();
+  return true;
+}
+
 // -- leaving
 
 void ShardLock::leave_busy(LoopPort& me) {
@@ -102,7 +111,7 @@ void ShardLock::push(Job* job, LoopPort& me) {
   interleave();
   queue_.push(job);  // from here on it may have run
   interleave();
-  if (!(word_.fetch_or(kQueue) & kHeld)) attend(me);
+  if (!(word_.fetch_or(kQueue) & kTaken)) attend(me);
 }
 
 void ShardLock::append(MultiShardJob::Link* link) {
@@ -111,8 +120,8 @@ void ShardLock::append(MultiShardJob::Link* link) {
   word_.fetch_or(kGrants);
 }
 
-// Makes sure that the work in the queues is done (I5): by this loop, unless another thread holds
-// the shard or has a Drain of it.
+// Makes sure that the work in the queues is done (I5): by this loop, unless a thread holds or
+// shares the shard, or has a Drain of it.
 void ShardLock::attend(LoopPort& me) {
   interleave();
   if (HeldCount::of_this_thread() == 0) {
@@ -120,7 +129,7 @@ void ShardLock::attend(LoopPort& me) {
     return;
   }
   uint32_t word = word_.load();
-  while (!(word & (kHeld | kDrain))) {
+  while (!(word & (kTaken | kDrain))) {
     if (word_.compare_exchange_weak(word, word | kDrain)) {
       me.enqueue(&drain_);
       return;
@@ -128,11 +137,11 @@ void ShardLock::attend(LoopPort& me) {
   }
 }
 
-// Enters a shard that nobody holds, even if work waits there. REQUIRES: the caller leaves it at
-// once, which does that work.
+// Enters a shard that nobody holds or shares, even if work waits there. REQUIRES: the caller leaves
+// it at once, which does that work.
 bool ShardLock::take() {
   uint32_t word = word_.load();
-  while (!(word & kHeld)) {
+  while (!(word & kTaken)) {
     interleave();
     if (word_.compare_exchange_weak(word, word | kHeld)) {
       entered();
@@ -143,14 +152,14 @@ bool ShardLock::take() {
 }
 
 // Clears kDrain and enters the shard, in one step. If another thread holds the shard, its leaving
-// fails because the word has changed, and it does the work.
+// fails because the word has changed, and it does the work. So does the last reader.
 void ShardLock::drain_later(LoopPort& me) {
   uint32_t word = word_.load();
   do {
     ASSERT(word & kDrain);
     interleave();
-  } while (!word_.compare_exchange_weak(word, (word & ~kDrain) | kHeld));
-  if (word & kHeld) return;
+  } while (!word_.compare_exchange_weak(word, (word & ~kDrain) | (word & kTaken ? 0 : kHeld)));
+  if (word & kTaken) return;
   entered();
   interleave();
   leave(me);

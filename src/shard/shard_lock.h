@@ -6,21 +6,26 @@
 // to a thread that owns the shard was half as fast for single commands in a prototype with two
 // threads, and far slower when a thread was not scheduled.
 //
-// The state of a shard is one word of four bits:
+// The state of a shard is one word:
 //
-//   HELD     a thread holds the shard
+//   HELD     a thread holds the shard alone
 //   QUEUE    commands wait in its queue
 //   GRANTS   commands over several shards wait in its grant queue
 //   DRAIN    some loop has a Drain of this shard in its run queue
+//   writers  how many threads wait until the readers have gone
+//   readers  how many threads share the shard. They change nothing in it
+//
+// A waiting writer keeps new readers out, and so does queued work. If work is queued, the last
+// reader becomes the holder and runs it.
 //
 // A thread leaves by a compare-and-swap of this word, which fails if work has arrived meanwhile. So
 // no work is missed between the last look and the leaving.
 //
-// Several shards: a thread enters one after another, and never waits. If one is busy, it leaves
-// those that it has, and submit() puts the job into the grant queues of all its shards, in one
-// critical section of the sequencer. Thus two jobs stand in the same order in every queue that they
-// share, which rules out deadlocks. Each shard is granted to the job at the head of its queue. The
-// loop that grants the last shard of a job runs the job from its own run queue.
+// Several shards: a thread enters one after another. It may wait briefly for a busy one
+// (ordered_entry.h). If that stays busy, the thread leaves those that it has, and submit() puts the
+// job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at the
+// head of its queue. The loop that grants the last shard of a job runs the job from its own run
+// queue.
 //
 // QUEUE and GRANTS are hints: they may be set for a moment while the queue is empty. A queue may
 // also have work before its bit is set. The thread that brought the work then sets the bit, and
@@ -45,6 +50,9 @@
 namespace cobnut {
 
 class ShardLock;
+
+// How a thread has a shard. Each value allows all that the one before it does.
+enum class LockMode : uint8_t { kNone, kShared, kAlone };
 
 // A command for one shard that was busy. The thread that holds the shard calls run_held() once,
 // before it leaves. run_held() posts the reply to the loop that the command came from (I16). After
@@ -73,6 +81,8 @@ class MultiShardJob : public Message, public Runnable {
   // Fixed before submit(): the loop that execute() must run on. nullptr: the one that grants the
   // last shard. The shards stay held while the job travels to its loop.
   LoopPort* runs_on = nullptr;
+  // Fixed before submit(): its loop has taken the token for it (sequencer.h).
+  bool has_token = false;
 
   // execute() sets this to go on later: it is called again in another turn of the loop. The shards
   // stay held, but the thread does not count as holding them, so that it may serve others.
@@ -88,8 +98,14 @@ class MultiShardJob : public Message, public Runnable {
   void run(LoopPort& me) final { run_granted(me); }
 
  private:
+  friend class LateEntry;
+  friend class Sequencer;
   friend class ShardLock;
-  friend void submit(MultiShardJob*, LoopPort&);
+  // Any thread, after the last grant. True: another thread takes the shards over, and the job does
+  // not run.
+  virtual bool hands_over() { return false; }
+  bool shares_token() const { return locks.size() > 1 && !has_token; }
+
   struct Link : MpscNode {
     MultiShardJob* job = nullptr;
   };
@@ -113,21 +129,38 @@ class ShardLock {
 
   uint32_t id() const { return id_; }
   bool held() const { return (word() & kHeld) != 0; }  // by somebody
+  bool has_readers() const { return word() >= kReader; }
+  bool has_queued_work() const { return (word() & (kQueue | kGrants)) != 0; }
+  // Whether try_enter() would succeed. It only reads, so the holder keeps the cache line.
+  bool admits(LockMode mode) const { return (word() & keeps_out(mode)) == 0; }
   // For assertions (I1). Release builds do not know who holds the shard: held() then.
   bool held_by_this_thread() const { return held() && holder_.is_this_thread(); }
   uint32_t word() const { return word_.load(std::memory_order_relaxed); }  // for dumps
 
-  // Fails if the shard is held, and also if a job over several shards (I4) or a command waits for
-  // it.
+  // Fails if the shard is held or shared, and also if a job over several shards (I4) or a command
+  // waits for it.
   bool try_enter() {
-    uint32_t word = 0;
-    if (!word_.compare_exchange_strong(word, kHeld) &&
-        !(word == kDrain && word_.compare_exchange_strong(word, kDrain | kHeld))) {
-      return false;
+    for (uint32_t word = 0; !word_.compare_exchange_weak(word, word | kHeld);) {
+      if (word & keeps_out(LockMode::kAlone)) return false;
     }
     entered();
     return true;
   }
+  // Enters as a reader. Fails if the shard is held, and if a writer or queued work waits for it.
+  bool try_share() {
+    for (uint32_t word = 0; !word_.compare_exchange_weak(word, word + kReader);) {
+      if (word & keeps_out(LockMode::kShared)) return false;
+    }
+    HeldCount::entered();
+    return true;
+  }
+  bool try_enter(LockMode mode) { return mode == LockMode::kAlone ? try_enter() : try_share(); }
+  // A reader becomes the holder, if it is the only one. Else it stays a reader.
+  bool try_upgrade();
+
+  // Between these two calls no new reader enters.
+  void mark_writer() { word_.fetch_add(kWriter); }
+  void unmark_writer() { word_.fetch_sub(kWriter); }
 
   // Runs the commands in the queue, at most kDrainMax of them; the rest runs from this loop's run
   // queue. Then gives the shard to the multi-shard job that waits first, or frees it.
@@ -139,6 +172,17 @@ class ShardLock {
     } else {
       leave_busy(me);
     }
+  }
+
+  // The same for a reader.
+  void leave_shared(LoopPort& me) {
+    const uint32_t word = word_.fetch_sub(kReader);
+    DEBUG_ASSERT(word >= kReader);
+    if ((word & (kQueue | kGrants)) && take()) leave_busy(me);
+    HeldCount::left();
+  }
+  void leave(LockMode mode, LoopPort& me) {
+    mode == LockMode::kAlone ? leave(me) : leave_shared(me);
   }
 
   // Queues a job for a shard that could not be entered. If the shard has become free meanwhile the
@@ -157,8 +201,17 @@ class ShardLock {
   static constexpr uint32_t kGrants = 2;
   static constexpr uint32_t kQueue = 4;
   static constexpr uint32_t kDrain = 8;
+  static constexpr uint32_t kWriter = 1 << 4;   // one of at most 16,383
+  static constexpr uint32_t kReader = 1 << 18;  // the same
 
  private:
+  static constexpr uint32_t kReaders = ~(kReader - 1);
+  static constexpr uint32_t kWriters = kReader - kWriter;
+  static constexpr uint32_t kTaken = kHeld | kReaders;  // somebody will look at the queues
+  static constexpr uint32_t keeps_out(LockMode mode) {
+    return kHeld | kQueue | kGrants | (mode == LockMode::kAlone ? kReaders : kWriters);
+  }
+
   // The thread that entered last: in debug and sanitizer builds, else nobody asks.
   struct Holder {
 #if COBNUT_DEBUG_ASSERTS
@@ -173,8 +226,9 @@ class ShardLock {
 #endif
   };
 
+  friend class LateEntry;
   friend class MultiShardJob;
-  friend void submit(MultiShardJob*, LoopPort&);
+  friend class Sequencer;
 
   // Makes a loop run the queue of this shard later. It stands in the loop's run queue, or in its
   // inbox if a thread that is no loop has left the shard. Only the thread that sets kDrain may use

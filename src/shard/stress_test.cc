@@ -1,11 +1,13 @@
 // The protocol under load: many loops, shards and connections, transfers whose sum stays zero,
 // audits that must see it, the order of each connection on each shard, commands that bring further
-// work in their midst, a thread that is no loop. Ends by operation count; COBNUT_STRESS_SECONDS
-// repeats it with other seeds for that long.
+// work in their midst, readers, loops that wait in order, scripts that enter shards in any order, a
+// thread that is no loop. Ends by operation count; COBNUT_STRESS_SECONDS repeats it with other seeds
+// for that long.
 #define DOCTEST_CONFIG_NO_SHORT_MACRO_NAMES  // CHECK is ours here: a violation aborts on the spot
 #include <doctest/doctest.h>
 #include <sched.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <deque>
@@ -17,6 +19,9 @@
 
 #include "base/assert.h"
 #include "base/interleave.h"
+#include "shard/late_entry.h"
+#include "shard/ordered_entry.h"
+#include "shard/sequencer.h"
 #include "shard/shard_lock.h"
 #include "shard/test_loop.h"
 
@@ -99,6 +104,17 @@ class World {
       shard.inside = false;
     }
   }
+  // What a reader does. Over all shards it is an audit.
+  void read_all(const std::vector<ShardLock*>& locks) const {
+    int64_t sum = 0;
+    for (const ShardLock* lock : locks) {
+      const TestShard& shard = *shards[lock->id()];
+      ASSERT(lock->has_readers() && !lock->held() && !shard.inside);
+      sum += shard.sum;
+      interleave();
+    }
+    if (locks.size() == shards.size()) ASSERT_EQ(sum, 0);
+  }
   std::string dump() const;
   uint64_t progress() const;
 
@@ -113,7 +129,15 @@ struct Stop : Message {
   void deliver() override;
 };
 
-class StressLoop : public TestLoop {
+// A transfer that finds its shards one by one, in any order. It cannot be undone.
+struct Script {
+  Connection* connection;
+  std::vector<ShardLock*> locks;
+  size_t entered = 0;
+  LateEntry* awaited = nullptr;
+};
+
+class StressLoop : public TestLoop, public TokenTaker {
  public:
   StressLoop(World& w, int number);
   void run();
@@ -139,6 +163,19 @@ class StressLoop : public TestLoop {
  private:
   void single(Connection& connection);
   void multi(Connection& connection, std::vector<ShardLock*> locks);
+  bool read(Connection& connection, const std::vector<ShardLock*>& locks);
+  bool enter_all(const std::vector<ShardLock*>& locks, LockMode mode) {
+    Patience patience;
+    return enter_in_order(locks, mode, *this, patience) == Entering::kEntered;
+  }
+  void token_is_free() override {
+    post_call([] {});
+  }
+  bool run_script();
+  bool enter_next(Script& script);
+
+  std::deque<Script> scripts_;  // only the first one runs
+  bool has_token_ = false;
 };
 
 void Stop::deliver() { loop->stopped = true; }
@@ -275,7 +312,7 @@ void StressLoop::single(Connection& connection) {
 
 void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
   multis++;
-  if (random() % 16 != 0 && try_enter_all(locks, *this)) {
+  if (random() % 16 != 0 && enter_all(locks, LockMode::kAlone)) {
     world.touch_all(locks, connection.id, connection.operation);
     if (random() % 8 == 0) {  // the move of a blocked client that this command serves
       auto* side = new SideMulti(world, *this);
@@ -301,17 +338,66 @@ void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
   submit(multi, *this);
 }
 
+// False: a shard is busy. Now and then the reader goes on with a write to its first shard.
+bool StressLoop::read(Connection& connection, const std::vector<ShardLock*>& locks) {
+  if (!enter_all(locks, LockMode::kShared)) return false;
+  world.read_all(locks);
+  const bool writes = random() % 4 == 0 && locks[0]->try_upgrade();
+  if (writes) world.touch(*world.shards[locks[0]->id()], connection.id, connection.operation);
+  for (ShardLock* lock : locks)
+    lock->leave(writes && lock == locks[0] ? LockMode::kAlone : LockMode::kShared, *this);
+  done.fetch_add(1, std::memory_order_relaxed);
+  return true;
+}
+
+// False: the script rests. Now and then it is killed while it waits, and ends with what it has.
+bool StressLoop::enter_next(Script& script) {
+  ShardLock& lock = *script.locks[script.entered];
+  if (script.awaited == nullptr && !lock.try_enter()) script.awaited = LateEntry::ask(lock, *this);
+  if (script.awaited != nullptr && !script.awaited->take()) {
+    if (random() % 64 == 0 && script.awaited->give_up()) script.locks.resize(script.entered);
+    return false;
+  }
+  script.awaited = nullptr;
+  world.touch(*world.shards[lock.id()], script.connection->id, script.connection->operation);
+  // Its transfer is incomplete until its end, so that an audit would see it.
+  world.shards[lock.id()]->sum++;
+  script.entered++;
+  return true;
+}
+
+// True: the loop must not sleep.
+bool StressLoop::run_script() {
+  if (scripts_.empty() || !(has_token_ = has_token_ || sequencer().take_token(*this))) return false;
+  Script& script = scripts_.front();
+  for (size_t i = 0; i < script.entered; i++) HeldCount::entered();
+  while (script.entered < script.locks.size()) {
+    if (enter_next(script)) continue;
+    for (size_t i = 0; i < script.entered; i++) HeldCount::left();
+    sched_yield();
+    return true;
+  }
+  if (script.entered > 0)
+    world.shards[script.locks[0]->id()]->sum -= static_cast<int64_t>(script.entered);
+  leave_all(script.locks, *this);
+  completed(*script.connection);
+  scripts_.pop_front();
+  has_token_ = false;
+  sequencer().give_token_back(*this);
+  return true;
+}
+
 // True: the connection may go on at once.
 bool StressLoop::operate(Connection& connection) {
   if (connection.busy || left == 0) return false;
   left--;
   connection.operation++;
   const uint64_t kind = random() % 1000;
-  if (kind < 900) {
+  if (kind < 700) {
     single(connection);
   } else {
     std::vector<ShardLock*> locks;
-    const size_t wanted = kind < 990 ? 2 + random() % 3 : world.shards.size();
+    const size_t wanted = kind < 980 ? 1 + random() % 4 : world.shards.size();
     if (wanted >= world.shards.size()) {
       for (auto& shard : world.shards) locks.push_back(&shard->lock);
     } else {
@@ -322,7 +408,14 @@ bool StressLoop::operate(Connection& connection) {
         }
       }
     }
-    multi(connection, std::move(locks));
+    if (kind % 8 == 0) {
+      std::ranges::shuffle(locks, random);
+      scripts_.push_back({&connection, std::move(locks)});
+      connection.busy = true;
+      outstanding++;
+    } else if (kind % 8 < 4 || !read(connection, locks)) {
+      multi(connection, std::move(locks));
+    }
   }
   return !connection.busy;
 }
@@ -333,6 +426,7 @@ void StressLoop::run() {
     for (Connection& connection : connections) {
       for (int burst = 0; burst < 16 && operate(connection); burst++) worked = true;
       worked |= turn();
+      worked |= run_script();
     }
     if (left == 0 && outstanding == 0 && !told) {
       told = true;
@@ -362,7 +456,7 @@ void World::run() {
     std::mt19937_64 choice(shape.seed);
     for (uint64_t n = 0; unfinished.load() != 0; n++) {
       TestShard& shard = *shards[choice() % shards.size()];
-      if (!shard.lock.try_enter()) {
+      if (!enter_after_readers(shard.lock)) {
         sched_yield();
         continue;
       }
@@ -382,7 +476,7 @@ void World::run() {
 
   int64_t sum = 0;
   for (auto& shard : shards) {
-    ASSERT(!shard->lock.held());
+    ASSERT(!shard->lock.held() && shard->lock.word() < ShardLock::kWriter);
     sum += shard->sum;
   }
   ASSERT_EQ(sum, 0);
@@ -403,6 +497,7 @@ std::string World::dump() const {
     if (word & ShardLock::kGrants) text += 'G';
     if (word & ShardLock::kQueue) text += 'Q';
     if (word & ShardLock::kDrain) text += 'D';
+    text += std::string(word / ShardLock::kReader, 'R');
   }
   for (size_t i = 0; i < loops.size(); i++) {
     text += "\nloop " + std::to_string(i) + ": done " + std::to_string(loops[i]->done.load()) +

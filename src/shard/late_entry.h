@@ -1,0 +1,55 @@
+// How a script waits for a busy shard while it holds others: as a job of that one shard, so that
+// its turn comes (I4, I5). The job does not run. The script takes the shard over from it.
+//
+//   LateEntry* const entry = LateEntry::ask(lock, me);
+//   while (!entry->take()) { ... }   // the loop must get to its run queue meanwhile
+//
+// REQUIRES: the loop has the token (sequencer.h). Owner: the loop's thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "base/assert.h"
+#include "base/interleave.h"
+#include "shard/shard_lock.h"
+
+namespace cobnut {
+
+class LateEntry final : private MultiShardJob {
+ public:
+  static LateEntry* ask(ShardLock& lock, LoopPort& me) {
+    auto* const entry = new LateEntry;
+    entry->locks = {&lock};
+    submit(entry, me);
+    return entry;
+  }
+
+  // True: the caller holds the shard as after try_enter(), and the object is gone.
+  bool take() {
+    if (state_.load() != State::kGranted) return false;
+    locks[0]->entered();
+    ASSERT(locks[0]->grants_.pop() == links_.data());
+    delete this;
+    return true;
+  }
+  // True: the caller must forget the object, which will leave the shard by itself. False: take()
+  // succeeds now.
+  bool give_up() { return ends_waiting(State::kGivenUp); }
+
+ private:
+  enum class State : uint8_t { kWaiting, kGranted, kGivenUp };
+
+  bool ends_waiting(State end) {
+    State waiting = State::kWaiting;
+    interleave();
+    return state_.compare_exchange_strong(waiting, end);
+  }
+  bool hands_over() override { return ends_waiting(State::kGranted); }
+  void execute(LoopPort&) override {}
+  void finished(LoopPort&) override { delete this; }
+
+  std::atomic<State> state_{State::kWaiting};
+};
+
+}  // namespace cobnut

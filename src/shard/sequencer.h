@@ -1,0 +1,82 @@
+// Keeps all who hold some shards and wait for others out of a cycle (I3). There are two kinds.
+//
+// A job over several shards joins the grant queues of all of them in one critical section of the
+// sequencer. So any two jobs stand in the same order in every queue that they share. Only commands
+// that found a busy shard come here, for 30 to 50 ns a shard.
+//
+// A script may enter any shard at any time (late_entry.h), and cannot be undone. So it needs the
+// token:
+//
+//   - A script has the token alone. Its loop takes it before any shard.
+//   - Jobs over several shards share it, from submit() to their last grant. A job of one shard
+//     needs none, since it holds nothing while it waits.
+//   - Who waits for the token holds no shard, and stands in a list. Jobs leave their list in the
+//     order of submit().
+//   - While scripts and jobs both wait, they take turns.
+//   - A free token goes to the loop that asks first, since a sleeping one takes long to wake. A loop
+//     that has waited for kFairAfterUs gets it next.
+//
+// Any thread. One mutex guards it all, and is held for no system call.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <vector>
+
+#include "shard/shard_lock.h"
+
+namespace cobnut {
+
+// A loop that has scripts to run.
+class TokenTaker {
+ public:
+  virtual ~TokenTaker() = default;
+  // Any thread, which may hold shards. The loop must call take_token() again soon.
+  virtual void token_is_free() = 0;
+};
+
+class alignas(64) Sequencer {
+ public:
+  void submit(MultiShardJob* job, LoopPort& me);
+
+  // False: the taker stands in the list now, and only a later call that succeeds takes it out.
+  bool take_token(TokenTaker& taker);
+  // The waiting jobs are submitted, so commands of others may run in this call.
+  void give_token_back(LoopPort& me);
+  // Whether take_token() may succeed. It takes no mutex, so a loop can spin on it.
+  bool offers_token(const TokenTaker& taker) const {
+    const TokenTaker* const heir = heir_.load(std::memory_order_relaxed);
+    return users_.load(std::memory_order_relaxed) == 0 && (heir == nullptr || heir == &taker);
+  }
+  // Returns when the loop that has the token now has given it back. A later script sees all that
+  // the caller has written before. REQUIRES: the thread is no loop, and holds no shard.
+  void await_running_scripts();
+
+  static constexpr int64_t kFairAfterUs = 1000;
+
+ private:
+  friend class MultiShardJob;
+  struct Waiting {
+    TokenTaker* taker;
+    int64_t since_us;  // monotonic
+  };
+  static constexpr int kScript = -1;
+
+  std::unique_lock<std::mutex> lock();
+  void append(MultiShardJob* job);
+  void end_sharing();
+  TokenTaker* pass_on();
+
+  std::mutex mutex_;
+  // These two change under the mutex.
+  std::atomic<int> users_{0};               // the jobs that share the token, or kScript
+  std::atomic<TokenTaker*> heir_{nullptr};  // no other loop may take the token
+  uint64_t turns_ = 0;                      // how often a loop has given the token back
+  std::vector<MultiShardJob*> jobs_;        // that wait: at most one for each client or task
+  std::vector<Waiting> takers_;             // at most one for each loop
+};
+
+Sequencer& sequencer();  // of the process
+
+}  // namespace cobnut

@@ -1,0 +1,255 @@
+// Readers, waiting in order, and the token, step by step.
+#include <doctest/doctest.h>
+
+#include <atomic>
+#include <functional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "shard/late_entry.h"
+#include "shard/ordered_entry.h"
+#include "shard/sequencer.h"
+#include "shard/shard_lock.h"
+#include "shard/test_loop.h"
+
+namespace cobnut {
+namespace {
+
+constexpr int64_t kEndlessUs = INT64_MAX;
+
+struct CountedJob : Job {
+  int runs = 0;
+  void run_held(ShardLock& lock, LoopPort&) override {
+    CHECK((lock.held() && !lock.has_readers()));
+    runs++;
+  }
+};
+
+struct CountedMulti : MultiShardJob {
+  explicit CountedMulti(std::vector<ShardLock*> wanted) { locks = std::move(wanted); }
+  std::function<void()> body = [] {};
+  int runs = 0;
+  void execute(LoopPort&) override { runs++, body(); }
+  void finished(LoopPort&) override {}
+};
+
+struct CountedTaker : TokenTaker {
+  int calls = 0;
+  void token_is_free() override { calls++; }
+};
+
+void yield_until(const std::function<bool()>& is_so) {
+  while (!is_so()) std::this_thread::yield();
+}
+
+// ---- readers
+
+TEST_CASE("readers: they share a shard, and exclude a holder") {
+  TestLoop me;
+  ShardLock lock(0);
+  REQUIRE(lock.try_share());
+  REQUIRE(lock.try_share());
+  CHECK(!lock.try_enter());
+  CHECK(!lock.try_upgrade());
+  lock.leave_shared(me);
+  REQUIRE(lock.try_upgrade());
+  CHECK(lock.held_by_this_thread());
+  CHECK(!lock.try_share());
+  lock.leave(me);
+  CHECK(lock.word() == 0);
+  CHECK(HeldCount::of_this_thread() == 0);
+}
+
+TEST_CASE("readers: queued work keeps new ones out, and the last one runs it") {
+  TestLoop first, last, other;
+  ShardLock lock(0);
+  CountedJob job;
+  CountedMulti multi({&lock});
+  REQUIRE((lock.try_share() && lock.try_share()));
+  SUBCASE("a command") { lock.push(&job, other); }
+  SUBCASE("a job in the grant queue") { submit(&multi, other); }
+  CHECK(!lock.try_share());
+  lock.leave_shared(first);
+  CHECK((first.idle() && other.idle()));
+  CHECK(job.runs + multi.runs == 0);
+  lock.leave_shared(last);
+  last.turn_until_idle();
+  CHECK(job.runs + multi.runs == 1);
+  CHECK(lock.word() == 0);
+}
+
+TEST_CASE("readers: a waiting writer keeps new ones out, and gets the shard after the last") {
+  TestLoop me, its_loop;
+  ShardLock lock(0);
+  REQUIRE(lock.try_share());
+  std::thread writer([&] {
+    ShardLock* const locks[] = {&lock};
+    Patience patience(kEndlessUs);
+    CHECK(enter_in_order(locks, LockMode::kAlone, its_loop, patience) == Entering::kEntered);
+    lock.leave(its_loop);
+  });
+  yield_until([&] { return !lock.admits(LockMode::kShared); });
+  CHECK(!lock.try_share());
+  lock.leave_shared(me);
+  writer.join();
+  CHECK(lock.word() == 0);
+}
+
+TEST_CASE("readers: a writer that gives up takes its mark back") {
+  TestLoop me;
+  ShardLock lock(0);
+  REQUIRE(lock.try_share());
+  std::thread([&] {
+    ShardLock* const locks[] = {&lock};
+    Patience patience;
+    CHECK(enter_in_order(locks, LockMode::kAlone, me, patience) == Entering::kImpatient);
+    CHECK(!enter_after_readers(lock));
+  }).join();
+  CHECK(lock.word() == ShardLock::kReader);
+  lock.leave_shared(me);
+}
+
+// ---- waiting in order
+
+// A loop on another thread waits for `high`, which the test holds, and keeps `low` meanwhile.
+struct Waiter {
+  Waiter() {
+    REQUIRE(high.try_enter());
+    thread = std::thread([this] {
+      ShardLock* const locks[] = {&low, &high};
+      Patience patience(kEndlessUs);
+      end = enter_in_order(locks, LockMode::kAlone, its_loop, patience);
+      if (end == Entering::kEntered) leave_all(locks, its_loop);
+    });
+    yield_until([this] { return low.held(); });
+  }
+
+  TestLoop me, its_loop;
+  ShardLock low{0}, high{1};
+  Entering end = Entering::kImpatient;
+  std::thread thread;
+};
+
+TEST_CASE_FIXTURE(Waiter, "order: work at the busy shard is no reason to give up") {
+  CountedJob job;
+  high.push(&job, me);
+  high.leave(me);
+  thread.join();
+  CHECK(end == Entering::kEntered);
+  CHECK(job.runs == 1);
+}
+
+TEST_CASE_FIXTURE(Waiter, "order: a waiter gives a shard to a script that holds the awaited one") {
+  LateEntry* const entry = LateEntry::ask(low, me);
+  yield_until([&] { return entry->take(); });
+  high.leave(me);
+  low.leave(me);
+  thread.join();
+  CHECK(end == Entering::kEntered);
+  CHECK((low.word() | high.word()) == 0);
+}
+
+TEST_CASE_FIXTURE(Waiter, "order: work for its loop interrupts a waiter, which leaves all") {
+  its_loop.post_call([] {});
+  thread.join();
+  CHECK(end == Entering::kInterrupted);
+  CHECK(low.word() == 0);
+  high.leave(me);
+  its_loop.turn();
+}
+
+// ---- the token
+
+TEST_CASE("token: jobs over several shards wait for a script, in order; others do not") {
+  TestLoop me;
+  ShardLock a(0), b(1);
+  CountedTaker taker;
+  CountedMulti first({&a, &b}), second({&a, &b}), of_one({&a}), of_script({&a, &b});
+  second.body = [&] { CHECK(first.runs == 1); };
+  of_script.has_token = true;
+  REQUIRE(sequencer().take_token(taker));
+  submit(&first, me);
+  submit(&second, me);
+  CHECK((a.word() | b.word()) == 0);
+  submit(&of_one, me);
+  submit(&of_script, me);
+  me.turn_until_idle();
+  CHECK(std::vector{first.runs, of_one.runs, of_script.runs} == std::vector{0, 1, 1});
+  sequencer().give_token_back(me);
+  me.turn_until_idle();
+  CHECK(second.runs == 1);
+}
+
+TEST_CASE("token: scripts and jobs take turns") {
+  TestLoop me;
+  ShardLock a(0), b(1);
+  CountedTaker taker;
+  CountedMulti early({&a, &b}), late({&a, &b});
+  REQUIRE(b.try_enter());
+  submit(&early, me);
+  CHECK(!sequencer().take_token(taker));
+  submit(&late, me);
+  b.leave(me);
+  me.turn_until_idle();
+  CHECK(std::vector{early.runs, late.runs, taker.calls} == std::vector{1, 0, 1});
+  REQUIRE(sequencer().take_token(taker));
+  REQUIRE(b.try_enter());
+  sequencer().give_token_back(me);
+  CHECK(!sequencer().take_token(taker));
+  b.leave(me);
+  me.turn_until_idle();
+  CHECK(late.runs == 1);
+  REQUIRE(sequencer().take_token(taker));
+  sequencer().give_token_back(me);
+}
+
+TEST_CASE("token: a loop that has waited for long gets it next") {
+  TestLoop me;
+  CountedTaker awake, sleeper;
+  REQUIRE(sequencer().take_token(awake));
+  CHECK(!sequencer().take_token(sleeper));
+  const int64_t fair_us = monotonic_clock_us() + Sequencer::kFairAfterUs;
+  yield_until([&] { return monotonic_clock_us() >= fair_us; });
+  sequencer().give_token_back(me);
+  CHECK(sleeper.calls == 1);
+  CHECK(!sequencer().take_token(awake));
+  REQUIRE(sequencer().take_token(sleeper));
+  sequencer().give_token_back(me);
+  CHECK(awake.calls == 1);
+  REQUIRE(sequencer().take_token(awake));
+  sequencer().give_token_back(me);
+}
+
+TEST_CASE("token: a thread that awaits the running scripts sees what they have written") {
+  TestLoop me;
+  CountedTaker taker;
+  bool is_written = false;
+  std::atomic<bool> has_begun{false};
+  REQUIRE(sequencer().take_token(taker));
+  std::thread other([&] {
+    has_begun = true;
+    sequencer().await_running_scripts();
+    CHECK(is_written);
+  });
+  yield_until([&] { return has_begun.load(); });
+  is_written = true;
+  sequencer().give_token_back(me);
+  other.join();
+}
+
+TEST_CASE("late entry: one that was given up leaves the shard by itself") {
+  TestLoop me, holder;
+  ShardLock lock(0);
+  REQUIRE(lock.try_enter());
+  LateEntry* const entry = LateEntry::ask(lock, me);
+  CHECK(!entry->take());
+  CHECK(entry->give_up());
+  lock.leave(holder);
+  holder.turn_until_idle();
+  CHECK(lock.word() == 0);
+}
+
+}  // namespace
+}  // namespace cobnut
