@@ -13,12 +13,24 @@
 #endif
 #endif
 
+#if !defined(__SANITIZE_THREAD__) && defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define __SANITIZE_THREAD__ 1
+#endif
+#endif
+
 namespace cobnut {
 
 #if defined(__SANITIZE_ADDRESS__)
 constexpr bool kHasAddressSanitizer = true;
 #else
 constexpr bool kHasAddressSanitizer = false;
+#endif
+
+#if defined(__SANITIZE_THREAD__)
+constexpr bool kHasThreadSanitizer = true;
+#else
+constexpr bool kHasThreadSanitizer = false;
 #endif
 
 inline void poison([[maybe_unused]] const void* data, [[maybe_unused]] size_t bytes) {

@@ -23,6 +23,7 @@ class Notifications final : public ChangeListener {
   // REQUIRES: all shards are held, or no loop runs.
   void follow_options();
   bool on() const { return on_.load(std::memory_order_relaxed); }  // any thread
+  bool tells_misses() const { return on() && has('m'); }  // REQUIRES: a shard is held or shared
 
   void hear(const Effects& effects) override;
   bool wants_records() const override { return false; }

@@ -122,7 +122,7 @@ void Tracking::tell(uint64_t id, Names names, bool apart) {
 // ---- the session's loop
 
 void Tracking::prepare() {
-  tables_.resize(shards_.size());
+  tables_ = std::vector<Table>(shards_.size());
   change_listeners_.attach(*this);
 }
 
@@ -180,15 +180,13 @@ size_t Tracking::prefixes() {
 // ---- who holds the shards
 
 Tracking::Table& Tracking::table_of(const Key& key) {
-  return current_table(shards_.index_of(key.position));
+  return tables_[shards_.index_of(key.position)];
 }
 
-Tracking::Table& Tracking::current_table(size_t shard) {
-  Table& table = tables_[shard];
+void Tracking::drop_if_outdated(Table& table) {
   const uint64_t period = period_.load(std::memory_order_relaxed);
   if (table.period != period) clear(table);  // nobody of those who read these keys is left
   table.period = period;
-  return table;
 }
 
 void Tracking::clear(Table& table) {
@@ -197,8 +195,15 @@ void Tracking::clear(Table& table) {
   table.readers.clear();
 }
 
-std::vector<uint64_t> Tracking::forget(Table& table, Bytes key) {
-  const auto found = table.readers.find(std::string(key));
+std::vector<uint64_t> Tracking::forget(const Key& key) {
+  Table& table = table_of(key);
+  const MutexLock guard(table.mutex);
+  drop_if_outdated(table);
+  return take_out(table, std::string(key.bytes));
+}
+
+std::vector<uint64_t> Tracking::take_out(Table& table, const std::string& name) {
+  const auto found = table.readers.find(name);
   if (found == table.readers.end()) return {};
   std::vector<uint64_t> ids = std::move(found->second);
   table.readers.erase(found);
@@ -208,7 +213,10 @@ std::vector<uint64_t> Tracking::forget(Table& table, Bytes key) {
 }
 
 void Tracking::tend(size_t shard) {
-  on() ? make_room(current_table(shard), {}, 1000) : clear(tables_[shard]);
+  Table& table = tables_[shard];
+  if (on()) return make_room(table, {}, 1000);
+  const MutexLock guard(table.mutex);
+  clear(table);
 }
 
 bool Tracking::is_over_limit() const {
@@ -217,13 +225,17 @@ bool Tracking::is_over_limit() const {
 }
 
 void Tracking::make_room(Table& table, const std::set<Bytes>& stay, size_t drops_most) {
-  size_t drops = 0;
-  for (auto at = table.readers.begin();
-       at != table.readers.end() && drops < drops_most && is_over_limit();) {
-    const std::string name = at++->first;
-    if (stay.contains(name)) continue;
-    const std::vector<uint64_t> ids = forget(table, name);
-    drops++;
+  std::vector<std::pair<std::string, std::vector<uint64_t>>> dropped;
+  {
+    const MutexLock guard(table.mutex);
+    drop_if_outdated(table);
+    for (auto at = table.readers.begin();
+         at != table.readers.end() && dropped.size() < drops_most && is_over_limit();) {
+      const std::string name = at++->first;
+      if (!stay.contains(name)) dropped.emplace_back(name, take_out(table, name));
+    }
+  }
+  for (const auto& [name, ids] : dropped) {
     const MutexLock guard(mutex_);
     for (const uint64_t id : ids) tell(id, {name}, true);
   }
@@ -236,8 +248,11 @@ void Tracking::hear(const Effects& effects) {
   if (effects.reads().empty() || !is_over_limit()) return;
   std::set<Bytes> just_read;  // these stay, since their replies may not be on their way yet (T1)
   for (const Effects::Read& read : effects.reads()) just_read.insert(read.key.bytes);
-  for (const Shard* shard : effects.shards())
-    make_room(current_table(shard->lock.id()), just_read, 16 * just_read.size());
+  const auto make_room_in = [&](const Shard* shard) {
+    make_room(tables_[shard->lock.id()], just_read, 16 * just_read.size());
+  };
+  std::ranges::for_each(effects.shards(), make_room_in);
+  std::ranges::for_each(effects.shared_shards(), make_room_in);
 }
 
 // Notes the reads from the `next` one on that came before this change. Returns the next one then.
@@ -245,7 +260,10 @@ size_t Tracking::note_reads(const Effects& effects, size_t next, size_t change) 
   const std::span<const Effects::Read> reads = effects.reads();
   for (; next < reads.size() && reads[next].changes_before <= change; next++) {
     const auto& [changes_before, id, key] = reads[next];
-    const auto [at, is_new] = table_of(key).readers.try_emplace(std::string(key.bytes));
+    Table& table = table_of(key);
+    const MutexLock guard(table.mutex);
+    drop_if_outdated(table);
+    const auto [at, is_new] = table.readers.try_emplace(std::string(key.bytes));
     if (is_new) keys_.fetch_add(1, std::memory_order_relaxed);
     if (std::ranges::find(at->second, id) != at->second.end()) continue;
     at->second.push_back(id);
@@ -265,7 +283,7 @@ size_t Tracking::tell_changes(const Effects& effects) {
     const Effects::Change& change = effects.changes()[i];
     if (change.kind == Mutation::Kind::kNotice) continue;
     next = note_reads(effects, next, i);
-    for (const uint64_t id : forget(table_of(change.key), change.key.bytes)) {
+    for (const uint64_t id : forget(change.key)) {
       if (reads(id) && wants(id, change.by)) readers[id].emplace_back(change.key.bytes);
     }
   }
@@ -276,7 +294,10 @@ size_t Tracking::tell_changes(const Effects& effects) {
 
 // All shards are held: a database was flushed, or another one is in its place.
 void Tracking::tell_everybody() {
-  for (Table& table : tables_) clear(table);
+  for (Table& table : tables_) {
+    const MutexLock guard(table.mutex);
+    clear(table);
+  }
   for (const auto& [id, tracked] : tracked_) tell(id, {}, false);
 }
 

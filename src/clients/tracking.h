@@ -1,12 +1,13 @@
 // Client tracking: clients that keep copies of values learn when these change (CLIENT TRACKING).
 //
-// A thread that holds shards notes which keys such clients read there (Effects::note_read). A
-// thread that changes a key tells the clients that have read it, and forgets them. Both happen
-// before the shards are left. With BCAST nothing is noted: a client is told of all keys with its
-// prefixes.
+// A thread that holds or shares shards notes which keys such clients read there
+// (Effects::note_read). A thread that changes a key tells the clients that have read it, and
+// forgets them. Both happen before the shards are left. With BCAST nothing is noted: a client is
+// told of all keys with its prefixes.
 //
 //  T1  A client is told after the reply that made it know the key: the message takes the way of the
-//      reply, and later. For the same reason a full table drops only keys of a shard that is held.
+//      reply, and later. For the same reason a full table drops only keys of a shard that is held
+//      or shared. A thread that shares it has written its replies before it notes their keys.
 //  T2  Once the reply to a change is out, the messages about it wait at the loops of their clients,
 //      in front of what these send from then on. So after a PING nothing old is left, unless more
 //      than LoopPort::kDeliverMax messages waited there.
@@ -83,10 +84,12 @@ class Tracking final : public ChangeListener {
   size_t prefixes();
 
  private:
-  // Which clients have read which keys of one shard. Owner: the thread that holds the shard.
-  struct Table {
-    std::unordered_map<std::string, std::vector<uint64_t>> readers;  // ids by key
-    uint64_t period = 0;  // of an earlier one: nobody from then is left
+  // Which clients have read which keys of one shard. Only a thread that holds or shares the shard
+  // uses it. Its mutex is taken after mutex_, never before.
+  struct alignas(64) Table {
+    Mutex mutex;
+    std::unordered_map<std::string, std::vector<uint64_t>> readers GUARDED_BY(mutex);  // ids by key
+    uint64_t period GUARDED_BY(mutex) = 0;  // of an earlier one: nobody from then is left
   };
   struct Tracked {
     std::shared_ptr<ClientInfo> info;
@@ -97,13 +100,14 @@ class Tracking final : public ChangeListener {
   class News;
 
   Table& table_of(const Key& key);
-  Table& current_table(size_t shard);
+  void drop_if_outdated(Table& table) NEEDS(table.mutex);
   size_t note_reads(const Effects& effects, size_t next, size_t change);
-  std::vector<uint64_t> forget(Table& table, Bytes key);
+  std::vector<uint64_t> forget(const Key& key);
+  std::vector<uint64_t> take_out(Table& table, const std::string& name) NEEDS(table.mutex);
   bool is_over_limit() const;
   // Drops keys of the table while it is over the limit, but none of `stay`.
   void make_room(Table& table, const std::set<Bytes>& stay, size_t drops_most);
-  void clear(Table& table);
+  void clear(Table& table) NEEDS(table.mutex);
   size_t tell_changes(const Effects& effects);
   bool wants(uint64_t id, uint64_t changed_by) const NEEDS(mutex_);
   bool reads(uint64_t id) const NEEDS(mutex_);

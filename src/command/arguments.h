@@ -45,14 +45,18 @@ void reply_wrong_arity(Context& cx);
 void reply_help(Context& cx, std::span<const Bytes> lines);
 
 // False: the key holds another type, WRONGTYPE is replied. An absent key is fine.
-inline bool type_or_absent(Context& cx, Found found, Type type) {
-  if (!found || found->type() == type) return true;
+inline bool type_or_absent(Context& cx, const Entry* entry, Type type) {
+  if (entry == nullptr || entry->type() == type) return true;
   cx.reply.error(err::kWrongType);
   return false;
 }
-inline bool string_or_absent(Context& cx, Found found) {
-  return type_or_absent(cx, found, Type::kString);
+inline bool type_or_absent(Context& cx, Found found, Type type) {
+  return type_or_absent(cx, found.entry, type);
 }
+inline bool string_or_absent(Context& cx, const Entry* entry) {
+  return type_or_absent(cx, entry, Type::kString);
+}
+inline bool string_or_absent(Context& cx, Found found) { return string_or_absent(cx, found.entry); }
 // True when the write was made; else -OOM is replied.
 inline bool written(Context& cx, Written result) {
   if (result == Written::kOk) return true;

@@ -116,6 +116,8 @@ enum CommandFlag : uint64_t {
   kSubscribes = 1ull << 47,      // to each of its arguments
   kOfPatterns = 1ull << 48,      // with kSubscribes: they are patterns
   kOrdersCluster = 1ull << 49,   // it may take all shards by itself
+  // It only reads, by Keys::read() and look(). So it may run beside other readers of its shards.
+  kShares = 1ull << 50,
 };
 
 // How a command finds its shards.

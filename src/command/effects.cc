@@ -54,16 +54,29 @@ void Effects::begin(const ChangeListeners& readers) {
   weaker_replies_.clear();
 }
 
+// All shards have the same, so the first one tells.
+void Effects::take_settings(const Shard& shard) {
+  const MapTable& maps = shard.keyspace.map_table();
+  with_records_ = readers_->want_records();
+  has_weaker_maps_ = maps.sets().weaker != 0;
+  restarts_ttls_ = maps.sets().ttl_on_write != 0;
+  log_lacks_keys_ = maps.sets().unlogged != 0 || !maps.refilled().empty();
+}
+
 void Effects::attach(Shard& shard) {
-  if (attached_.empty()) {
-    const MapTable& maps = shard.keyspace.map_table();
-    with_records_ = readers_->want_records();
-    has_weaker_maps_ = maps.sets().weaker != 0;
-    restarts_ttls_ = maps.sets().ttl_on_write != 0;
-    log_lacks_keys_ = maps.sets().unlogged != 0 || !maps.refilled().empty();
-  }
+  if (attached_.empty() && shared_.empty()) take_settings(shard);
   shard.keyspace.set_recorder(this);
   attached_.push_back(&shard);
+}
+
+void Effects::attach_reader(const Shard& shard) {
+  if (attached_.empty() && shared_.empty()) take_settings(shard);
+  shared_.push_back(&shard);
+}
+
+// A shard that is held alone comes first, since only that has the time of the changes.
+const Shard& Effects::first_shard() const {
+  return attached_.empty() ? *shared_.front() : *attached_.front();
 }
 
 void Effects::begin(const ChangeListeners& readers, std::span<Shard* const> shards) {
@@ -81,6 +94,7 @@ AwaitedPositions Effects::finish_records() {
   if (!records().empty() || !changes_.empty()) readers_->hear(*this, true);
   AwaitedPositions needs;
   for (const Shard* shard : attached_) needs.raise(shard->log_needs);
+  for (const Shard* shard : shared_) needs.raise(shard->log_needs);
   return needs;
 }
 
@@ -99,6 +113,7 @@ void Effects::clear() {
   moved_in_.clear();
   readers_ = nullptr;
   attached_.clear();
+  shared_.clear();
   changes_.clear();
   reads_.clear();
   records_.clear();
@@ -110,7 +125,7 @@ void Effects::clear() {
   if (reads_.capacity() > kKeptBytesMax / sizeof(Read)) reads_.shrink_to_fit();
 }
 
-int64_t Effects::now_ms() const { return attached_.front()->keyspace.now_ms(); }
+int64_t Effects::now_ms() const { return first_shard().keyspace.now_ms(); }
 
 // -- changes
 

@@ -118,10 +118,12 @@ class Effects final : public MutationListener {
   Bytes bookmark() const { return bookmark_; }                  // the last of them, if it is one
   bool nothing_due() const { return nothing_due_; }             // see set_nothing_due()
   int64_t now_ms() const;                                       // when all this happened: Unix time
-  std::span<Shard* const> shards() const { return attached_; }  // those that are held
-  const RecordBuffer& buffer() const { return records_; }       // that holds records()
-  const MapTable& maps() const;                                 // REQUIRES: there is such a shard
-  bool has_unlogged() const { return has_unlogged_; }           // Record::is_unlogged
+  std::span<Shard* const> shards() const { return attached_; }  // those that are held alone
+  // Those that other threads may be reading too. Nothing has changed there.
+  std::span<const Shard* const> shared_shards() const { return shared_; }
+  const RecordBuffer& buffer() const { return records_; }  // that holds records()
+  const MapTable& maps() const;                            // REQUIRES: there is such a shard
+  bool has_unlogged() const { return has_unlogged_; }      // Record::is_unlogged
   bool has_outbox_records() const { return has_outbox_records_; }
   // The log format that the records of side data without a key need; 0: there are none.
   uint16_t keyless_format() const { return keyless_format_; }
@@ -133,7 +135,9 @@ class Effects final : public MutationListener {
   // -- for the thread that holds shards
   void begin(const ChangeListeners& readers);
   void attach(Shard& shard);
-  // Both, if somebody listens.
+  // In place of attach(), for a shard that is shared with other readers. Nothing is written there.
+  void attach_reader(const Shard& shard);
+  // begin() and attach(), if somebody listens.
   void begin(const ChangeListeners& readers, std::span<Shard* const> shards);
   // Without begin() it does nothing. Returns what a reply depends on that shows something of these
   // shards.
@@ -221,6 +225,8 @@ class Effects final : public MutationListener {
  private:
   using Place = std::pair<uint16_t, Bytes>;  // database and key
 
+  const Shard& first_shard() const;
+  void take_settings(const Shard& shard);
   Key keep(const Key& key);
   void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
   bool collect_changed();
@@ -255,6 +261,7 @@ class Effects final : public MutationListener {
   const ChangeListeners* readers_ = nullptr;
   bool with_records_ = false;
   std::vector<Shard*> attached_;
+  std::vector<const Shard*> shared_;
   std::vector<std::pair<LoopPort*, Message*>> letters_;
 
   std::vector<Change> changes_;

@@ -17,7 +17,7 @@ bool is_of_expired_members(Event event) {
 
 }  // namespace
 
-const MapTable& Effects::maps() const { return attached_.front()->keyspace.map_table(); }
+const MapTable& Effects::maps() const { return first_shard().keyspace.map_table(); }
 
 // ---- TTLs
 

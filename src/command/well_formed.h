@@ -24,6 +24,13 @@ constexpr bool redis_writes_in(std::string_view group) {
   return std::ranges::find(kGroups, group) != std::end(kGroups);
 }
 
+// A reader runs in a batch, changes nothing, and uses only the keys that it names.
+constexpr bool may_share(const CommandSpec& spec) {
+  constexpr uint64_t kNeedsMore =
+      kSolo | kBlocking | kAtHome | kRests | kMayReplicate | kReachesFurther;
+  return spec.route == Route::kKeys && (spec.flags & kReadonly) && !(spec.flags & kNeedsMore);
+}
+
 // Documented, routed as its keys say, and with flags that do not contradict each other.
 constexpr bool well_formed(const CommandSpec& spec) {
   if (!lower_case(spec.name) || spec.arity == 0) return false;
@@ -32,6 +39,7 @@ constexpr bool well_formed(const CommandSpec& spec) {
   if ((spec.flags & kWrite) && (spec.flags & kReadonly)) return false;
   if ((spec.flags & kWrite) && !(spec.flags & kNotInRedis) && !redis_writes_in(spec.group))
     return false;
+  if ((spec.flags & kShares) && !may_share(spec)) return false;
   if (spec.run == nullptr && spec.subcommands.empty()) return false;
   const bool has_keys = spec.keys.first != 0;
   if (has_keys != (spec.key_flags.bits != 0 || !spec.key_uses.empty())) return false;

@@ -101,7 +101,7 @@ class Index final : public MutationListener {
   // It covers neither the encoding, nor when a consumer of a stream was seen.
   static std::string term_of(const Entry* entry) {
     if (entry == nullptr) return {};
-    if (entry->type() == Type::kList && list_size({const_cast<Entry*>(entry)}) == 0) return "empty";
+    if (entry->type() == Type::kList && list_size(entry) == 0) return "empty";
     rdb::Digest digest;
     rdb::codec_of(entry->type()).digest(digest, *entry, kNothingDue);
     return digest.hex() + std::to_string(entry->expiry_ms());

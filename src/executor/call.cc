@@ -1,5 +1,6 @@
 #include "executor/call.h"
 
+#include "base/assert.h"
 #include "base/ticks.h"
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"
@@ -8,6 +9,7 @@
 #include "executor/stores/store_changes.h"
 #include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
+#include "keyspace/reading.h"
 #include "keyspace/scopes.h"
 
 namespace cobnut {
@@ -89,7 +91,40 @@ Outcome Call::perform_command() {
   return Outcome::kRan;
 }
 
+// False: the request needs its shards alone. All that decides this is asked before it runs, so
+// there is nothing to take back.
+[[gnu::always_inline]] inline bool Call::prepare_reading() {
+  Reading& reading = *keys.reading();
+  reading.begin_command(!client_.no_touch || (request_.spec->flags & kTouches));
+  const bool has_stores = server_.write_guards.has(WriteGuard::kStores);
+  for (size_t i = 0; i < request_.args.key_count(); i++) {
+    const Key key = request_.args.key(i);
+    const Reading::Met met =
+        reading.prepare(server_.shards.of(key.position).keyspace, keys.db(), key);
+    if (met == Reading::Met::kDue) return false;
+    const bool is_there = met == Reading::Met::kThere;
+    if (!is_there && server_.notifications.tells_misses()) return false;
+    if (has_stores && read_needs_store(server_, keys.db(), key, is_there)) return false;
+  }
+  return true;
+}
+
+// The keys come first, since admission looks at them while their slot moves.
+[[gnu::noinline]] Outcome Call::run_as_reader() {
+  DEBUG_ASSERT(request_.spec->flags & kShares);
+  if (!prepare_reading()) [[unlikely]]
+    return Outcome::kRunsAlone;
+  const Bytes error = refusal_to_run({request_, client_, server_, &keys});
+  if (!error.empty()) [[unlikely]]
+    return refuse(Way::kRun, error);
+  if (keys.effects() != nullptr) return perform_command();
+  Context cx = context();
+  cx.spec.run(cx, request_.args);
+  return Outcome::kRan;
+}
+
 Outcome Call::run() {
+  if (keys.reading() != nullptr) return run_as_reader();
   const Bytes error = refusal_to_run({request_, client_, server_, &keys});
   if (!error.empty()) [[unlikely]]
     return refuse(Way::kRun, error);
@@ -108,6 +143,10 @@ void Call::add_own_shards(ModeScope& scope) {
 }
 
 Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
+  if (keys.reading() != nullptr) {
+    ASSERT(way == Way::kRun && wait == nullptr);
+    return outcome_ = run_as_reader();
+  }
   Admission* const admission = script != nullptr ? script->admission : nullptr;
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);

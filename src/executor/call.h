@@ -12,6 +12,7 @@
 namespace cobnut {
 
 class ModeScope;
+class Reading;
 class CommandClock;
 struct KeyTaker;
 struct StoreWait;
@@ -23,6 +24,8 @@ class Call {
     int64_t now_ms;
     const ShardSet* shards = nullptr;  // nullptr: not known
     Effects* effects = nullptr;        // nullptr: nobody listens
+    // Only for a command with kShares. nullptr: all of its shards are held alone.
+    Reading* reading = nullptr;
   };
   // For a command that runs inside another one: EXEC, or a script.
   static Held held_by(const Context& cx) {
@@ -32,13 +35,14 @@ class Call {
   // REQUIRES: the shards of the request's route are held. All arguments outlive the call.
   Call(Server& server, const Request& request, const Client& client, const Held& held,
        Output& output)
-      : keys(server.shards, client.db, held.now_ms, held.shards, held.effects),
+      : keys(server.shards, client.db, held.now_ms, held.shards, held.effects, held.reading),
         reply(output, client.resp),
         server_(server),
         request_(request),
         client_(client) {}
 
-  // Way::kRun, for a batch, which is timed as a whole.
+  // Way::kRun, for a batch, which is timed as a whole. With Held::reading this and the next may
+  // return Outcome::kRunsAlone.
   Outcome run();
   // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores,
   // before the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on
@@ -58,6 +62,8 @@ class Call {
 
  private:
   Outcome refuse(Way way, Bytes error);
+  Outcome run_as_reader();
+  bool prepare_reading();
   Outcome perform(const ScriptRights* script, StoreWait* wait);
   template <typename Function>
   Outcome perform_recorded(Function function);

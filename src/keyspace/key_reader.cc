@@ -11,7 +11,7 @@ constexpr size_t kForEachCount = 4096;  // keys asked of scan() at once
 }  // namespace
 
 const Entry* KeyReader::find(const Key& key) const {
-  const Entry* const entry = table_ == nullptr ? nullptr : table_->entry_of(key);
+  const Entry* const entry = table_ == nullptr ? nullptr : table_->peek(key).entry;
   return entry != nullptr && is_due(*entry) ? nullptr : entry;
 }
 

@@ -59,6 +59,17 @@ void Keyspace::set_unix_time(int64_t unix_ms) {
   parts_->maps.set_time({.clock_ms = clock_ms_, .unix_ms = unix_ms});
 }
 
+// Any reader. Returns the latest second that a reader has brought.
+uint32_t Keyspace::raise_reader_clock(uint32_t clock_s) {
+  const int64_t mine_ms = int64_t{clock_s} * 1000;
+  int64_t latest_ms = reader_clock_ms_.load(std::memory_order_relaxed);
+  while (latest_ms < mine_ms) {
+    if (reader_clock_ms_.compare_exchange_weak(latest_ms, mine_ms, std::memory_order_relaxed))
+      return clock_s;
+  }
+  return static_cast<uint32_t>(latest_ms / 1000);
+}
+
 void Keyspace::toggle(Mode mode) {
   modes_ ^= mode;
   if (mode == kUntouched) parts_->entries.set_touching(!is_in(kUntouched));
@@ -117,7 +128,12 @@ void Keyspace::remove_due(int db, const Key& key) {
     MapStats& stats = parts_->maps.stats(map);
     if (map != kNoMap) (is_hit ? stats.hits : stats.misses).add();
   }
-  if (!parts_->entries.touch(found.entry)) return;
+  if (parts_->entries.touch(found.entry)) note_hit(found, write);
+}
+
+// Tells the hand that may evict the key. Readers call it too.
+void Keyspace::note_hit(Found found, bool write) const {
+  const MapNumber map = found->map();
   if (map != kNoMap && (map_table().sets().own_hand & map_bit(map))) {
     if (write || map_table()[map].order != EvictionOrder::kLrm)
       parts_->hands[map].note_use(Spot::of(found.slot));
@@ -274,7 +290,7 @@ void Keyspace::prefetch_entry(Handle handle, bool write) const {
 
 void Keyspace::prefetch_members(int db, const Key& key, std::span<const Bytes> members) const {
   const Table* t = table(db);
-  const Found found = t != nullptr ? t->find(key) : Found();
+  const Found found = t != nullptr ? t->peek(key) : Found();
   if (!found) return;
   if (const Collection* collection = found->collection()) collection->prefetch(members);
 }

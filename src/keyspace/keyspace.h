@@ -5,6 +5,7 @@
 //   KeyReader    looks at keys without any effect     Upkeep     expires, frees and defragments
 //   SlicedWalk   visits all keys in steps             Evictor    chooses and removes victims
 //   MapSorter    follows a change of the maps         Repacker   follows one of the dictionaries
+//   Reading      reads keys beside other threads
 //
 // Owner: the thread that holds the shard (I1). Nothing here waits, and the only system calls are
 // for memory (I2). An Entry* and every view into it are void after the next change of the same
@@ -15,6 +16,8 @@
 // and 38 ns each in batches of 16 (a prototype on a virtual machine).
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -22,6 +25,7 @@
 #include <span>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "keyspace/key_reader.h"
@@ -76,7 +80,7 @@ enum class Written : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed;
 
 // Counters of one shard, written with it held, read by INFO from anywhere.
 struct KeyspaceStats {
-  Counter hits, misses;  // of find()
+  Counter hits, misses;  // of find(). Readers count theirs in ReaderCounters
   Counter expired;       // keys removed because they were due, lazily or by the wheel
   Counter evicted;       // keys removed by the Evictor
   Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
@@ -130,9 +134,14 @@ class Keyspace {
 
   // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
   // back; the monotonic clock never does (base/clock.h).
-  int64_t now_ms() const { return now_ms_; }      // Unix
-  int64_t clock_ms() const { return clock_ms_; }  // monotonic
+  int64_t now_ms() const { return now_ms_; }  // Unix
+  // Monotonic. Readers raise it to the second in which they use a key (reading.h). So a thread asks
+  // after the last reader has left, before it sets the time.
+  int64_t clock_ms() const {
+    return std::max(clock_ms_, reader_clock_ms_.load(std::memory_order_relaxed));
+  }
   void set_time(const Moment& now) {
+    DEBUG_ASSERT(now.clock_ms >= reader_clock_ms_.load(std::memory_order_relaxed));
     if (now.clock_ms != clock_ms_ || now.unix_ms != now_ms_) change_time(now);
   }
   void set_now_ms(int64_t now_ms) { set_time({now_ms, now_ms}); }  // of tests: both clocks agree
@@ -155,7 +164,7 @@ class Keyspace {
   Found stored(int db, const Key& key);  // as peek(), but a key that has expired is found too
   KeyReader reader(int db) const { return {*this, table(db), db, now_ms_}; }
 
-  // -- batches. These only fetch memory into the cache and have no other effect. They are called in
+  // -- batches. These only fetch memory into the cache, so readers may use them. They are called in
   // this order, since each needs what the one before has fetched. Call prefetch_line(), and each
   // one after it, for all keys of the batch in a row: a prefetch first waits for the translation of
   // its address, and these waits overlap only if the prefetches stand close together.
@@ -310,6 +319,7 @@ class Keyspace {
   friend class AtTime;
   friend class Evictor;
   friend class ModeScope;
+  friend class Reading;
   friend class Upkeep;
   class Reweigh;
 
@@ -318,6 +328,7 @@ class Keyspace {
   void look_for_listeners();
   void change_time(const Moment& now);
   void set_unix_time(int64_t unix_ms);
+  uint32_t raise_reader_clock(uint32_t clock_s);
   void before_change(int db, const Key& key);
   void tell_before(int db, const Key& key, ChangedBy by);
   Found live(int db, const Key& key);
@@ -334,6 +345,7 @@ class Keyspace {
   void note_use(Found found, bool write);
   [[gnu::cold, gnu::noinline]] void tell_miss(int db, const Key& key);
   void count_use(Found found, bool write);
+  void note_hit(Found found, bool write) const;
   void take_out(Table& table, const Key& key, const Found& found, Event event);
   void drop(Table& table, const Key& key, const Found& found, Event event);
   void publish_counts(int db);
@@ -368,7 +380,8 @@ class Keyspace {
   const uint32_t slot_count_;
   int64_t now_ms_ = 0;
   int64_t clock_ms_ = 0;
-  int64_t expiry_paused_until_ms_ = 0;  // by clock_ms_
+  std::atomic<int64_t> reader_clock_ms_{0};  // a whole second
+  int64_t expiry_paused_until_ms_ = 0;       // by clock_ms_
   bool holds_expiry_ = false;
   bool has_maps_ = false;  // or entries that still hold the number of one
   bool compresses_ = false;

@@ -1,4 +1,4 @@
-// What Keyspace is made of. Only keyspace*.cc, Upkeep and Evictor include this.
+// What Keyspace is made of. Only keyspace*.cc, Reading, Upkeep and Evictor include this.
 #pragma once
 
 #include "keyspace/compression/compressor.h"

@@ -2,7 +2,9 @@
 // load and store, no locked instruction.
 #pragma once
 
+#include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 namespace cobnut {
@@ -24,6 +26,25 @@ class Counter {
   std::atomic<uint64_t> value_{0};
 };
 
+// What a loop has read in shards that it shared (keyspace/reading.h). A shard counts the other
+// reads itself, so each figure is a sum over loops and shards.
+struct ReaderCounters {
+  static constexpr size_t kMaps = 32;
+  struct OfMap {
+    Counter hits, misses;
+
+    void clear() {
+      hits.clear();
+      misses.clear();
+    }
+  };
+
+  Counter hits, misses;
+  // The misses in the first shard of each half of the slots (process/set_dueling.h).
+  std::array<Counter, 2> duel_misses;
+  std::array<OfMap, kMaps> of_maps;  // by the number of the map
+};
+
 struct alignas(64) LoopCounters {
   Counter connections_received;
   Counter connections_rejected;
@@ -43,6 +64,7 @@ struct alignas(64) LoopCounters {
   Counter defrag_us;        // spent
   Counter defrag_percent;   // of the loop's time it may take now; 0: nothing is due
   Counter defrag_since_ms;  // monotonic: when it became due; 0: it is not
+  ReaderCounters readers;
 };
 
 }  // namespace cobnut

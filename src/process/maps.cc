@@ -167,6 +167,10 @@ void Maps::install(const MapTablePointer& after) {
     shard->keyspace.set_maps(after);
     if (raises) shard->log_needs = AwaitedPositions::both(server_.data_log.log->appended());
   }
+  for (MapNumber map = 1; map < kMapNumbers; map++) {
+    if ((*before)[map].name == (*after)[map].name) continue;
+    for (LoopCounters& loop : server_.counters) loop.readers.of_maps[map].clear();
+  }
   any_limit_.store(sets.limited != 0);
   any_evicts_.store((sets.evicted_first | sets.evicted_last) != 0);
   server_.write_guards.set(WriteGuard::kMaps, sets.limited != 0);
@@ -221,6 +225,10 @@ std::vector<MapFacts> Maps::facts() const {
       facts.evicted += stats.evicted.get();
       facts.expired += stats.expired.get();
     }
+    for (const LoopCounters& loop : server_.counters) {
+      facts.hits += loop.readers.of_maps[map].hits.get();
+      facts.misses += loop.readers.of_maps[map].misses.get();
+    }
   }
   return all;
 }
@@ -239,6 +247,7 @@ void Maps::reset_stats() {
   for (MapNumber map = 0; map < kMapNumbers; map++) {
     refusals_[map].store(0);
     for (Shard* shard : server_.shards) shard->keyspace.maps().stats(map).reset();
+    for (LoopCounters& loop : server_.counters) loop.readers.of_maps[map].clear();
   }
 }
 

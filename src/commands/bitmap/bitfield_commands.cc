@@ -188,10 +188,10 @@ bool look_ahead(Context& cx, std::span<const Bytes> words, Plan* plan) {
 }
 
 void read_fields(Context& cx, Args args, const Plan& plan) {
-  const Found found = cx.keys.find(args.key());
-  if (!string_or_absent(cx, found)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!string_or_absent(cx, entry)) return;
   TextBuffer buffer;
-  const Bytes text = found ? found->text(buffer) : Bytes();
+  const Bytes text = entry != nullptr ? entry->text(buffer) : Bytes();
   cx.reply.array(plan.operations);
   Parser parser(args.words().subspan(2));
   Operation operation;
@@ -267,7 +267,7 @@ constexpr CommandSpec kBitfieldRows[] = {
     {.name = "bitfield_ro",
      .run = cmd_bitfield_ro,
      .arity = -2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

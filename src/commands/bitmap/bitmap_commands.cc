@@ -15,10 +15,10 @@ namespace {
 void cmd_getbit(Context& cx, Args args) {
   const std::optional<uint64_t> offset = bit_offset_argument(cx, parse_int(args[2]));
   if (!offset) return;
-  const Found found = cx.keys.find(args.key());
-  if (!string_or_absent(cx, found)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!string_or_absent(cx, entry)) return;
   TextBuffer buffer;
-  cx.reply.integer(found && bit_at(found->text(buffer), *offset));
+  cx.reply.integer(entry != nullptr && bit_at(entry->text(buffer), *offset));
 }
 
 void cmd_setbit(Context& cx, Args args) {
@@ -99,11 +99,11 @@ std::optional<RangeArguments> range_arguments(Context& cx, std::span<const Bytes
 void cmd_bitcount(Context& cx, Args args) {
   const std::optional<RangeArguments> wanted = range_arguments(cx, args.words().subspan(2));
   if (!wanted) return;
-  const Found found = cx.keys.find(args.key());
-  if (!string_or_absent(cx, found)) return;
-  if (!found) return cx.reply.integer(0);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!string_or_absent(cx, entry)) return;
+  if (entry == nullptr) return cx.reply.integer(0);
   TextBuffer buffer;
-  const Bytes text = found->text(buffer);
+  const Bytes text = entry->text(buffer);
   if (args.size() == 2) return cx.reply.integer(static_cast<int64_t>(count_set_bits(text)));
   // Both before the beginning are not clipped to the first byte.
   if (wanted->end_given && wanted->start < 0 && wanted->end < 0 && wanted->start > wanted->end)
@@ -120,11 +120,11 @@ void cmd_bitpos(Context& cx, Args args) {
   if (*bit != 0 && *bit != 1) return cx.reply.error(err::kBitArgument);
   const std::optional<RangeArguments> wanted = range_arguments(cx, args.words().subspan(3));
   if (!wanted) return;
-  const Found found = cx.keys.find(args.key());
-  if (!string_or_absent(cx, found)) return;
-  if (!found) return cx.reply.integer(*bit == 1 ? -1 : 0);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!string_or_absent(cx, entry)) return;
+  if (entry == nullptr) return cx.reply.integer(*bit == 1 ? -1 : 0);
   TextBuffer buffer;
-  const Bytes text = found->text(buffer);
+  const Bytes text = entry->text(buffer);
   const std::optional<BitRange> range =
       bit_range(text, wanted->start, wanted->end, wanted->in_bits);
   if (!range) return cx.reply.integer(-1);
@@ -266,7 +266,7 @@ constexpr CommandSpec kBitmapRows[] = {
     {.name = "bitcount",
      .run = cmd_bitcount,
      .arity = -2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -293,7 +293,7 @@ constexpr CommandSpec kBitmapRows[] = {
     {.name = "bitpos",
      .run = cmd_bitpos,
      .arity = -3,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -308,7 +308,7 @@ constexpr CommandSpec kBitmapRows[] = {
     {.name = "getbit",
      .run = cmd_getbit,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

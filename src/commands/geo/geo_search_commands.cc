@@ -97,7 +97,7 @@ bool parse_polygon(Context& cx, std::span<const Bytes> words, Search* search) {
 }
 
 // If the key does not exist, the member is not looked up: the search finds nothing.
-bool center_on_member(Context& cx, const Zset& zset, Bytes member, Search* search) {
+bool center_on_member(Context& cx, const ZsetView& zset, Bytes member, Search* search) {
   search->from_member = true;
   if (!zset.exists()) return true;
   const auto score = zset.score(member);
@@ -149,7 +149,7 @@ bool parse_count(Context& cx, Bytes text, Search* search) {
 
 // How many words the option at words[0] takes after it, once it is read; nothing: an error is
 // replied.
-std::optional<size_t> take_option(Context& cx, const Zset& zset, std::span<const Bytes> words,
+std::optional<size_t> take_option(Context& cx, const ZsetView& zset, std::span<const Bytes> words,
                                   Search* search) {
   const Bytes word = words[0];
   const size_t behind = words.size() - 1;
@@ -186,8 +186,8 @@ std::optional<size_t> take_option(Context& cx, const Zset& zset, std::span<const
 }
 
 // False: an error is replied. `name`: as the client wrote it.
-bool parse_search_options(Context& cx, const Zset& zset, std::span<const Bytes> words, Bytes name,
-                          Search* search) {
+bool parse_search_options(Context& cx, const ZsetView& zset, std::span<const Bytes> words,
+                          Bytes name, Search* search) {
   for (size_t i = 0; i < words.size(); ++i) {
     const auto taken = take_option(cx, zset, words.subspan(i), search);
     if (!taken) return false;
@@ -221,7 +221,7 @@ struct Point {
   double score, distance;
 };
 
-std::vector<Point> points_in(const Zset& zset, const Search& search) {
+std::vector<Point> points_in(const ZsetView& zset, const Search& search) {
   std::vector<Point> points;
   const size_t most = search.any ? static_cast<size_t>(search.count) : SIZE_MAX;
   const geo::Cover cover = geo::cover_of(search.shape);
@@ -270,7 +270,7 @@ void store_points(Context& cx, const std::vector<Point>& points, const Search& s
                search.has_from_and_by ? Event::kGeosearchstore : Event::kGeoradiusstore);
 }
 
-void run_search(Context& cx, const Zset& zset, const Search& search) {
+void run_search(Context& cx, const ZsetView& zset, const Search& search) {
   const std::vector<Point> points = zset.exists() ? points_in(zset, search) : std::vector<Point>();
   if (search.destination) return store_points(cx, points, search);
   reply_points(cx, points, search);
@@ -379,7 +379,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
     {.name = "georadius_ro",
      .run = cmd_georadius_ro,
      .arity = -6,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -416,7 +416,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
     {.name = "georadiusbymember_ro",
      .run = cmd_georadiusbymember_ro,
      .arity = -5,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -432,7 +432,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
     {.name = "geosearch",
      .run = cmd_geosearch,
      .arity = -7,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -15,42 +15,42 @@
 namespace cobnut {
 namespace {
 
-void reply_value(Context& cx, Found hash, Bytes field) {
+void reply_value(Context& cx, const Entry* hash, Bytes field) {
   const std::optional<HashText> value =
-      hash ? hash_view(cx, hash).value(field) : std::optional<HashText>();
+      hash != nullptr ? hash_view(cx, *hash).value(field) : std::optional<HashText>();
   value ? listpack::reply_bulk(cx.reply, *value) : cx.reply.null();
 }
 
 void cmd_hget(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (type_or_absent(cx, found, Type::kHash)) reply_value(cx, found, args[2]);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (type_or_absent(cx, entry, Type::kHash)) reply_value(cx, entry, args[2]);
 }
 
 void cmd_hmget(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
   const std::span<const Bytes> fields = args.words().subspan(2);
   cx.reply.array(fields.size());
-  for (Bytes field : fields) reply_value(cx, found, field);
+  for (Bytes field : fields) reply_value(cx, entry, field);
 }
 
 void cmd_hexists(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
-  cx.reply.integer(found && hash_view(cx, found).value(args[2]) ? 1 : 0);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
+  cx.reply.integer(entry != nullptr && hash_view(cx, *entry).value(args[2]) ? 1 : 0);
 }
 
 void cmd_hlen(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
-  cx.reply.integer(found ? static_cast<int64_t>(hash_view(cx, found).size()) : 0);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
+  cx.reply.integer(entry != nullptr ? static_cast<int64_t>(hash_view(cx, *entry).size()) : 0);
 }
 
 void cmd_hstrlen(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
   const std::optional<HashText> value =
-      found ? hash_view(cx, found).value(args[2]) : std::optional<HashText>();
+      entry != nullptr ? hash_view(cx, *entry).value(args[2]) : std::optional<HashText>();
   char digits[kIntTextMax];
   cx.reply.integer(value ? static_cast<int64_t>(value->text(digits).size()) : 0);
 }
@@ -58,10 +58,10 @@ void cmd_hstrlen(Context& cx, Args args) {
 enum class Parts : uint8_t { kFields, kValues, kBoth };
 
 void reply_all(Context& cx, Args args, Parts parts) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
-  if (!found) return parts == Parts::kBoth ? cx.reply.map(0) : cx.reply.array(0);
-  const HashView hash = hash_view(cx, found);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
+  if (entry == nullptr) return parts == Parts::kBoth ? cx.reply.map(0) : cx.reply.array(0);
+  const HashView hash = hash_view(cx, *entry);
   const size_t count = hash.living();
   parts == Parts::kBoth ? cx.reply.map(count) : cx.reply.array(count);
   hash.for_each([&](const HashField& each) {
@@ -138,15 +138,15 @@ void cmd_hrandfield(Context& cx, Args args) {
       return cx.reply.error(err::kOutOfRange);
     }
   }
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
   if (!with_count) {
     const std::optional<HashField> field =
-        found ? hash_view(cx, found).random() : std::optional<HashField>();
+        entry != nullptr ? hash_view(cx, *entry).random() : std::optional<HashField>();
     return field ? listpack::reply_bulk(cx.reply, field->field) : cx.reply.null();
   }
-  if (!found || count == 0) return cx.reply.array(0);
-  const HashView hash = hash_view(cx, found);
+  if (entry == nullptr || count == 0) return cx.reply.array(0);
+  const HashView hash = hash_view(cx, *entry);
   const SampleReply reply(cx, with_values);
   if (count > 0) return reply_distinct(hash, static_cast<size_t>(count), reply);
   LivingDraws<HashView, HashField> draws(hash);
@@ -162,9 +162,9 @@ void cmd_hrandfield(Context& cx, Args args) {
 void cmd_hscan(Context& cx, Args args) {
   const std::optional<uint64_t> cursor = parse_scan_cursor(args[2]);
   if (!cursor) return cx.reply.error(err::kCursor);
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kHash)) return;
-  if (!found) {
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kHash)) return;
+  if (entry == nullptr) {
     reply_scan_cursor(cx, 0);
     return cx.reply.array(0);
   }
@@ -172,7 +172,7 @@ void cmd_hscan(Context& cx, Args args) {
   if (!parse_scan_arguments(cx, args.words().subspan(3), ScanExtra::kNoValues, &options)) return;
   std::vector<HashField> fields;  // their number goes ahead of them: an allocation, O(COUNT)
   const uint64_t next =
-      hash_view(cx, found).scan(*cursor, options.count, [&](const HashField& each) {
+      hash_view(cx, *entry).scan(*cursor, options.count, [&](const HashField& each) {
         char digits[kIntTextMax];
         if (options.pattern.takes(each.field.text(digits))) fields.push_back(each);
       });
@@ -188,7 +188,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hexists",
      .run = cmd_hexists,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
@@ -202,7 +202,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hget",
      .run = cmd_hget,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -216,7 +216,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hgetall",
      .run = cmd_hgetall,
      .arity = 2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -230,7 +230,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hkeys",
      .run = cmd_hkeys,
      .arity = 2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -244,7 +244,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hlen",
      .run = cmd_hlen,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -257,7 +257,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hmget",
      .run = cmd_hmget,
      .arity = -3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -271,7 +271,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hrandfield",
      .run = cmd_hrandfield,
      .arity = -2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -285,7 +285,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hscan",
      .run = cmd_hscan,
      .arity = -3,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -300,7 +300,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hstrlen",
      .run = cmd_hstrlen,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
@@ -314,7 +314,7 @@ constexpr CommandSpec kHashRows[] = {
     {.name = "hvals",
      .run = cmd_hvals,
      .arity = 2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -17,8 +17,8 @@ inline HashEdit hash_edit(Context& cx, const Key& key, Found found) {
   return HashEdit(cx.keys.at(key), cx.keys.db(), key, found, hash_limits(cx));
 }
 
-inline HashView hash_view(Context& cx, Found found) {
-  return HashView(*found.entry, cx.keys.now_ms());
+inline HashView hash_view(Context& cx, const Entry& entry) {
+  return HashView(entry, cx.keys.now_ms());
 }
 
 // False: no memory, -OOM is replied.

@@ -90,9 +90,9 @@ enum class Answer : uint8_t { kRemaining, kUnixTime };
 
 // -2: no key, -1: no time to live. Seconds are rounded to the nearest.
 void reply_ttl(Context& cx, Args args, Answer answer, int64_t scale) {
-  const Found found = cx.keys.peek(args.key());
-  if (!found) return cx.reply.integer(-2);
-  const int64_t expiry_ms = found->expiry_ms();
+  const Entry* const entry = cx.keys.look(args.key());
+  if (entry == nullptr) return cx.reply.integer(-2);
+  const int64_t expiry_ms = entry->expiry_ms();
   if (expiry_ms == kNoExpiry) return cx.reply.integer(-1);
   const int64_t ms = answer == Answer::kRemaining ? expiry_ms - cx.keys.now_ms() : expiry_ms;
   cx.reply.integer(scale == 1 ? ms : ms / scale + (ms % scale >= scale / 2 ? 1 : 0));
@@ -147,7 +147,7 @@ constexpr CommandSpec kExpireRows[] = {
     {.name = "expiretime",
      .run = cmd_expiretime,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -203,7 +203,7 @@ constexpr CommandSpec kExpireRows[] = {
     {.name = "pexpiretime",
      .run = cmd_pexpiretime,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -216,7 +216,7 @@ constexpr CommandSpec kExpireRows[] = {
     {.name = "pttl",
      .run = cmd_pttl,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -231,7 +231,7 @@ constexpr CommandSpec kExpireRows[] = {
     {.name = "ttl",
      .run = cmd_ttl,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -32,19 +32,19 @@ void cmd_del(Context& cx, Args args) {
 
 void cmd_exists(Context& cx, Args args) {
   int64_t existing = 0;
-  for (size_t i = 0; i < args.key_count(); ++i) existing += cx.keys.peek(args.key(i)) ? 1 : 0;
+  for (size_t i = 0; i < args.key_count(); ++i) existing += cx.keys.look(args.key(i)) != nullptr;
   cx.reply.integer(existing);
 }
 
 void cmd_touch(Context& cx, Args args) {
   int64_t existing = 0;
-  for (size_t i = 0; i < args.key_count(); ++i) existing += cx.keys.find(args.key(i)) ? 1 : 0;
+  for (size_t i = 0; i < args.key_count(); ++i) existing += cx.keys.read(args.key(i)) != nullptr;
   cx.reply.integer(existing);
 }
 
 void cmd_type(Context& cx, Args args) {
-  const Found found = cx.keys.peek(args.key());
-  cx.reply.simple(found ? type_name(found->type()) : Bytes("none"));
+  const Entry* const entry = cx.keys.look(args.key());
+  cx.reply.simple(entry != nullptr ? type_name(entry->type()) : Bytes("none"));
 }
 
 // -- RENAME, COPY, MOVE: the value of one key becomes another's
@@ -337,7 +337,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "exists",
      .run = cmd_exists,
      .arity = -2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -400,7 +400,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "touch",
      .run = cmd_touch,
      .arity = -2,
-     .flags = kReadonly | kFast | kTouches,
+     .flags = kReadonly | kFast | kTouches | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -414,7 +414,7 @@ constexpr CommandSpec kKeyRows[] = {
     {.name = "type",
      .run = cmd_type,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,

@@ -192,7 +192,7 @@ void Sorting::collect(const Key& key, Found found) {
       return;
     case Type::kList:
       ListCursor(*found.entry, 0)
-          .visit_forward(list_size(found),
+          .visit_forward(list_size(found.entry),
                          [&](const listpack::Value& value) { add(value.text(digits)); });
       break;
     default:

@@ -50,20 +50,20 @@ void cmd_lpop(Context& cx, Args args) { pop(cx, args, ListEnd::kFront); }
 void cmd_rpop(Context& cx, Args args) { pop(cx, args, ListEnd::kBack); }
 
 void cmd_llen(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (type_or_absent(cx, found, Type::kList))
-    cx.reply.integer(static_cast<int64_t>(list_size(found)));
+  const Entry* const entry = cx.keys.read(args.key());
+  if (type_or_absent(cx, entry, Type::kList))
+    cx.reply.integer(static_cast<int64_t>(list_size(entry)));
 }
 
 void cmd_lindex(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kList)) return;
-  if (!found) return cx.reply.null();
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kList)) return;
+  if (entry == nullptr) return cx.reply.null();
   const std::optional<int64_t> index = integer_argument(cx, args[2]);
   if (!index) return;
-  const auto size = static_cast<int64_t>(list_size(found));
+  const auto size = static_cast<int64_t>(list_size(entry));
   if (*index >= size || *index < -size) return cx.reply.null();
-  const ListCursor cursor(*found.entry, static_cast<size_t>(*index < 0 ? *index + size : *index));
+  const ListCursor cursor(*entry, static_cast<size_t>(*index < 0 ? *index + size : *index));
   listpack::reply_bulk(cx.reply, cursor.value());
 }
 
@@ -72,15 +72,15 @@ void cmd_lrange(Context& cx, Args args) {
   if (!start) return;
   const std::optional<int64_t> stop = integer_argument(cx, args[3]);
   if (!stop) return;
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kList)) return;
-  const auto size = static_cast<int64_t>(list_size(found));
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kList)) return;
+  const auto size = static_cast<int64_t>(list_size(entry));
   const int64_t first = std::max<int64_t>(*start < 0 ? *start + size : *start, 0);
   const int64_t last = std::min(*stop < 0 ? *stop + size : *stop, size - 1);
   if (first > last) return cx.reply.array(0);
   const auto count = static_cast<size_t>(last - first + 1);
   cx.reply.array(count);
-  ListCursor cursor(*found.entry, static_cast<size_t>(first));
+  ListCursor cursor(*entry, static_cast<size_t>(first));
   cursor.visit_forward(
       count, [&](const listpack::Value& value) { listpack::reply_bulk(cx.reply, value); });
 }
@@ -89,7 +89,7 @@ constexpr CommandSpec kListRows[] = {
     {.name = "lindex",
      .run = cmd_lindex,
      .arity = 3,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -102,7 +102,7 @@ constexpr CommandSpec kListRows[] = {
     {.name = "llen",
      .run = cmd_llen,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -157,7 +157,7 @@ constexpr CommandSpec kListRows[] = {
     {.name = "lrange",
      .run = cmd_lrange,
      .arity = 4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

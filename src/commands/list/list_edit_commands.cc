@@ -153,7 +153,7 @@ void cmd_lpos(Context& cx, Args args) {
   if (!found) return options.count ? cx.reply.array(0) : cx.reply.null();
   if (!type_or_absent(cx, found, Type::kList)) return;
   const listpack::Element wanted(args[2]);
-  const size_t size = list_size(found);
+  const size_t size = list_size(found.entry);
   std::vector<int64_t> positions;  // how many there are is replied first
   for_each_position(*found.entry, size, wanted, options,
                     [&](int64_t index) { positions.push_back(index); });

@@ -305,6 +305,10 @@ void gather_defrag(const Server& server, MetricFacts& facts) {
 
 // Published counters: no shard is entered.
 void gather_shards(const Server& server, MetricFacts& facts) {
+  for (const LoopCounters& loop : server.counters) {
+    facts.keyspace_hits += loop.readers.hits.get();
+    facts.keyspace_misses += loop.readers.misses.get();
+  }
   for (Shard* shard : server.shards) {
     const KeyspaceStats& stats = shard->keyspace.stats();
     facts.entry_bytes += shard->entry_bytes.get();
@@ -422,6 +426,9 @@ void reset_metrics(Server& server) {
           &LoopCounters::defrag_us}) {
       (loop.*counter).clear();
     }
+    loop.readers.hits.clear();
+    loop.readers.misses.clear();
+    for (Counter& misses : loop.readers.duel_misses) misses.clear();
   }
   for (LoopStats& loop : server.stats) loop.clear();
   server.samples.memory_peak.store(server.budget.used(), std::memory_order_relaxed);

@@ -25,14 +25,14 @@ struct Operands {
 std::optional<Operands> open_sets(Context& cx, Args args, size_t first) {
   // Finding a key may remove it, or another one, when it is due: that is done first.
   for (size_t i = first; i < args.key_count(); i++) {
-    if (!type_or_absent(cx, cx.keys.find(args.key(i)), Type::kSet)) return std::nullopt;
+    if (!type_or_absent(cx, cx.keys.read(args.key(i)), Type::kSet)) return std::nullopt;
   }
   Operands sets;
   sets.views.reserve(args.key_count() - first);
   for (size_t i = first; i < args.key_count(); i++) {
-    const Found found = cx.keys.peek(args.key(i));
-    if (found) {
-      sets.views.push_back(set_view(cx, found));
+    const Entry* const entry = cx.keys.look(args.key(i));
+    if (entry != nullptr) {
+      sets.views.push_back(set_view(cx, *entry));
     } else {
       sets.lacks_first |= i == first;
       sets.lacks_any = true;
@@ -217,7 +217,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
     {.name = "sinter",
      .run = cmd_sinter,
      .arity = -2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -232,7 +232,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
     {.name = "sintercard",
      .run = cmd_sintercard,
      .arity = -3,
-     .flags = kReadonly | kMovableKeys,
+     .flags = kReadonly | kMovableKeys | kShares,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -82,7 +82,7 @@ void cmd_smove(Context& cx, Args args) {
   if (!source) return cx.reply.integer(0);
   if (!type_or_absent(cx, source, Type::kSet) || !type_or_absent(cx, destination, Type::kSet))
     return;
-  const bool there = set_view(cx, source).contains(member);
+  const bool there = set_view(cx, *source.entry).contains(member);
   if (!there || from.bytes == to.bytes) return cx.reply.integer(there);
   const std::optional<bool> added = add_moved(cx, to, member);
   if (!added) return;
@@ -96,37 +96,37 @@ void cmd_smove(Context& cx, Args args) {
 // Records what SMOVE did to one of the two sets.
 void record_moved(Context& cx, Args args, const Key& key, Found found) {
   const Bytes member = args[3];
-  const Bytes command = set_view(cx, found).contains(member) ? "SADD" : "SREM";
+  const Bytes command = set_view(cx, *found.entry).contains(member) ? "SADD" : "SREM";
   cx.keys.effects()->write(cx.keys, key, {command, key.bytes, member});
 }
 
 void cmd_sismember(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
-  cx.reply.integer(found && set_view(cx, found).contains(args[2]));
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
+  cx.reply.integer(entry != nullptr && set_view(cx, *entry).contains(args[2]));
 }
 
 void cmd_smismember(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
   const std::span<const Bytes> members = args.words().subspan(2);
   cx.reply.array(members.size());
   for (const Bytes member : members) {
-    cx.reply.integer(found && set_view(cx, found).contains(member));
+    cx.reply.integer(entry != nullptr && set_view(cx, *entry).contains(member));
   }
 }
 
 void cmd_scard(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
-  cx.reply.integer(found ? static_cast<int64_t>(set_view(cx, found).size()) : 0);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
+  cx.reply.integer(entry != nullptr ? static_cast<int64_t>(set_view(cx, *entry).size()) : 0);
 }
 
 void cmd_smembers(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
-  if (!found) return cx.reply.set(0);
-  const SetView view = set_view(cx, found);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
+  if (entry == nullptr) return cx.reply.set(0);
+  const SetView view = set_view(cx, *entry);
   cx.reply.set(view.living());
   view.for_each([&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); });
 }
@@ -134,9 +134,9 @@ void cmd_smembers(Context& cx, Args args) {
 void cmd_sscan(Context& cx, Args args) {
   const std::optional<uint64_t> cursor = parse_scan_cursor(args[2]);
   if (!cursor) return cx.reply.error(err::kCursor);
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
-  if (!found) {
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
+  if (entry == nullptr) {
     reply_scan_cursor(cx, 0);
     return cx.reply.array(0);
   }
@@ -144,7 +144,7 @@ void cmd_sscan(Context& cx, Args args) {
   if (!parse_scan_arguments(cx, args.words().subspan(3), ScanExtra::kNone, &options)) return;
   std::vector<SetMember> members;
   const uint64_t next =
-      set_view(cx, found).scan(*cursor, options.count, [&](const SetMember& member) {
+      set_view(cx, *entry).scan(*cursor, options.count, [&](const SetMember& member) {
         char digits[kIntTextMax];
         if (options.pattern.takes(member.text(digits))) members.push_back(member);
       });
@@ -175,7 +175,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "scard",
      .run = cmd_scard,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -188,7 +188,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "sismember",
      .run = cmd_sismember,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
@@ -202,7 +202,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "smembers",
      .run = cmd_smembers,
      .arity = 2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -216,7 +216,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "smismember",
      .run = cmd_smismember,
      .arity = -3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -259,7 +259,7 @@ constexpr CommandSpec kSetRows[] = {
     {.name = "sscan",
      .run = cmd_sscan,
      .arity = -3,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

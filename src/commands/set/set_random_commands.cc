@@ -69,7 +69,7 @@ void cmd_spop(Context& cx, Args args) {
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kSet)) return;
   if (!found || *count == 0) return cx.reply.set(0);
-  const SetView view = set_view(cx, found);
+  const SetView view = set_view(cx, *found.entry);
   const size_t living = view.living();
   const size_t popped = std::min(static_cast<size_t>(*count), living);
   cx.reply.set(popped);
@@ -121,10 +121,10 @@ void cmd_srandmember(Context& cx, Args args) {
     if (*wanted < -INT64_MAX) return cx.reply.error(err::kCountRange);
     count = *wanted;
   }
-  const Found found = cx.keys.find(args.key());
-  if (!type_or_absent(cx, found, Type::kSet)) return;
-  if (!found) return counted ? cx.reply.array(0) : cx.reply.null();
-  const SetView view = set_view(cx, found);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!type_or_absent(cx, entry, Type::kSet)) return;
+  if (entry == nullptr) return counted ? cx.reply.array(0) : cx.reply.null();
+  const SetView view = set_view(cx, *entry);
   LivingDraws<SetView, SetMember> draws(view);
   const std::optional<SetMember> any = draws.next();
   if (!counted) return any ? listpack::reply_bulk(cx.reply, *any) : cx.reply.null();
@@ -167,7 +167,7 @@ constexpr CommandSpec kSetRandomRows[] = {
     {.name = "srandmember",
      .run = cmd_srandmember,
      .arity = -2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

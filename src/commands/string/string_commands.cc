@@ -15,36 +15,36 @@
 namespace cobnut {
 namespace {
 
-void reply_value(Context& cx, Found found) {
-  if (!found) return cx.reply.null();
-  reply_string(cx, *found.entry);
+void reply_value(Context& cx, const Entry* entry) {
+  if (entry == nullptr) return cx.reply.null();
+  reply_string(cx, *entry);
 }
 
 [[gnu::flatten]] void cmd_get(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (string_or_absent(cx, found)) reply_value(cx, found);
+  const Entry* const entry = cx.keys.read(args.key());
+  if (string_or_absent(cx, entry)) reply_value(cx, entry);
 }
 
 void cmd_getdel(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
-  reply_value(cx, found);
+  reply_value(cx, found.entry);
   if (found) cx.keys.remove(args.key(), found, Event::kDel);
 }
 
 void cmd_mget(Context& cx, Args args) {
   cx.reply.array(args.key_count());
   for (size_t i = 0; i < args.key_count(); ++i) {
-    const Found found = cx.keys.find(args.key(i));
-    reply_value(cx, found && found->type() == Type::kString ? found : Found{});
+    const Entry* const entry = cx.keys.read(args.key(i));
+    reply_value(cx, entry != nullptr && entry->type() == Type::kString ? entry : nullptr);
   }
 }
 
-size_t string_bytes(Found found) { return found ? found->text_size() : 0; }
+size_t string_bytes(const Entry* entry) { return entry != nullptr ? entry->text_size() : 0; }
 
 void cmd_strlen(Context& cx, Args args) {
-  const Found found = cx.keys.find(args.key());
-  if (string_or_absent(cx, found)) cx.reply.integer(static_cast<int64_t>(string_bytes(found)));
+  const Entry* const entry = cx.keys.read(args.key());
+  if (string_or_absent(cx, entry)) cx.reply.integer(static_cast<int64_t>(string_bytes(entry)));
 }
 
 // The bytes first..last, both counted from the end when negative, clipped to the string.
@@ -63,11 +63,11 @@ void cmd_getrange(Context& cx, Args args) {
   if (!first) return;
   const std::optional<int64_t> last = integer_argument(cx, args[3]);
   if (!last) return;
-  const Found found = cx.keys.find(args.key());
-  if (!string_or_absent(cx, found)) return;
-  if (!found) return cx.reply.bulk(Bytes());
+  const Entry* const entry = cx.keys.read(args.key());
+  if (!string_or_absent(cx, entry)) return;
+  if (entry == nullptr) return cx.reply.bulk(Bytes());
   TextBuffer buffer;
-  reply_from_block(cx, *found.entry, slice(found->text(buffer), *first, *last));
+  reply_from_block(cx, *entry, slice(entry->text(buffer), *first, *last));
 }
 
 // False: offset + bytes goes beyond proto-max-bulk-len, the error is replied.
@@ -105,7 +105,7 @@ void cmd_append(Context& cx, Args args) {
     return cx.reply.integer(static_cast<int64_t>(tail.size()));
   }
   if (!string_or_absent(cx, found)) return;
-  const size_t before = string_bytes(found);
+  const size_t before = string_bytes(found.entry);
   if (!size_allowed(cx, static_cast<int64_t>(before), tail.size())) return;
   if (!write_bytes(cx, key, found, before, tail, before + tail.size(), Event::kAppend)) return;
   cx.reply.integer(static_cast<int64_t>(before + tail.size()));
@@ -119,7 +119,7 @@ void cmd_setrange(Context& cx, Args args) {
   if (*offset < 0) return cx.reply.error(err::kOffsetRange);
   const Found found = cx.keys.edit(key);
   if (!string_or_absent(cx, found)) return;
-  const size_t before = string_bytes(found);
+  const size_t before = string_bytes(found.entry);
   if (bytes.empty())
     return cx.reply.integer(static_cast<int64_t>(before));  // changes nothing, creates nothing
   if (!size_allowed(cx, *offset, bytes.size())) return;
@@ -298,7 +298,7 @@ constexpr CommandSpec kStringRows[] = {
     {.name = "get",
      .run = cmd_get,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -325,7 +325,7 @@ constexpr CommandSpec kStringRows[] = {
     {.name = "getrange",
      .run = cmd_getrange,
      .arity = 4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -351,7 +351,7 @@ constexpr CommandSpec kStringRows[] = {
     {.name = "mget",
      .run = cmd_mget,
      .arity = -2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -380,7 +380,7 @@ constexpr CommandSpec kStringRows[] = {
     {.name = "strlen",
      .run = cmd_strlen,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -393,7 +393,7 @@ constexpr CommandSpec kStringRows[] = {
     {.name = "substr",
      .run = cmd_getrange,
      .arity = 4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

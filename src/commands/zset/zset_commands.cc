@@ -24,9 +24,9 @@ ZsetLimits zset_limits(const Context& cx) {
 
 namespace {
 
-std::optional<Zset> zset_of(Context& cx, const Key& key, Found found) {
-  if (!type_or_absent(cx, found, Type::kZset)) return std::nullopt;
-  return Zset(cx.keys.at(key), cx.keys.db(), key, found);
+std::optional<ZsetView> zset_view(Context& cx, const Entry* entry) {
+  if (!type_or_absent(cx, entry, Type::kZset)) return std::nullopt;
+  return ZsetView(entry, cx.keys.now_ms());
 }
 
 }  // namespace
@@ -56,14 +56,16 @@ void add_and_reply_count(Context& cx, const Key& key, const EveryWord& members,
   cx.reply.integer(count_changes ? added + changed : added);
 }
 
-std::optional<Zset> zset_to_read(Context& cx, const Key& key) {
-  return zset_of(cx, key, cx.keys.find(key));
+std::optional<ZsetView> zset_to_read(Context& cx, const Key& key) {
+  return zset_view(cx, cx.keys.read(key));
 }
-std::optional<Zset> zset_to_peek(Context& cx, const Key& key) {
-  return zset_of(cx, key, cx.keys.peek(key));
+std::optional<ZsetView> zset_to_peek(Context& cx, const Key& key) {
+  return zset_view(cx, cx.keys.look(key));
 }
 std::optional<Zset> zset_to_edit(Context& cx, const Key& key) {
-  return zset_of(cx, key, cx.keys.edit(key));
+  const Found found = cx.keys.edit(key);
+  if (!type_or_absent(cx, found, Type::kZset)) return std::nullopt;
+  return Zset(cx.keys.at(key), cx.keys.db(), key, found);
 }
 
 void reply_elements_header(Context& cx, size_t elements, bool with_scores) {
@@ -282,7 +284,7 @@ constexpr CommandSpec kZsetRows[] = {
     {.name = "zcard",
      .run = cmd_zcard,
      .arity = 2,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO",
      .route = Route::kKeys,
@@ -309,7 +311,7 @@ constexpr CommandSpec kZsetRows[] = {
     {.name = "zmscore",
      .run = cmd_zmscore,
      .arity = -3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -323,7 +325,7 @@ constexpr CommandSpec kZsetRows[] = {
     {.name = "zrank",
      .run = cmd_zrank,
      .arity = -3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -353,7 +355,7 @@ constexpr CommandSpec kZsetRows[] = {
     {.name = "zrevrank",
      .run = cmd_zrevrank,
      .arity = -3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
@@ -368,7 +370,7 @@ constexpr CommandSpec kZsetRows[] = {
     {.name = "zscore",
      .run = cmd_zscore,
      .arity = 3,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",

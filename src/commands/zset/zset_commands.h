@@ -11,8 +11,8 @@ namespace cobnut {
 
 ZsetLimits zset_limits(const Context& cx);
 // The sorted set of a key, perhaps one that is not there; nothing: WRONGTYPE is replied.
-std::optional<Zset> zset_to_read(Context& cx, const Key& key);
-std::optional<Zset> zset_to_peek(Context& cx, const Key& key);  // touches nothing
+std::optional<ZsetView> zset_to_read(Context& cx, const Key& key);
+std::optional<ZsetView> zset_to_peek(Context& cx, const Key& key);  // touches nothing
 std::optional<Zset> zset_to_edit(Context& cx, const Key& key);
 
 // Words first, first + step, ... of a request.
@@ -30,7 +30,7 @@ void reply_elements_header(Context& cx, size_t elements, bool with_scores);
 void reply_element(Context& cx, Bytes member, double score, bool with_scores);
 
 enum class ZsetEnd : uint8_t { kLow, kHigh };
-Zset::Slice slice_at_end(const Zset& zset, ZsetEnd end, size_t count);
+Zset::Slice slice_at_end(const ZsetView& zset, ZsetEnd end, size_t count);
 // Replies the elements of such a slice, without the header of an array, and removes them.
 void reply_and_erase(Context& cx, Zset& zset, ZsetEnd end, const Zset::Slice& slice, bool in_pairs);
 // Both, with the header.
@@ -43,7 +43,7 @@ struct ZsetMultiPop {
 };
 std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t first);
 // Whether it has elements that have not expired.
-bool has_living(const Zset& zset);
+bool has_living(const ZsetView& zset);
 
 // Stores what `result` holds, and replies how many elements that is.
 void reply_stored(Context& cx, const Key& destination, SortedSet* result, Event event);

@@ -16,9 +16,9 @@ namespace cobnut {
 
 // -- popping
 
-bool has_living(const Zset& zset) { return zset.slice(0, zset.size(), false, 0, 1).shown > 0; }
+bool has_living(const ZsetView& zset) { return zset.slice(0, zset.size(), false, 0, 1).shown > 0; }
 
-Zset::Slice slice_at_end(const Zset& zset, ZsetEnd end, size_t count) {
+Zset::Slice slice_at_end(const ZsetView& zset, ZsetEnd end, size_t count) {
   const auto most = static_cast<int64_t>(std::min<size_t>(count, INT64_MAX));
   return zset.slice(0, zset.size(), end == ZsetEnd::kHigh, 0, most);
 }
@@ -117,7 +117,7 @@ void cmd_zmpop(Context& cx, Args args) {
 // Draws of any element: as types/member_expiry/living_draws.h, without a copy of what is drawn.
 class Draws {
  public:
-  explicit Draws(const Zset& zset) : zset_(zset) {}
+  explicit Draws(const ZsetView& zset) : zset_(zset) {}
   bool any() const { return has_living(zset_); }
   template <typename Show>  // (Bytes member, double score). REQUIRES: any()
   void next(const Show& show) {
@@ -138,17 +138,17 @@ class Draws {
     Bytes member;  // a view into the set, which is large: it stays while nothing is changed
     double score;
   };
-  const Zset& zset_;
+  const ZsetView& zset_;
   std::vector<Element> living_;  // empty until nearly all are seen to be due
 };
 
-void reply_one_draw(Context& cx, const Zset& zset) {
+void reply_one_draw(Context& cx, const ZsetView& zset) {
   Draws draws(zset);
   if (!draws.any()) return cx.reply.null();
   draws.next([&](Bytes member, double) { cx.reply.bulk(member); });
 }
 
-void reply_draws(Context& cx, const Zset& zset, size_t count, bool with_scores) {
+void reply_draws(Context& cx, const ZsetView& zset, size_t count, bool with_scores) {
   Draws draws(zset);
   if (!draws.any()) return cx.reply.array(0);
   reply_elements_header(cx, count, with_scores);
@@ -181,7 +181,7 @@ std::vector<size_t> draw_ranks(size_t size, size_t count) {
 
 // Different elements, in random order, but in their own where some may be due: each is taken then
 // with the probability that fills the sample (Knuth, TAOCP 2, algorithm 3.4.2 S).
-void reply_sample(Context& cx, const Zset& zset, size_t count, bool with_scores) {
+void reply_sample(Context& cx, const ZsetView& zset, size_t count, bool with_scores) {
   const auto reply = [&](Bytes member, double score) {
     reply_element(cx, member, score, with_scores);
   };
@@ -251,7 +251,7 @@ void cmd_zscan(Context& cx, Args args) {
     cx.reply.bulk(element.member);
     if (options.no_values) continue;
     // A small set shows what stands in its listpack.
-    if (zset->large() == nullptr && zset::is_stored_integer(element.score))
+    if (zset->is_small() && zset::is_stored_integer(element.score))
       cx.reply.bulk_integer(static_cast<int64_t>(element.score));
     else
       cx.reply.bulk({digits, format_double(element.score, digits)});
@@ -305,7 +305,7 @@ constexpr CommandSpec kZsetPopRows[] = {
     {.name = "zrandmember",
      .run = cmd_zrandmember,
      .arity = -2,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -320,7 +320,7 @@ constexpr CommandSpec kZsetPopRows[] = {
     {.name = "zscan",
      .run = cmd_zscan,
      .arity = -3,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -57,10 +57,10 @@ std::optional<LexBound> parse_lex_bound(Bytes text) {
 }
 
 // How many elements stand before the bound; as an upper one it includes what is equal.
-size_t rank_of_bound(const Zset& zset, const ScoreBound& bound, bool upper) {
+size_t rank_of_bound(const ZsetView& zset, const ScoreBound& bound, bool upper) {
   return zset.rank_of_score(bound.score, upper != bound.exclusive);
 }
-size_t rank_of_bound(const Zset& zset, const LexBound& bound, bool upper) {
+size_t rank_of_bound(const ZsetView& zset, const LexBound& bound, bool upper) {
   if (bound.kind == LexBound::Kind::kFirst) return 0;
   if (bound.kind == LexBound::Kind::kLast) return zset.size();
   return zset.rank_of_member(bound.member, upper != bound.exclusive);
@@ -112,7 +112,7 @@ bool parse_range(Context& cx, By by, Bytes min, Bytes max, Range* range) {
 
 // Ranks first..last, from the end when negative, clipped to the set; `reverse`: counted from the
 // last element.
-Ranks ranks_of_indexes(const Zset& zset, int64_t first, int64_t last, bool reverse) {
+Ranks ranks_of_indexes(const ZsetView& zset, int64_t first, int64_t last, bool reverse) {
   const auto size = static_cast<int64_t>(zset.size());
   if (first < 0) first = std::max<int64_t>(first + size, 0);
   if (last < 0) last += size;
@@ -122,7 +122,7 @@ Ranks ranks_of_indexes(const Zset& zset, int64_t first, int64_t last, bool rever
   return {static_cast<size_t>(first), static_cast<size_t>(last + 1)};
 }
 
-Ranks ranks_of(const Zset& zset, const Range& range, bool reverse) {
+Ranks ranks_of(const ZsetView& zset, const Range& range, bool reverse) {
   if (range.by == By::kRank) return ranks_of_indexes(zset, range.start, range.stop, reverse);
   Ranks ranks{};
   if (range.by == By::kScore) {
@@ -192,7 +192,7 @@ std::optional<Range> range_of_words(Context& cx, Args args, size_t source, bool 
   return range;
 }
 
-Zset::Slice slice_of(const Zset& zset, const Range& range, const Asked& asked) {
+Zset::Slice slice_of(const ZsetView& zset, const Range& range, const Asked& asked) {
   const Ranks ranks = ranks_of(zset, range, *asked.reverse);
   if (range.by == By::kRank) return zset.slice(ranks.begin, ranks.end, *asked.reverse);
   return zset.slice(ranks.begin, ranks.end, *asked.reverse, asked.offset, asked.limit);
@@ -301,7 +301,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zcount",
      .run = cmd_zcount,
      .arity = 4,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -314,7 +314,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zlexcount",
      .run = cmd_zlexcount,
      .arity = 4,
-     .flags = kReadonly | kFast,
+     .flags = kReadonly | kFast | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -327,7 +327,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrange",
      .run = cmd_zrange,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -342,7 +342,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrangebylex",
      .run = cmd_zrangebylex,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -357,7 +357,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrangebyscore",
      .run = cmd_zrangebyscore,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -427,7 +427,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrevrange",
      .run = cmd_zrevrange,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -442,7 +442,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrevrangebylex",
      .run = cmd_zrevrangebylex,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,
@@ -457,7 +457,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
     {.name = "zrevrangebyscore",
      .run = cmd_zrevrangebyscore,
      .arity = -4,
-     .flags = kReadonly,
+     .flags = kReadonly | kShares,
      .keys = {1, 1, 1},
      .key_flags = "RO access",
      .route = Route::kKeys,

@@ -36,6 +36,17 @@ bool lacks_expiry(const RowChange& change, int64_t now_ms) {
 
 }  // namespace
 
+// These are the cases of look_at().
+bool read_needs_store(const Server& server, int db, const Key& key, bool is_there) {
+  const Store* const store = server.stores.of_key(db, key.bytes);
+  if (store == nullptr) return false;
+  if (!is_there) return true;
+  if (!store->writes() || server.replication.is_replica.load()) return false;
+  return store->taken_over.load() != server.replication.epoch.load() ||
+         (store->source.write == StoreWrite::kThrough &&
+          server.shards.of(key.position).outbox.unsent(key.bytes) != nullptr);
+}
+
 StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
     : q_(question),
       server_(question.server),

@@ -34,6 +34,10 @@ inline bool needs_no_store(const Request& request, Keys& keys, const Server& ser
           server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
 }
 
+// Whether the gate may act on a command that only reads this key. It writes nothing, so a reader
+// may ask (keyspace/reading.h).
+bool read_needs_store(const Server& server, int db, const Key& key, bool is_there);
+
 class StoreGate {
  public:
   // `wait`: nullptr if the request runs in a batch, where it can wait neither before nor after.

@@ -48,9 +48,7 @@ void Eviction::change_favour(Favour favour) {
 
 void Eviction::hit(Spot spot, bool write) const {
   if (settings_.order == EvictionOrder::kLrm && !write) return;
-  uint8_t& byte = spot.line->eviction[spot.index];
-  const uint8_t younger = ages_.after_hit(byte);
-  if (younger != byte) byte = younger;  // a line that is only read stays with all cores
+  spot.change_eviction([this](uint8_t byte) { return ages_.after_hit(byte); });
 }
 
 void Eviction::spare(const Victim& victim) const {

@@ -30,9 +30,8 @@ bool is_candidate(const Entry& entry, const MapHand::Search& search) {
 }  // namespace
 
 void MapHand::note_use(Spot spot) const {
-  uint8_t& byte = spot.line->eviction[spot.index];
-  const auto used = static_cast<uint8_t>((byte & kTtlBit) | round_);
-  if (used != byte) byte = used;  // a line that is only read stays with all cores
+  spot.change_eviction(
+      [this](uint8_t byte) { return static_cast<uint8_t>((byte & kTtlBit) | round_); });
 }
 
 // REQUIRES: there are segments.

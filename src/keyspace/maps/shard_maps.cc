@@ -58,10 +58,17 @@ void ShardMaps::resume_idling() {
   restarted_s_.fill(clock_s());
 }
 
-uint32_t ShardMaps::idle_seconds(int db, const Entry& entry) const {
+uint32_t ShardMaps::idle_seconds_at(MapNumber map, const Entry& entry, int64_t clock_ms) const {
+  const uint32_t idle_s = entry.idle_seconds(clock_ms);
+  if ((*table_)[map].max_idle_s == 0) return idle_s;
+  return std::min(idle_s, static_cast<uint32_t>(clock_ms / 1000) - restarted_s_[map]);
+}
+
+bool ShardMaps::has_idled_out(int db, const Entry& entry, int64_t clock_ms) const {
+  if (!(table_->sets().idling & map_bit(entry.map())) || pauses_ != 0) return false;
   const MapNumber map = of(db, entry);
-  const uint32_t idle_s = entry.idle_seconds(now_.clock_ms);
-  return (*table_)[map].max_idle_s == 0 ? idle_s : std::min(idle_s, clock_s() - restarted_s_[map]);
+  const uint32_t max_idle_s = (*table_)[map].max_idle_s;
+  return max_idle_s != 0 && idle_seconds_at(map, entry, clock_ms) > max_idle_s;
 }
 
 // Times of use are whole seconds, so a key goes in the second after max-idle: late, never early.

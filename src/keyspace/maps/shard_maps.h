@@ -73,13 +73,18 @@ class ShardMaps {
     return entry.may_be_due() &&
            (entry.has_deadline() || (table_->sets().idling & map_bit(entry.map())) != 0);
   }
-  uint32_t idle_seconds(int db, const Entry& entry) const;  // as max-idle counts them
+  uint32_t idle_seconds(int db, const Entry& entry) const {  // as max-idle counts them
+    return idle_seconds_at(of(db, entry), entry, now_.clock_ms);
+  }
+  // For a reader, which has a clock of its own: whether the key is past its idle_deadline_ms().
+  bool has_idled_out(int db, const Entry& entry, int64_t clock_ms) const;
   // The last Unix millisecond of a key that nobody uses from now on; INT64_MAX: there is none.
   int64_t idle_deadline_ms(int db, const Entry& entry) const;
   int64_t next_deadline_ms(int db, const Entry& entry) const;  // of any kind
 
  private:
   uint32_t clock_s() const { return static_cast<uint32_t>(now_.clock_ms / 1000); }
+  uint32_t idle_seconds_at(MapNumber map, const Entry& entry, int64_t clock_ms) const;
   void publish(MapNumber map, const MapWeight& difference);
 
   MapTablePointer table_ = std::make_shared<const MapTable>();

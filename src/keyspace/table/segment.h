@@ -17,11 +17,14 @@
 // grows, which makes 7.3 to 9.1 bytes a key.
 #pragma once
 
+#include <atomic>
 #include <bit>
 #include <cstdint>
+#include <cstring>
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/poison.h"
 #include "base/prefetch.h"
 #include "base/simd.h"
 #include "memory/pool.h"
@@ -57,6 +60,13 @@ struct alignas(64) Line {
   uint32_t guests() const { return present() & foreign(); }  // keys of the line before
   uint32_t hints() const { return meta >> kHintsAt & ((1u << kStashLines) - 1); }
   uint32_t matches(uint8_t tag) const {  // among all slots, present or not
+    // The 16 bytes reach into `eviction`, which readers write. The mask drops these, but
+    // ThreadSanitizer would report them.
+    if constexpr (kHasThreadSanitizer) {
+      uint8_t copy[simd::kBytes] = {};
+      memcpy(copy, tags, sizeof tags);
+      return simd::matches(copy, tag) & kMask;
+    }
     return simd::matches(tags, tag) & kMask;
   }
   void set(uint32_t index, bool is_foreign, uint8_t tag, uint8_t eviction_byte, Handle handle) {
@@ -200,6 +210,14 @@ struct Spot {
   Line* line = nullptr;
   uint32_t index = 0;
   explicit operator bool() const { return line != nullptr; }
+  // Sets the eviction byte to change(byte). Readers that share the shard may do so at the same
+  // time, and one change may be lost. A line that is only read stays with all cores.
+  template <typename Change>
+  void change_eviction(Change change) const {
+    const std::atomic_ref<uint8_t> byte(line->eviction[index]);
+    const uint8_t before = byte.load(std::memory_order_relaxed), after = change(before);
+    if (after != before) byte.store(after, std::memory_order_relaxed);
+  }
   // The spot of a handle that stands in a line.
   static Spot of(Handle* slot) {
     auto* const line =

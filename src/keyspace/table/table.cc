@@ -207,7 +207,7 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
   return last.found;
 }
 
-const Entry* Table::entry_of(const Key& key) const { return look_up(key).entry; }
+[[gnu::flatten]] Found Table::peek(const Key& key) const { return look_up(key); }
 
 [[gnu::always_inline]] inline Found Table::look_up(const Key& key) const {
   DEBUG_ASSERT(in_shard(key.position));

@@ -70,7 +70,7 @@ class Table final : public SegmentOwner {
 
   // -- lookups
   Found find(const Key& key) const;  // it keeps its result for the next call, and charge()s
-  const Entry* entry_of(const Key& key) const;  // it writes nothing
+  Found peek(const Key& key) const;  // it writes nothing
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;

@@ -28,14 +28,14 @@ size_t Entry::long_key_stored_bytes() const {
   if (flags() & kLargeKey) return sizeof(EntryOutside);
   uint16_t rest;
   memcpy(&rest, raw() + sizeof(Entry), sizeof(rest));
-  return key_length_ | static_cast<size_t>(rest) << 8;
+  return key_length_byte() | static_cast<size_t>(rest) << 8;
 }
 
 size_t Entry::long_value_length() const {
   uint32_t rest = 0;
   memcpy(&rest, raw() + sizeof(Entry) + (flags() & kWideKey ? 2 : 0),
          flags() & kValueLength2 ? 1 : 3);
-  return value_length_ | static_cast<size_t>(rest) << 8;
+  return value_length_byte() | static_cast<size_t>(rest) << 8;
 }
 
 int64_t Entry::expiry_ms() const {
@@ -82,8 +82,9 @@ size_t Entry::text_size() const {
 
 uint32_t Entry::idle_seconds(int64_t clock_ms) const {
   const auto clock_s = static_cast<uint32_t>(clock_ms / 1000);
-  if (!(flags() & kCountsUses)) return (clock_s - access()) & kAccessMask;
-  const uint32_t minutes = FrequencyRule::minutes_since(access(), clock_s / 60);
+  const Entry use = header();
+  if (!(use.flags() & kCountsUses)) return (clock_s - use.access()) & kAccessMask;
+  const uint32_t minutes = FrequencyRule::minutes_since(use.access(), clock_s / 60);
   return minutes == 0 ? 0 : (minutes - 1) * 60 + clock_s % 60;  // since that minute has ended
 }
 

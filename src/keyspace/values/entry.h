@@ -16,13 +16,19 @@
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
 // while the log was on have a place (log_place.h). A string may be compressed, and all lengths are
 // then those of that form (compression/dictionary.h). Owner: the thread that holds the shard.
+//
+// Readers that share the shard note their use in the header, while others read it (reading.h). That
+// changes only the access and kCountsUses. Code that needs these two as a pair takes header().
 #pragma once
 
+#include <bit>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/poison.h"
 #include "keyspace/values/log_place.h"
 #include "keyspace/values/text_buffer.h"
 #include "keyspace/values/value_types.h"
@@ -72,14 +78,14 @@ struct [[gnu::packed]] EntryOutside {
 static_assert(sizeof(EntryOutside) == 12);
 
 // What commands may ask of an entry. Only EntryStore lays it out, on behalf of Keyspace.
-class Entry {
+class alignas(8) Entry {
  public:
-  Type type() const { return static_cast<Type>(type_encoding_ >> 4); }
-  Encoding encoding() const { return static_cast<Encoding>(type_encoding_ & 15); }
+  Type type() const { return static_cast<Type>(type_encoding() >> 4); }
+  Encoding encoding() const { return static_cast<Encoding>(type_encoding() & 15); }
   Bytes key() const {
     if (flags() & (kLargeKey | kWideKey)) [[unlikely]]
       return long_key();
-    return {raw() + key_offset(), key_length_};
+    return {raw() + key_offset(), key_length_byte()};
   }
   bool has_key(Bytes bytes) const { return same_bytes(key(), bytes); }
   bool has_expiry() const { return (flags() & (kExpiry6 | kExpiry8)) != 0; }
@@ -98,9 +104,9 @@ class Entry {
   int64_t next_deadline_ms() const;  // the earlier of both, or INT64_MAX
   int64_t integer() const;           // REQUIRES: Encoding::kInt
   // Type::kString is 0, so these tests need not take the byte apart.
-  bool is_compressed() const { return type_encoding_ == static_cast<int>(Encoding::kCompressed); }
+  bool is_compressed() const { return type_encoding() == static_cast<int>(Encoding::kCompressed); }
   // Whether a string is neither an integer nor compressed, so that stored() is its text.
-  bool stores_text() const { return type_encoding_ > static_cast<int>(Encoding::kCompressed); }
+  bool stores_text() const { return type_encoding() > static_cast<int>(Encoding::kCompressed); }
   Bytes stored() const;  // the value as it lies in memory
   // The bytes of a plain string, the blob of a small collection. REQUIRES: neither Encoding::kInt
   // nor compressed nor a Collection.
@@ -127,22 +133,45 @@ class Entry {
   LogPlace place() const;
   void set_place(LogPlace place);
 
+  // A copy of the first 8 bytes, by one atomic load. It has no key, no value and no expiry time.
+  Entry header() const {
+    return std::bit_cast<Entry>(
+        __atomic_load_n(reinterpret_cast<const uint64_t*>(this), __ATOMIC_ACQUIRE));
+  }
+  // Compare-and-swap; it writes nothing if both are equal. False: the header is no longer `before`.
+  bool change_header(Entry before, Entry after) {
+    auto expected = std::bit_cast<uint64_t>(before);
+    const auto wanted = std::bit_cast<uint64_t>(after);
+    return wanted == expected ||
+           __atomic_compare_exchange_n(reinterpret_cast<uint64_t*>(this), &expected, wanted, false,
+                                       __ATOMIC_RELEASE, __ATOMIC_RELAXED);
+  }
+
  private:
   friend class EntryStore;
   friend struct EntryShape;
 
+  // A part of the header. A plain load is enough, since a reader's change_header() writes the same
+  // bits again, except for the use. ThreadSanitizer cannot know that, so it gets an atomic load.
+  // Other builds do not, since the compiler would repeat that load for each test of a flag.
+  template <typename Field>
+  [[gnu::always_inline]] Field field_at(size_t offset) const {
+    Field field;
+    if constexpr (kHasThreadSanitizer) {
+      const Entry copy = header();
+      memcpy(&field, copy.raw() + offset, sizeof(field));
+    } else {
+      memcpy(&field, raw() + offset, sizeof(field));
+    }
+    return field;
+  }
+  uint8_t type_encoding() const { return field_at<uint8_t>(offsetof(Entry, type_encoding_)); }
+  uint16_t flags() const { return field_at<uint16_t>(offsetof(Entry, flags_)); }
   // When the key was last used, or how often. Reads four bytes at once, since assembling three
   // would stall on store forwarding.
-  uint32_t access() const {
-    uint32_t word;
-    memcpy(&word, raw() + 3, sizeof(word));
-    return word & kAccessMask;
-  }
-  uint16_t flags() const {
-    uint16_t flags;
-    memcpy(&flags, flags_, sizeof(flags));
-    return flags;
-  }
+  uint32_t access() const { return field_at<uint32_t>(offsetof(Entry, access_)) & kAccessMask; }
+  uint8_t key_length_byte() const { return field_at<uint8_t>(offsetof(Entry, key_length_)); }
+  uint8_t value_length_byte() const { return field_at<uint8_t>(offsetof(Entry, value_length_)); }
   void set_flags(uint16_t flags) { memcpy(flags_, &flags, sizeof(flags)); }
   // An entry keeps its form of access until its next use, also if the policy changes.
   void set_time_of_use(uint32_t seconds) {
@@ -171,7 +200,7 @@ class Entry {
   uint8_t key_length_;    // lowest byte
   uint8_t value_length_;  // lowest byte
 };
-static_assert(sizeof(Entry) == 8 && alignof(Entry) == 1);  // access_ begins at byte 3
+static_assert(sizeof(Entry) == 8 && alignof(Entry) == 8);  // access_ begins at byte 3
 static_assert(Type::kString == Type{0} && Encoding::kInt < Encoding::kCompressed);
 
 // The result of a lookup: an entry, or nothing. Void after the next change of the keyspace. It has
@@ -230,13 +259,13 @@ inline size_t Entry::key_offset() const {
 inline size_t Entry::key_stored_bytes() const {
   if (flags() & (kLargeKey | kWideKey)) [[unlikely]]
     return long_key_stored_bytes();
-  return key_length_;
+  return key_length_byte();
 }
 inline size_t Entry::value_offset() const { return key_offset() + key_stored_bytes(); }
 inline size_t Entry::value_length() const {
   if (flags() & (kValueLength2 | kLargeValue)) [[unlikely]]
     return long_value_length();
-  return value_length_;
+  return value_length_byte();
 }
 inline Collection* Entry::collection() const {
   if (!(flags() & kCollection)) return nullptr;

@@ -121,22 +121,21 @@ void EntryStore::release_large(char* block, size_t bytes) {
   if (!leave_to_borrowers(block, bytes, large_)) heap_.discard(block, bytes);
 }
 
-bool EntryStore::touch(Entry* entry) const {
-  if (!touching_) return false;
+void EntryStore::touch_at(Entry* entry, uint32_t clock_s) const {
   if (!counts_uses(*entry)) {
-    if ((clock_s_ & kAccessMask) != entry->access()) entry->set_time_of_use(clock_s_);
-    return true;
+    if ((clock_s & kAccessMask) != entry->access()) entry->set_time_of_use(clock_s);
+    return;
   }
   const uint32_t word =
-      frequency_rule_.after_use(frequency_word(*entry), clock_s_ / 60, fast_random());
+      frequency_rule_.after_use(frequency_word(*entry, clock_s), clock_s / 60, fast_random());
   if (word != entry->access()) entry->set_count_of_uses(word);
-  return true;
 }
 
-uint32_t EntryStore::frequency_word(const Entry& entry) const {
+uint32_t EntryStore::frequency_word(const Entry& entry, uint32_t clock_s) {
   if (entry.flags() & kCountsUses) [[likely]]
     return entry.access();
-  return FrequencyRule::word_after_idling(clock_s_ / 60, idle_seconds(entry) / 60);
+  return FrequencyRule::word_after_idling(clock_s / 60,
+                                          entry.idle_seconds(int64_t{clock_s} * 1000) / 60);
 }
 
 void EntryStore::begin_use(Entry* entry) const {
@@ -153,7 +152,7 @@ void EntryStore::count_uses(MapSet by_frequency, bool each, const FrequencyRule&
 }
 
 uint32_t EntryStore::frequency(const Entry& entry) const {
-  return frequency_rule_.count(frequency_word(entry), clock_s_ / 60);
+  return frequency_rule_.count(frequency_word(entry, clock_s_), clock_s_ / 60);
 }
 
 void EntryStore::set_frequency(Entry* entry, uint32_t frequency) const {

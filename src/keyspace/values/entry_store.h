@@ -98,7 +98,15 @@ class EntryStore {
   // Notes it by note_time() if only_times(), else by touch(). That is false if it does not count.
   bool only_times() const { return only_times_; }
   void note_time(Entry* entry) const { entry->set_time_of_use(access_now_); }
-  bool touch(Entry* entry) const;
+  bool touch(Entry* entry) const {
+    if (touching_) touch_at(entry, clock_s_);
+    return touching_;
+  }
+  // The same two for a reader, which has a clock of its own. They use only the entry's header.
+  bool is_use_new_at(const Entry& entry, uint32_t clock_s) const {
+    return each_use_is_new_ || entry.access() != (clock_s & kAccessMask);
+  }
+  void touch_at(Entry* entry, uint32_t clock_s) const;
   // `by_frequency`: the maps, kNoMap among them, whose entries keep how often they are used, not
   // when. `each`: each use is new.
   void count_uses(MapSet by_frequency, bool each, const FrequencyRule& rule);
@@ -163,7 +171,7 @@ class EntryStore {
   bool stop_sharing(Entry* entry);
   bool grow_outside(Entry* entry, size_t bytes);
   void set_access(Entry* entry) const;
-  uint32_t frequency_word(const Entry& entry) const;
+  static uint32_t frequency_word(const Entry& entry, uint32_t clock_s);
 
   Pool pool_;
   LargeAllocator& large_;

@@ -36,10 +36,10 @@ class Texts {
 
 }  // namespace
 
-size_t list_size(Found found) {
-  if (!found) return 0;
-  const Collection* collection = found->collection();
-  return collection != nullptr ? collection->elements() : listpack::View(found->bytes()).count();
+size_t list_size(const Entry* list) {
+  if (list == nullptr) return 0;
+  const Collection* collection = list->collection();
+  return collection != nullptr ? collection->elements() : listpack::View(list->bytes()).count();
 }
 
 Encoding list_encoding(const Entry& list) {

@@ -57,7 +57,7 @@ class ListCursor {
   size_t at_;
 };
 
-size_t list_size(Found found);              // 0: absent
+size_t list_size(const Entry* list);        // 0: absent
 Encoding list_encoding(const Entry& list);  // OBJECT ENCODING
 
 class ListValue {
@@ -67,7 +67,7 @@ class ListValue {
       : keyspace_(keyspace), key_(key), found_(found), limit_(limit), db_(db) {}
 
   const Key& key() const { return key_; }
-  size_t size() const { return list_size(found_); }
+  size_t size() const { return list_size(found_.entry); }
   ListCursor at(size_t index) const { return {*found_.entry, index}; }
   ListCursor end(ListEnd end) const { return at(end == ListEnd::kFront ? 0 : size() - 1); }
 

@@ -70,26 +70,25 @@ double score_of(const listpack::Value& value) {
 
 }  // namespace zset
 
-Zset::Zset(Keyspace& keyspace, int db, const Key& key, Found found)
-    : keyspace_(&keyspace), db_(db), key_(key), found_(found) {
-  if (!found) return;
-  large_ = static_cast<SortedSet*>(found->collection());
-  has_due_ = large_ != nullptr && large_->next_expiry_ms() < keyspace.now_ms();
-}
-
 // -- reads
 
-size_t Zset::size() const {
+ZsetView::ZsetView(Found found, int64_t now_ms) : found_(found), now_ms_(now_ms) {
+  if (!found) return;
+  large_ = static_cast<SortedSet*>(found->collection());
+  has_due_ = large_ != nullptr && large_->next_expiry_ms() < now_ms;
+}
+
+size_t ZsetView::size() const {
   if (!found_) return 0;
   return large_ != nullptr ? large_->elements() : pack().count() / 2;
 }
 
-SortedSet::Place Zset::find_large(Bytes member, uint64_t hash) const {
+SortedSet::Place ZsetView::find_large(Bytes member, uint64_t hash) const {
   const SortedSet::Place place = large_->find(hash, member);
   return place && !is_due(place) ? place : SortedSet::Place();
 }
 
-std::optional<double> Zset::score(Bytes member) const {
+std::optional<double> ZsetView::score(Bytes member) const {
   if (!found_) return std::nullopt;
   if (large_ != nullptr) {
     const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
@@ -101,13 +100,13 @@ std::optional<double> Zset::score(Bytes member) const {
   return zset::score_of(view.get(view.next(at)));
 }
 
-std::optional<int64_t> Zset::deadline_ms(Bytes member) const {
+std::optional<int64_t> ZsetView::deadline_ms(Bytes member) const {
   if (large_ == nullptr) return score(member) ? std::optional(INT64_MAX) : std::nullopt;
   const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
   return place ? std::optional(place.deadline_ms()) : std::nullopt;
 }
 
-std::optional<Zset::Ranked> Zset::rank(Bytes member) const {
+std::optional<ZsetView::Ranked> ZsetView::rank(Bytes member) const {
   if (!found_) return std::nullopt;
   if (large_ != nullptr) {
     const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
@@ -122,7 +121,7 @@ std::optional<Zset::Ranked> Zset::rank(Bytes member) const {
   return Ranked{rank, zset::score_of(view.get(view.next(found)))};
 }
 
-size_t Zset::rank_of_score(double score, bool behind_equal) const {
+size_t ZsetView::rank_of_score(double score, bool behind_equal) const {
   if (!found_) return 0;
   if (large_ != nullptr) return large_->rank_of_score(score, behind_equal);
   size_t rank;
@@ -133,7 +132,7 @@ size_t Zset::rank_of_score(double score, bool behind_equal) const {
   return rank;
 }
 
-size_t Zset::rank_of_member(Bytes member, bool behind_equal) const {
+size_t ZsetView::rank_of_member(Bytes member, bool behind_equal) const {
   if (!found_) return 0;
   if (large_ != nullptr) return large_->rank_of_member(member, behind_equal);
   size_t rank;
@@ -147,8 +146,8 @@ size_t Zset::rank_of_member(Bytes member, bool behind_equal) const {
   return rank;
 }
 
-Zset::Slice Zset::slice(size_t begin, size_t end, bool reverse, int64_t offset,
-                        int64_t limit) const {
+ZsetView::Slice ZsetView::slice(size_t begin, size_t end, bool reverse, int64_t offset,
+                                int64_t limit) const {
   if (begin >= end || offset < 0) return {};
   Slice slice{.first = reverse ? end - 1 : begin, .span = end - begin, .reverse = reverse};
   auto skipped = static_cast<size_t>(offset);
@@ -175,7 +174,7 @@ Zset::Slice Zset::slice(size_t begin, size_t end, bool reverse, int64_t offset,
   return slice;
 }
 
-uint64_t Zset::scan(uint64_t cursor, size_t count, const Visit& visit_element) const {
+uint64_t ZsetView::scan(uint64_t cursor, size_t count, const Visit& visit_element) const {
   if (large_ == nullptr) {
     visit_all(visit_element);
     return 0;
@@ -309,7 +308,7 @@ bool Zset::erase(Bytes member) {
   return true;
 }
 
-std::vector<std::string> Zset::members(size_t first, size_t count) const {
+std::vector<std::string> ZsetView::members(size_t first, size_t count) const {
   std::vector<std::string> members;
   if (large_ == nullptr) {
     visit(slice(first, first + count, false),

@@ -1,6 +1,6 @@
 // A sorted set of the keyspace. While it is small it is a listpack of member, score, member, score
 // ..., in order; above the limits of the options it becomes a SortedSet, and never goes back.
-// Commands use this class and need not know the form.
+// Commands read it through ZsetView and change it through Zset. Neither shows the form.
 //
 // All ranges are ranges of ranks. A range of scores or members is turned into ranks first, which is
 // O(log n) in the large form. Members that have expired are never shown, but ranks count them until
@@ -27,16 +27,15 @@ struct ZsetLimits {
   size_t value_bytes;
 };
 
-class Zset {
+// It only reads, and needs no keyspace.
+class ZsetView {
  public:
-  // REQUIRES: `found` is of `key`: a sorted set, or nothing.
-  Zset(Keyspace& keyspace, int db, const Key& key, Found found);
+  // REQUIRES: `entry` holds a sorted set, or is nullptr.
+  ZsetView(const Entry* entry, int64_t now_ms)
+      : ZsetView(Found{const_cast<Entry*>(entry)}, now_ms) {}
 
-  const Key& key() const { return key_; }
   bool exists() const { return static_cast<bool>(found_); }
-  SortedSet* large() const { return large_; }  // nullptr: small, or not there
-
-  // -- reads
+  bool is_small() const { return large_ == nullptr; }  // or not there
   size_t size() const;
   std::optional<double> score(Bytes member) const;
   // Unix ms, or INT64_MAX: it has none. Nothing: no such member.
@@ -52,7 +51,7 @@ class Zset {
 
   // How many elements of ranks [begin, end) are not due.
   size_t living(size_t begin, size_t end) const {
-    const size_t due = has_due_ ? large_->due_between(begin, end, keyspace_->now_ms()) : 0;
+    const size_t due = has_due_ ? large_->due_between(begin, end, now_ms_) : 0;
     return end - begin - due;
   }
 
@@ -79,7 +78,30 @@ class Zset {
   using Visit = std::function<void(Bytes member, double score)>;
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit_element) const;
 
-  // -- changes; then commit().
+ protected:
+  ZsetView(Found found, int64_t now_ms);
+
+  listpack::View pack() const { return listpack::View(found_->bytes()); }
+  bool is_due(SortedSet::Place place) const { return has_due_ && place.deadline_ms() < now_ms_; }
+  SortedSet::Place find_large(Bytes member, uint64_t hash) const;
+
+  // Only Zset changes anything through these two.
+  Found found_;
+  SortedSet* large_ = nullptr;
+  int64_t now_ms_;
+  bool has_due_ = false;  // perhaps
+};
+
+// The same, with changes. commit() comes after them.
+class Zset : public ZsetView {
+ public:
+  // REQUIRES: `found` is of `key`: a sorted set, or nothing.
+  Zset(Keyspace& keyspace, int db, const Key& key, Found found)
+      : ZsetView(found, keyspace.now_ms()), keyspace_(&keyspace), db_(db), key_(key) {}
+
+  const Key& key() const { return key_; }
+  SortedSet* large() const { return large_; }  // nullptr: small, or not there
+
   struct AddRules {  // ZADD's options
     bool only_new = false, only_there = false, only_greater = false, only_less = false;
     bool increment = false;  // the score is added to what is there, whose deadline stays
@@ -103,11 +125,6 @@ class Zset {
   bool commit(Event event);
 
  private:
-  listpack::View pack() const { return listpack::View(found_->bytes()); }
-  bool is_due(SortedSet::Place place) const {
-    return has_due_ && place.deadline_ms() < keyspace_->now_ms();
-  }
-  SortedSet::Place find_large(Bytes member, uint64_t hash) const;
   Added add_small(Bytes member, double* score, const AddRules& rules, const ZsetLimits& limits);
   Added add_large(Bytes member, double* score, const AddRules& rules);
   bool put_small(const listpack::Element& element, Bytes member, double score, size_t old);
@@ -117,9 +134,6 @@ class Zset {
   Keyspace* keyspace_;
   int db_;
   Key key_;
-  Found found_;
-  SortedSet* large_ = nullptr;
-  bool has_due_ = false;  // perhaps
   bool lost_deadlines_ = false;
   bool to_arm_ = false;  // a deadline was set
 };
@@ -138,7 +152,7 @@ bool is_stored_integer(double score);
 }  // namespace zset
 
 template <typename Show>
-void Zset::visit(const Slice& slice, Show show) const {
+void ZsetView::visit(const Slice& slice, Show show) const {
   if (slice.span == 0) return;
   const auto goes_on = [&show](Bytes member, double score) {
     if constexpr (std::is_void_v<decltype(show(member, score))>) {
