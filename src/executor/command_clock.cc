@@ -124,7 +124,7 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
     counters_.errors.add();
     stats_.errors.add(verdict.error_code);
   }
-  if (verdict.outcome == Outcome::kUnknown || verdict.outcome == Outcome::kWaits) return;
+  if (verdict.outcome != Outcome::kRan && verdict.outcome != Outcome::kRejected) return;
   const CommandSpec& spec = *request.spec;
   CommandStats& stats = stats_.command(spec.number);
   if (verdict.outcome == Outcome::kRejected) return stats.rejected.add();

@@ -34,7 +34,10 @@ bool EvictionRound::look_at_clock(uint64_t victims) {
 void EvictionRound::count_for_dueling(size_t index, uint64_t victims) {
   const auto side = [&](size_t at) -> SetDueling::Side {
     const Shard& shard = *server_.shards[at];
-    return {candidates_of(shard), shard.keyspace.stats().misses.get()};
+    uint64_t misses = shard.keyspace.stats().misses.get();
+    for (const LoopCounters& loop : server_.counters)
+      misses += loop.readers.duel_misses[at == 0 ? 0 : 1].get();
+    return {candidates_of(shard), misses};
   };
   server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
 }

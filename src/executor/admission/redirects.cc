@@ -48,7 +48,7 @@ Presence presence_of(const AdmissionRequest& q) {
     if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
     // A key whose change the store lacks stays here until that is sent.
     const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
-    (q.keys->peek(key) || is_unsent ? presence.has_some : presence.lacks_some) = true;
+    (q.keys->look(key) != nullptr || is_unsent ? presence.has_some : presence.lacks_some) = true;
     const Store* const store = q.server.stores.of_key(0, key.bytes);
     presence.has_rows |= store != nullptr && store->writes();
     if (!first) first = key.bytes;
