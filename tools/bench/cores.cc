@@ -1,16 +1,24 @@
 // How many commands the server's executors run in a second on several threads, without sockets.
 //
-//   cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]
+//   cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]
 //   cores handover
 //
-// `--threads` is the number of threads. Each has 50 clients with pipelines of 16 commands. All KEYS
-// keys are there before, with values of 64 bytes. mget reads 10 keys, and script reads and writes
-// one. zipf chooses keys by Zipf's law with exponent 0.99, and hot always chooses the same. A thread
-// spins SOCKET_US microseconds for each pipeline without a shard, as a server would spend them in
-// system calls.
+// LOAD is one of these:
+//   get, set
+//   mget, mget100                   read 10 keys, and 100
+//   get+set, mget+set, mget100+set  one command in eight is a SET
+//   mset                            writes 10 keys
+//   multi                           a transaction of 5 SETs, which counts as one command
+//   script                          reads and writes one key
+//   get-beside-scripts              only the first thread's GETs count, and the others run scripts
 //
-// Prints the commands of a second, and the percentage of them that were queued at a busy shard.
-// `handover` prints the nanoseconds that a cache line takes from one core to another.
+// `--threads` is the number of threads. Each has 50 clients with pipelines of 16 commands. All KEYS
+// keys are there before, with values of 64 bytes. zipf chooses keys by Zipf's law with exponent
+// 0.99, and hot always chooses the same. A thread spins SOCKET_US microseconds for each pipeline
+// without a shard, as a server would spend them in system calls.
+//
+// Prints the commands of a second, and the percentage of all commands that were queued at a busy
+// shard. `handover` prints the nanoseconds that a cache line takes from one core to another.
 #include <atomic>
 #include <chrono>
 #include <cmath>
@@ -39,14 +47,15 @@ namespace cobnut::bench {
 namespace {
 
 constexpr size_t kDepth = 16;
-constexpr size_t kMgetKeys = 10;
-constexpr size_t kDrawsPerKey = 4;  // so that the keys of a load repeat seldom
+constexpr size_t kCommandsPerSet = 8;  // in a mixed load
+constexpr size_t kDrawsPerKey = 4;     // so that the keys of a load repeat seldom
 constexpr int64_t kKeysMax = 100'000'000;
 constexpr Bytes kKeyPrefix = "key:";
 constexpr Bytes kScript = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
 constexpr char kUsage[] =
-    "usage: cores get|set|mget|script uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of "
-    "cobnut], or cores handover";
+    "usage: cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut], or cores "
+    "handover\nLOAD: get, set, mget, mget100, get+set, mget+set, mget100+set, mset, multi, script, "
+    "get-beside-scripts";
 
 [[noreturn]] void fail(const std::string& what) {
   fprintf(stderr, "cores: %s\n", what.c_str());
@@ -67,26 +76,47 @@ std::string repeated(const std::string& text, size_t times) {
   return all;
 }
 
-Load pipeline_of(const std::vector<Bytes>& words, const std::string& reply) {
-  Load load{.depth = kDepth,
-            .requests = repeated(encode_request(words), kDepth),
-            .replies = repeated(reply, kDepth)};
+struct Exchange {
+  std::string request, reply;
+};
+
+Exchange exchange_of(Bytes name) {
+  const std::string key = std::string(kKeyPrefix) + std::string(kKeyDigits, '0');
+  const std::string value(64, 'x'), found = "$64\r\n" + value + "\r\n", ok = "+OK\r\n";
+  const auto request = [](const std::vector<Bytes>& words) { return encode_request(words); };
+  if (name == "get") return {request({"GET", key}), found};
+  if (name == "set") return {request({"SET", key, value}), ok};
+  if (name == "script") return {request({"EVALSHA", script_sha(kScript), "1", key}), ok};
+  if (name == "multi") {
+    return {request({"MULTI"}) + repeated(request({"SET", key, value}), 5) + request({"EXEC"}),
+            ok + repeated("+QUEUED\r\n", 5) + "*5\r\n" + repeated(ok, 5)};
+  }
+  if (name == "mset") {
+    std::vector<Bytes> words{"MSET"};
+    for (size_t i = 0; i < 10; i++) words.insert(words.end(), {key, value});
+    return {request(words), ok};
+  }
+  if (name != "mget" && name != "mget100") fail(kUsage);
+  const size_t keys = name == "mget" ? 10 : 100;
+  std::vector<Bytes> words(1 + keys, key);
+  words[0] = "MGET";
+  return {request(words), "*" + std::to_string(keys) + "\r\n" + repeated(found, keys)};
+}
+
+Load load_of(Bytes name) {
+  constexpr Bytes kMixed = "+set";
+  const bool is_mixed = name.ends_with(kMixed);
+  if (is_mixed) name.remove_suffix(kMixed.size());
+  const Exchange usual = exchange_of(name), set = exchange_of("set");
+  Load load{.depth = kDepth};
+  for (size_t i = 0; i < kDepth; i++) {
+    const Exchange& next = is_mixed && i % kCommandsPerSet == kCommandsPerSet / 2 ? set : usual;
+    load.requests += next.request;
+    load.replies += next.reply;
+  }
   for (size_t at = 0; (at = load.requests.find(kKeyPrefix, at)) != std::string::npos;)
     load.key_at.push_back(at += kKeyPrefix.size());
   return load;
-}
-
-Load load_of(Bytes command) {
-  const std::string key = std::string(kKeyPrefix) + std::string(kKeyDigits, '0');
-  const std::string value(64, 'x'), found = "$64\r\n" + value + "\r\n";
-  if (command == "get") return pipeline_of({"GET", key}, found);
-  if (command == "set") return pipeline_of({"SET", key, value}, "+OK\r\n");
-  if (command == "script")
-    return pipeline_of({"EVALSHA", script_sha(kScript), "1", key}, "+OK\r\n");
-  if (command != "mget") fail(kUsage);
-  std::vector<Bytes> words(1 + kMgetKeys, key);
-  words[0] = "MGET";
-  return pipeline_of(words, "*" + std::to_string(kMgetKeys) + "\r\n" + repeated(found, kMgetKeys));
 }
 
 std::vector<uint32_t> draw_keys(Bytes choice, size_t keys) {
@@ -141,7 +171,7 @@ class Process {
     Load load = load_of("set");
     load.keys.resize(keys);
     std::iota(load.keys.begin(), load.keys.end(), 0);
-    run(load, keys / loops_.size() / kDepth + 1, INT64_MAX);
+    run(load, load, keys / loops_.size() / kDepth + 1, INT64_MAX);
     constexpr int64_t kSliceUs = 500;
     for (size_t i = 0; i < server_.shards.size(); i++) {
       for (bool more = true; more;)  // tables finish growing
@@ -149,16 +179,18 @@ class Process {
     }
   }
 
-  // Returns the number of commands. `pipelines`: of each loop.
-  uint64_t run(const Load& load, uint64_t pipelines, int64_t until_ms) {
+  // Returns the number of commands of each loop. `pipelines`: of each loop.
+  std::vector<uint64_t> run(const Load& of_first, const Load& of_others, uint64_t pipelines,
+                            int64_t until_ms) {
     constexpr std::chrono::milliseconds kTick{100};
     std::vector<std::future<uint64_t>> results;
     results.reserve(loops_.size());
-    for (const auto& loop : loops_) results.push_back(loop->send(load, pipelines, until_ms));
-    uint64_t commands = 0;
+    for (const auto& loop : loops_)
+      results.push_back(loop->send(results.empty() ? of_first : of_others, pipelines, until_ms));
+    std::vector<uint64_t> commands;
     for (std::future<uint64_t>& result : results) {
       while (result.wait_for(kTick) != std::future_status::ready) keeper_->tick();
-      commands += result.get();
+      commands.push_back(result.get());
     }
     return commands;
   }
@@ -181,10 +213,13 @@ void measure(std::span<const char* const> words) {
   if (words.size() < kOwnWords) fail(kUsage);
   const int64_t keys = parse_int(words[2]).value_or(0), run_ms = parse_int(words[3]).value_or(0);
   if (keys <= 0 || keys > kKeysMax || run_ms <= 0 || run_ms > INT32_MAX) fail(kUsage);
-  Load load = load_of(words[0]);
-  load.socket_us = parse_int(words[4]).value_or(-1);
-  if (load.socket_us < 0 || load.socket_us > INT32_MAX) fail(kUsage);
+  const int64_t socket_us = parse_int(words[4]).value_or(-1);
+  if (socket_us < 0 || socket_us > INT32_MAX) fail(kUsage);
+  const bool is_beside = Bytes(words[0]) == "get-beside-scripts";
+  Load load = load_of(is_beside ? "get" : words[0]), scripts = load_of("script");
+  load.socket_us = scripts.socket_us = socket_us;
   load.keys = draw_keys(words[1], static_cast<size_t>(keys));
+  if (is_beside) scripts.keys = load.keys;
 
   static const CommandTable table(command_families());
   set_command_table(&table);
@@ -198,10 +233,12 @@ void measure(std::span<const char* const> words) {
 
   const uint64_t waited_before = process.waited();
   const int64_t began_us = monotonic_clock_us();
-  const auto commands =
-      static_cast<double>(process.run(load, UINT64_MAX, monotonic_clock_ms() + run_ms));
-  printf("%.0f %.1f\n", 1e6 * commands / static_cast<double>(monotonic_clock_us() - began_us),
-         100 * static_cast<double>(process.waited() - waited_before) / commands);
+  const std::vector<uint64_t> commands =
+      process.run(load, is_beside ? scripts : load, UINT64_MAX, monotonic_clock_ms() + run_ms);
+  const auto all = static_cast<double>(std::reduce(commands.begin(), commands.end()));
+  const double counted = is_beside ? static_cast<double>(commands[0]) : all;
+  printf("%.0f %.1f\n", 1e6 * counted / static_cast<double>(monotonic_clock_us() - began_us),
+         100 * static_cast<double>(process.waited() - waited_before) / all);
 }
 
 // Two threads write one word in turns.
