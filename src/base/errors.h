@@ -340,6 +340,8 @@ constexpr Bytes kBusyScript =
     "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
 constexpr Bytes kBusyFunction =
     "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
+constexpr Bytes kScriptKilled = "ERR Script killed by user with SCRIPT KILL.";
+constexpr Bytes kFunctionKilled = "ERR Script killed by user with FUNCTION KILL.";
 constexpr Bytes kUnkillable =
     "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
     "either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "

@@ -109,6 +109,7 @@ class SessionState {
   bool has_written = false;
   // The replies went above kOutputStall in its last batch: it runs one request a batch.
   bool large_replies = false;
+  bool reads_alone = false;  // its next requests share no shard, since one has failed as a reader
   bool in_turn = false;      // at the end of the turn the executor writes its output
   bool output_held = false;  // ReplyGate holds its output, although a command may run or wait
 

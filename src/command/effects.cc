@@ -194,14 +194,14 @@ void Effects::write_expired(const Mutation& mutation) {
   joins_ = joins || of_command || transactions_ > 0;
 }
 
-// Beside commands, only the wheel changes something: it removes a key after its last member.
+// Beside commands, only expiry changes something: it removes a key after its last member.
 void Effects::write_removed() {
   if (!with_records_) return;
   for (const Change& change : changes_of_command()) {
     if (is_expired_or_evicted(change.event)) continue;
     ASSERT(change.kind == Mutation::Kind::kRemoved && !change.is_whole());
     write_gone(change.db, change.key, kUnlink);
-    joins_ = false;
+    joins_ = transactions_ > 0;
   }
 }
 

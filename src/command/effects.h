@@ -160,6 +160,11 @@ class Effects final : public MutationListener {
   }
   // After the function of a command: writes the records of what it has changed.
   void end_command(Context& cx, Args args);
+  // The same after keys or members have expired between two commands.
+  void end_expiry() {
+    write_removed();
+    first_change_ = changes_.size();
+  }
   // The command writes to this key of a map with `ttl-on write`. So end_command() restarts its TTL,
   // also if nothing has changed.
   void note_written(int db, const Key& key);

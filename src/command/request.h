@@ -17,6 +17,7 @@ struct Request {
   // It has one key, the same as the request before it in the batch. That is only a hint, except
   // that the shard is the same: SELECT may have changed the database in between.
   bool same_key = false;
+  bool shares = false;         // other threads may be reading in its shards (keyspace/reading.h)
   const char* text = nullptr;  // in a batch: where it begins in the input of its session
 };
 

@@ -3,52 +3,59 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "base/spin.h"
 
 namespace cobnut {
 
-EnteredShards::EnteredShards(Server& server, LoopPort& port)
-    : server_(server), port_(port), set_(server.shards) {
+EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& counters)
+    : server_(server),
+      port_(port),
+      modes_(server.shards.size()),
+      set_(server.shards),
+      reading_(counters) {
   indexes_.reserve(server.shards.size());
+  shared_.reserve(server.shards.size());
 }
 
-[[gnu::noinline]] bool EnteredShards::enter(size_t index) {
-  if (set_.has(index)) return true;
-  Shard& shard = *server_.shards[index];
-  if (!shard.lock.try_enter()) {
-    busy_ = &shard.lock;
-    return false;
-  }
-  set_.add_shard(index);
-  indexes_.push_back(static_cast<uint32_t>(index));
+[[gnu::always_inline]] inline void EnteredShards::add(Shard& shard, LockMode mode) {
+  const uint32_t index = shard.lock.id();
+  modes_[index] = mode;
   clock_ms_ = std::max(clock_ms_, shard.keyspace.clock_ms());
+  if (mode == LockMode::kShared) return shared_.push_back(index);
+  set_.add_shard(index);
+  indexes_.push_back(index);
   have_waiters_ |= !shard.waits.empty();
-  return true;
 }
 
-bool EnteredShards::enter_all(std::span<Shard* const> shards) {
-  return std::ranges::all_of(shards, [this](const Shard* shard) {
-    return has(shard->lock.id()) || enter(shard->lock.id());
-  });
-}
-
-bool EnteredShards::outwait_holder() {
-  leave();
-  if (patient_until_us_ == 0) patient_until_us_ = monotonic_clock_us() + kPatienceUs;
-  // Any bit but kHeld says that others have given up waiting already.
-  while (monotonic_clock_us() < patient_until_us_ && (busy_->word() & ~ShardLock::kHeld) == 0) {
-    if (!busy_->held()) return true;
-    spin_pause();
-  }
-  patient_until_us_ = 0;
+[[gnu::noinline]] bool EnteredShards::enter(size_t index, LockMode mode) {
+  if (has(index, mode)) return true;
+  Shard& shard = *server_.shards[index];
+  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_enter(mode))
+    return add(shard, mode), true;
+  busy_ = &shard;
   return false;
 }
 
+// An interrupted wait counts as a quarter of the patience at least: a script that rests on this
+// loop interrupts every wait at once.
+Entering EnteredShards::await(std::span<Shard* const> shards, LockMode mode) {
+  leave();
+  awaited_.clear();
+  for (Shard* shard : shards) awaited_.push_back(&shard->lock);
+  Patience patience(Patience::kUsualUs - waited_us_);
+  const Entering end = enter_in_order(awaited_, mode, port_, patience);
+  waited_us_ += std::max(patience.waited_us(), Patience::kUsualUs / 4);
+  if (end == Entering::kInterrupted && waited_us_ < Patience::kUsualUs) return end;
+  waited_us_ = 0;
+  if (end != Entering::kEntered) return Entering::kImpatient;
+  for (Shard* shard : shards) add(*shard, mode);
+  return end;
+}
+
 void EnteredShards::stamp() {
-  patient_until_us_ = 0;
   DEBUG_ASSERT(empty() || server_.lifecycle.phase() != Phase::kLastSave);
   const Moment now = moment_at(clock_ms_);
   now_ms_ = now.unix_ms;
+  reading_.begin(now);
   for (const uint32_t index : indexes_) server_.shards[index]->keyspace.set_time(now);
 }
 
@@ -56,6 +63,9 @@ void EnteredShards::record() {
   recording_ = &effects_;
   effects_.begin(server_.change_listeners);
   for (const uint32_t index : indexes_) effects_.attach(*server_.shards[index]);
+  for (const uint32_t index : shared_) {
+    if (!has(index)) effects_.attach_reader(*server_.shards[index]);
+  }
 }
 
 void EnteredShards::leave() {
@@ -63,19 +73,20 @@ void EnteredShards::leave() {
     log_needs_ = effects_.finish();
     recording_ = nullptr;
   }
+  reading_.end();
+  for (const uint32_t index : shared_) {
+    if (has(index)) continue;
+    modes_[index] = LockMode::kNone;
+    server_.shards[index]->lock.leave_shared(port_);
+  }
+  shared_.clear();
   for (const uint32_t index : indexes_) {
+    modes_[index] = LockMode::kNone;
     set_.remove_shard(index);
     server_.shards[index]->leave(port_);
   }
   indexes_.clear();
   have_waiters_ = false;
-}
-
-void EnteredShards::give_away(std::span<Shard* const> shards) {
-  for (const Shard* shard : shards) {
-    set_.remove_shard(shard->lock.id());
-    std::erase(indexes_, shard->lock.id());
-  }
 }
 
 }  // namespace cobnut

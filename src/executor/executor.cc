@@ -30,7 +30,6 @@ void Executor::resume_clients() {
   home_.port.post_call([this] {
     home_.gate.renew_turn();
     home_.gate.look();
-    travelling_.resume_parked();
     home_.held.resume();
   });
 }
@@ -58,10 +57,14 @@ bool Executor::run_turn(int64_t clock_ms) {
     if (!home_.port.idle()) worked |= home_.port.deliver_all();
     if (!home_.port.idle())
       worked |= home_.port.run_all();  // first, since a granted job holds whole shards
-    // Scripts that have just run have posted their replies. Their clients go on in this turn, so
-    // that a pipeline of scripts is answered with one write.
+    // What has just run has posted its replies. Their clients go on in this turn, so that a
+    // pipeline is answered with one write.
     if (home_.sessions.empty() && !home_.port.idle()) worked |= home_.port.deliver_all();
-    if (home_.sessions.empty() || home_.arena.used() >= kArenaMax) break;
+    if (home_.arena.used() >= kArenaMax) break;
+    if (home_.sessions.empty()) {
+      if (!travelling_.scripts().has_some() || !travelling_.scripts().run_after_spinning()) break;
+      continue;
+    }
     if (!first) home_.entered.set_clock(monotonic_clock_ms());
     run_batch();
   }
@@ -109,7 +112,7 @@ size_t Executor::input_limit(const Session& session) const {
 }
 
 void Executor::run_batch() {
-  batch_size_ = batch_keys_ = 0;
+  batch_size_ = batch_keys_ = busy_count_ = 0;
   batch_shares_value_ = false;
   while (batch_size_ < kBatchCommands && batch_keys_ < kBatchKeys) {
     Session* session = home_.sessions.pop();
@@ -119,10 +122,12 @@ void Executor::run_batch() {
   // nothing more to run.
   for (Session* session : later_) home_.sessions.ready(*session);
   later_.clear();
+  for (; !passed_over_.empty(); passed_over_.pop_back())
+    home_.sessions.ready_first(*passed_over_.back());
   if (batch_size_ > 0) run_gathered();
   home_.entered.leave();  // of requests that found another shard busy
-  if (!scripts_.empty()) [[unlikely]]
-    run_scripts();
+  if (travelling_.scripts().has_some()) [[unlikely]]
+    travelling_.scripts().run();
 }
 
 // ---- run
@@ -190,13 +195,13 @@ void Executor::run_one(const Request& request) {
 template <bool kHasModes>
 [[gnu::always_inline]] inline Outcome Executor::run_into(const Request& request, Output& output) {
   const Client& client = request.session->client;
-  Call call(server_, request, client, held(), output);
+  Call call(server_, request, client, held(request), output);
   const size_t before = home_.clock.weighs() ? output.written() : 0;
   const Outcome outcome = kHasModes ? call.run(Way::kRun) : call.run();
   home_.clock.ended(request, outcome, call.reply);
   if (outcome != Outcome::kRan) [[unlikely]]
     note_not_run(request, outcome, call.reply);
-  if (home_.clock.weighs()) [[unlikely]]
+  if (home_.clock.weighs() && outcome != Outcome::kRunsAlone) [[unlikely]]
     home_.clock.weigh(request, output.written() - before);
   return outcome;
 }
@@ -219,7 +224,8 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
     refuse_request(request, refused, reply, home_);
   } else if (queues(session, request.spec)) {
     queue_or_refuse(request, reply, home_);
-  } else if (const Outcome outcome = run_into<true>(request, reply); outcome == Outcome::kWaits) {
+  } else if (const Outcome outcome = run_into<true>(request, reply);
+             outcome == Outcome::kWaits || outcome == Outcome::kRunsAlone) {
     return reply.close();
   } else if (outcome != Outcome::kRan) {
     note_refusal(session, request, server_);
@@ -238,7 +244,7 @@ void Executor::run_transaction(const Request& exec) {
   Session& session = *exec.session;
   open_output(session);
   const size_t before = session.output.written();
-  Call call(server_, exec, session.client, held(), session.output);
+  Call call(server_, exec, session.client, held(exec), session.output);
   if (const Outcome outcome = call.run_timed(Way::kRun); outcome != Outcome::kRan) {
     note_not_run(exec, outcome, call.reply);
     if (outcome == Outcome::kWaits) return;
@@ -258,29 +264,50 @@ void Executor::run_transaction(const Request& exec) {
     refused_.push_back(&request);
   }
   if (outcome == Outcome::kWaits) send_to_wait(request);
+  if (outcome == Outcome::kRunsAlone) run_again_alone(request);
 }
 
-// The request has to wait for a store, so it travels. What its session has sent after it leaves the
-// batch and is read again later (I6). The loads of those requests begin now, so that the misses of
-// a pipeline make one question.
-void Executor::send_to_wait(const Request& request) {
-  Session& session = *request.session;
+std::span<Request> Executor::requests_after(const Request& request) {
   Request* const end = batch_ + batch_size_;
   Request* const later = batch_size_ == 0 ? end : batch_ + (&request - batch_) + 1;
-  Request* const others =
-      std::find_if(later, end, [&](const Request& each) { return each.session != &session; });
-  for (const Request& each : std::span(later, others)) {
+  const auto is_of_other = [&](const Request& each) { return each.session != request.session; };
+  return {later, std::find_if(later, end, is_of_other)};
+}
+
+// They leave the batch, and are read again later (I6).
+void Executor::take_back(std::span<Request> requests) {
+  if (requests.empty()) return;
+  Session& session = *requests.front().session;
+  session.input.unconsume(requests.front().text);
+  session.parser.reset();
+  std::move(&requests.back() + 1, batch_ + batch_size_, requests.data());
+  batch_size_ -= requests.size();
+}
+
+// The rest of the pipeline holds its shards alone too. It may well meet the same.
+void Executor::run_again_alone(const Request& request) {
+  Session& session = *request.session;
+  take_back(requests_after(request));
+  session.input.unconsume(request.text);
+  session.parser.reset();
+  session.reads_alone = true;
+  home_.sessions.ready(session);
+}
+
+// The request has to wait for a store, so it travels. The loads of the requests after it begin now,
+// so that the misses of a pipeline make one question.
+void Executor::send_to_wait(const Request& request) {
+  Session& session = *request.session;
+  const std::span<Request> later = requests_after(request);
+  const Call::Held alone = held(request);
+  for (const Request& each : later) {
     if (each.spec == nullptr || each.spec->route != Route::kKeys) break;  // SELECT, AUTH
-    Keys keys(server_.shards, session.client.db, held().now_ms, held().shards, held().effects);
+    Keys keys(server_.shards, session.client.db, alone.now_ms, alone.shards, alone.effects);
     const AdmissionRequest question{each, session.client, server_, &keys};
     if (each.args.key_count() > 0 && is_surely_admitted(question))
       StoreGate(question, nullptr).look_ahead();
   }
-  if (later != others) {
-    session.input.unconsume(later->text);
-    session.parser.reset();
-    batch_size_ = static_cast<size_t>(std::move(others, end, later) - batch_);
-  }
+  take_back(later);
   home_.sessions.take_out(session);
   travelling_.send(request);
 }
@@ -306,17 +333,17 @@ void Executor::serve_entered() {
 
 // ---- between batches
 
-void Executor::run_solo(Session& session, Request& request) {
+Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   ASSERT_EQ(batch_size_, size_t{0});
-  home_.entered.leave();  // of requests that found another shard busy
   if (request.spec->route == Route::kKeys) fill_keys(request);
-  const bool entered = home_.entered.enter_all(wanted_.of(request)) &&
-                       (!home_.entered.have_waiters() || enter_targets(request));
-  const std::optional<Hold> reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_);
-  if (!entered || reason) home_.entered.leave();
-  if (reason) return home_.held.hold(session, *reason);
+  const Entering entering = await_shards(request, LockMode::kAlone);
+  if (entering == Entering::kInterrupted) return Gathered::kAlone;
+  if (const auto reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_)) {
+    home_.entered.leave();
+    return hold_back(session, *reason, true);
+  }
   session.consume_request();
-  if (!entered) return travelling_.send(request);
+  if (entering == Entering::kImpatient) return travelling_.send(request), Gathered::kNothing;
   begin_hold();
   home_.clock.begin_solo();
   run_one(request);
@@ -333,6 +360,7 @@ void Executor::run_solo(Session& session, Request& request) {
   if (tells_of_keys(*request.spec, server_.backups) && refused_.empty())
     session.reply_needs.add_positions(needs, home_.entered.take_awaits(request));
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);
+  return session.state() == Session::State::kIdle ? Gathered::kLater : Gathered::kNothing;
 }
 
 // A script may outlive this turn, so it owns its arguments like a command that found a shard busy.
@@ -340,41 +368,8 @@ void Executor::gather_script(Session& session, const Request& request) {
   if (const auto reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_))
     return home_.held.hold(session, *reason);
   session.consume_request();
-  session.await_letter();
-  session.keep_pushes();
-  note_command(session, request.spec);
-  scripts_.push_back(new SequencedCommand(travelling_, request, wanted_.of(request)));
+  travelling_.line_up(request);
   batch_keys_ += kBatchKeys / kBatchCommands;
-}
-
-// Runs them one after the other. Their shards are entered once for all, but are left as soon as the
-// clock has moved on: others may wait for them.
-void Executor::run_scripts() {
-  for (const SequencedCommand* script : scripts_) {
-    const Request request = script->request();
-    const KeyRange range = key_range(*request.spec, request.args.words());
-    if (range.count > kBatchKeys || !home_.entered.enter_all(script->shards())) continue;
-    for (size_t i = 0; i < range.count; i++) {
-      const Position position = key_position(request.args[range.word(i)]);
-      if (home_.entered.has(server_.shards.index_of(position)))
-        prefetcher_.add_inner(request.session->client.db, position, true);
-    }
-  }
-  prefetcher_.warm_inner();
-  int64_t entered_ms = home_.entered.clock_ms();
-  for (SequencedCommand* script : std::exchange(scripts_, {})) {
-    const std::span<Shard* const> shards = script->shards();
-    if (!home_.entered.enter_all(shards)) {
-      submit(script, home_.port);
-    } else if (!script->run_entered(home_.port)) {
-      home_.entered.give_away(shards);  // to the script, which has yielded
-    } else {
-      const int64_t now_ms = shards.front()->keyspace.clock_ms();
-      script->finished(home_.port);
-      if (std::exchange(entered_ms, now_ms) != now_ms) home_.entered.leave();
-    }
-  }
-  home_.entered.leave();
 }
 
 // ---- output

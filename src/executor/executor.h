@@ -3,23 +3,24 @@
 // overlap:
 //
 //   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and enters
-//            the shards. A command with the name or the key of the one before it reuses what was
-//            found for that one. The last session may take the batch above 32, so that no other
-//            client's command runs inside its pipeline.
+//            the shards. A command that only reads shares its shards with other loops. A command
+//            with the name or the key of the one before it reuses what was found for that one. The
+//            last session may take the batch above 32, so that no other client's command runs
+//            inside its pipeline.
 //   warm     fetches into the cache what the commands will read (prefetcher.h)
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
 //            could show half of another client's change
 //   leave    leaves the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
-// session adds no more commands to the batch. When that command is the session's next one, the
-// batch runs, and the loop waits some microseconds for the shard while it holds none. If the shard
-// stays busy, the command goes into its queue, or through the sequencer if it needs several shards,
-// and the session waits for the reply. Commands marked kSolo run alone, between batches.
+// batch passes over that session. It comes first in the next batch, which is empty then and can wait
+// some microseconds for its shards (shard/ordered_entry.h). If they stay busy, the command goes into
+// the shard's queue, or through the sequencer if it needs several, and the session waits for the
+// reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
-// the batch, if each command of its queue could. Scripts run one after the other when the batch has
-// left its shards. Both fetch the keys that they name, as a batch does.
+// the batch, if each command of its queue could. Scripts run when the batch has left its shards
+// (script_line.h). Both fetch the keys that they name, as a batch does.
 //
 // What gather computed is only a hint, except that the shards are held. Client state, AUTH and
 // memory are checked again when the command runs. Owner: the loop's thread.
@@ -62,6 +63,8 @@ class Executor final : private LoopWaker {
   static constexpr size_t kBatchCommandsMax = 2 * kBatchCommands - 1;
   // The same limit for keys. So many are fetched into the cache at a time.
   static constexpr size_t kBatchKeys = Prefetcher::kEntriesAtOnce;
+  // A batch ends when so many sessions have found a shard busy.
+  static constexpr size_t kBusyMax = 4;
   // Bytes received in a turn. Above it the turn's commands run early, so that the arena stays in
   // the processor's cache.
   static constexpr size_t kTurnBytes = 1024 * 1024;
@@ -84,6 +87,7 @@ class Executor final : private LoopWaker {
     kAnswered,   // it needed no batch
     kNothing,    // nothing more to run now: incomplete, closing, or waiting
     kLater,      // in a following batch
+    kBusy,       // the same, since a shard is busy
     kAlone,      // next, when this batch is done
   };
 
@@ -101,6 +105,7 @@ class Executor final : private LoopWaker {
   Gathered gather_one(Session& session, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
   Gathered meet_busy_shard(Session& session, Request& request);
+  Entering await_shards(const Request& request, LockMode mode);
   // The session waits. If it has requests in the batch, it asks again when those have run.
   Gathered hold_back(Session& session, Hold reason, bool first);
   RequestParser::Outcome parse_next(Session& session);
@@ -111,7 +116,7 @@ class Executor final : private LoopWaker {
   bool repeats_key(const Request& request, size_t key_at) const;
   void fill_only_key(Request& request, size_t key_at);
   void fill_keys(Request& request);  // finds and hashes its keys
-  bool enter_key(int db, Position position);
+  bool enter_key(int db, Position position, LockMode mode);
   bool enter_keys(Request& request);
   bool enter_targets(const Request& request);
 
@@ -126,8 +131,10 @@ class Executor final : private LoopWaker {
   // -- running
   void begin_hold();  // gives the entered shards their time, and begins to record changes
   void record_effects();
-  Call::Held held() const {
-    return {home_.entered.now_ms(), &home_.entered.set(), home_.entered.effects()};
+  Call::Held held(const Request& request) {
+    EnteredShards& entered = home_.entered;
+    if (request.shares) return {entered.now_ms(), nullptr, entered.effects(), &entered.reading()};
+    return {entered.now_ms(), &entered.set(), entered.effects()};
   }
   void run_gathered();
   void run_one(const Request& request);
@@ -138,6 +145,9 @@ class Executor final : private LoopWaker {
   void heed_alerts(Session& session);  // of other threads: CLIENT KILL, new permissions
   void serve_entered();
   void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
+  std::span<Request> requests_after(const Request& request);  // of its session, in the batch
+  void take_back(std::span<Request> requests);
+  void run_again_alone(const Request& request);
   void send_to_wait(const Request& request);
   void gate_replies();  // makes the batch's replies wait for the changes that they show
   void open_output(Session& session) {
@@ -147,13 +157,13 @@ class Executor final : private LoopWaker {
   void close_output();
 
   // -- between batches
-  void run_solo(Session& session, Request& request);
+  Gathered run_solo(Session& session, Request& request);
   void gather_script(Session& session, const Request& request);
-  void run_scripts();
 
   // fixed after construction
   Server& server_;
   Flusher& flusher_;
+  const uint64_t shares_ = server_.counters.size() > 1 ? uint64_t{kShares} : 0;  // one loop never
 
   // this loop
   HomeLoop home_;
@@ -169,12 +179,14 @@ class Executor final : private LoopWaker {
   size_t batch_size_ = 0;
   size_t batch_keys_ = 0;
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
+  uint64_t session_shares_ = 0;      // the flag of the commands that share, for this session
+  size_t busy_count_ = 0;
   // Replies to MULTI and to what follows it, owed to the session that is being gathered.
   bool owes_ok_ = false;
   size_t owes_queued_ = 0;
-  std::vector<Session*> later_;             // sessions that go on in a following batch
-  std::vector<SequencedCommand*> scripts_;  // that run after the batch
-  std::vector<const Request*> refused_;     // if the batch is recorded
+  std::vector<Session*> later_;          // sessions that go on in a following batch
+  std::vector<Session*> passed_over_;    // the same, but they come first there
+  std::vector<const Request*> refused_;  // if the batch is recorded
 };
 
 }  // namespace cobnut

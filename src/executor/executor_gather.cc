@@ -1,6 +1,7 @@
 // The first half of a batch: chooses its requests, and enters their shards.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/log.h"
 #include "clients/transaction.h"
@@ -47,6 +48,8 @@ size_t long_request_bytes(const Session& session) {
   } const guard{*this, session};
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
   const size_t keys_end = batch_keys_ + kBatchKeys;
+  // A reader may have to be read again, which a request with long words cannot.
+  session_shares_ = session.reads_alone || session.input.has_long_words() ? 0 : shares_;
   for (size_t taken = 0;;) {
     if (taken == kBatchCommands || batch_keys_ >= keys_end) {
       home_.sessions.ready(session);  // at the end: the others' turn
@@ -55,6 +58,7 @@ size_t long_request_bytes(const Session& session) {
     switch (gather_one(session, taken == 0)) {
       case Gathered::kTaken:
         taken++;
+        session.reads_alone = false;
         break;
       case Gathered::kAnswered:
         if (owes_queued_ < kBatchKeys) break;
@@ -66,6 +70,9 @@ size_t long_request_bytes(const Session& session) {
       case Gathered::kLater:
         later_.push_back(&session);
         return true;
+      case Gathered::kBusy:
+        (taken == 0 ? passed_over_ : later_).push_back(&session);
+        return ++busy_count_ < kBusyMax;
       case Gathered::kAlone:
         home_.sessions.ready_first(session);
         return false;
@@ -84,6 +91,10 @@ namespace {
 
 bool needs_solo(const CommandSpec& spec) {
   return (spec.flags & (kSolo | kAtHome | kBlocking)) || spec.route > Route::kKeys;
+}
+
+LockMode mode_of(const Request& request) {
+  return request.shares ? LockMode::kShared : LockMode::kAlone;
 }
 
 constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
@@ -133,8 +144,12 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       return Gathered::kNothing;
   }
   Request& request = batch_[batch_size_];  // in its place in the batch, if it gets there
-  request = {&session, find_row(session.parser.words(), request_before()), session.parsed_words(),
-             false, session.input.unread().data()};
+  request = {&session,
+             find_row(session.parser.words(), request_before()),
+             session.parsed_words(),
+             false,
+             false,
+             session.input.unread().data()};
   if (is_web_request(request)) [[unlikely]] {
     if (!first) return Gathered::kLater;  // after earlier replies
     if (batch_size_ > 0 || !home_.entered.empty()) return Gathered::kAlone;  // it logs too
@@ -171,7 +186,11 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     }
     if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
       return hold_back(session, *reason, first);
-    if (!entered) return first ? meet_busy_shard(session, request) : Gathered::kLater;
+    if (!entered) {
+      if (batch_size_ > 0) return Gathered::kBusy;
+      if (const Gathered end = meet_busy_shard(session, request); end != Gathered::kTaken)
+        return end;
+    }
   }
   session.consume_request();
   batch_size_++;
@@ -185,13 +204,32 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
   return Gathered::kNothing;
 }
 
-// The session's next request has found a shard busy. The holder is mostly another loop's batch,
-// which ends within microseconds.
+// The first request of a batch has found a shard busy. kTaken: it has its shards now.
 [[gnu::noinline]] Executor::Gathered Executor::meet_busy_shard(Session& session, Request& request) {
-  if (batch_size_ > 0 || home_.entered.outwait_holder()) return Gathered::kAlone;
-  session.consume_request();
-  travelling_.send(request);
-  return Gathered::kNothing;
+  const Entering entering = await_shards(request, mode_of(request));
+  if (entering == Entering::kInterrupted) return Gathered::kAlone;
+  if (entering == Entering::kImpatient) {
+    session.consume_request();
+    travelling_.send(request);
+    return Gathered::kNothing;
+  }
+  const std::optional<Hold> reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_);
+  return reason ? hold_back(session, *reason, true) : Gathered::kTaken;
+}
+
+// Enters the shards of the request and no others. If a target of a blocked client is busy, it
+// begins again with that shard too. REQUIRES: the batch is empty.
+Entering Executor::await_shards(const Request& request, LockMode mode) {
+  EnteredShards& entered = home_.entered;
+  std::span<Shard* const> wanted = wanted_.of(request);
+  for (std::vector<Shard*> more;; wanted = more) {
+    const Entering entering = entered.await(wanted, mode);
+    if (entering != Entering::kEntered || !entered.have_waiters() || enter_targets(request))
+      return entering;
+    if (more.empty()) more.assign(wanted.begin(), wanted.end());
+    more.push_back(entered.busy());
+    std::ranges::sort(more, {}, [](const Shard* shard) { return shard->lock.id(); });
+  }
 }
 
 // A command that can't run as one of many.
@@ -209,8 +247,7 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
     return Gathered::kNothing;
   }
   if (batch_size_ > 0) return Gathered::kAlone;
-  run_solo(session, request);
-  return session.state() == Session::State::kIdle ? Gathered::kLater : Gathered::kNothing;
+  return run_solo(session, request);
 }
 
 // ---- transactions
@@ -337,9 +374,10 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Enters the shard of a key, and fetches the key's place in the root into the cache.
-[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position) {
+[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position,
+                                                                     LockMode mode) {
   const size_t index = server_.shards.index_of(position);
-  if (!home_.entered.has(index) && !home_.entered.enter(index)) return false;  // seldom a call
+  if (!home_.entered.has(index, mode) && !home_.entered.enter(index, mode)) return false;
   server_.shards[index]->keyspace.prefetch_root(db, position);
   return true;
 }
@@ -348,13 +386,16 @@ bool Executor::join_batch(const Request& exec) {
 // that were entered, and leaves them at its end.
 [[gnu::always_inline]] inline bool Executor::enter_keys(Request& request) {
   const int db = request.session->client.db;
+  request.shares = (request.spec->flags & session_shares_) != 0;
+  const LockMode mode = mode_of(request);
   if (is_key_first(*request.spec)) [[likely]] {
     fill_only_key(request, 1);
-    return request.same_key || enter_key(db, positions_[batch_size_]);
+    if (request.same_key && !request_before()->shares) return true;
+    return enter_key(db, positions_[batch_size_], mode);
   }
   fill_keys(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
-    if (!enter_key(db, request.args.key(i).position)) return false;
+    if (!enter_key(db, request.args.key(i).position, mode)) return false;
   }
   return true;
 }

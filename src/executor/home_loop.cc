@@ -14,7 +14,7 @@ HomeLoop::HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Fl
       port(its_port),
       counters(server.counters[index]),
       clock(server, index),
-      entered(server, port),
+      entered(server, port, counters),
       held(server, sessions),
       gate(server, port, sessions, flusher),
       blocked(server, port, sessions, clock, counters) {}

@@ -16,6 +16,7 @@
 
 #include "base/arena.h"
 #include "executor/command_clock.h"
+#include "executor/command_shards.h"
 #include "executor/entered_shards.h"
 #include "executor/ready_sessions.h"
 #include "executor/waits/blocked_clients.h"
@@ -55,6 +56,7 @@ struct HomeLoop {
   ReadySessions sessions;
   CommandClock clock;
   EnteredShards entered;
+  CommandShards token_shards{server};  // of the script to which this loop has given the token
   HeldRequests held;
   SignalWaits signals{port};
   ReplyGate gate;

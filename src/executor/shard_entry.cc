@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "shard/ordered_entry.h"
 
 namespace cobnut {
 
@@ -16,8 +17,9 @@ int64_t advance_clocks(std::span<Shard* const> shards) {
 }
 
 bool try_enter_shards(const Server& server, std::span<Shard* const> shards) {
+  const bool may_wait = HeldCount::of_this_thread() == 0;
   for (size_t i = 0; i < shards.size(); i++) {
-    if (shards[i]->lock.try_enter()) continue;
+    if (may_wait ? enter_after_readers(shards[i]->lock) : shards[i]->lock.try_enter()) continue;
     leave_shards(server, shards.first(i));
     return false;
   }

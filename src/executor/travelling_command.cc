@@ -12,7 +12,6 @@
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
-#include "executor/shard_entry.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/log_needs.h"
 #include "executor/waits/slot_waits.h"
@@ -23,6 +22,13 @@ namespace {
 
 bool nobody_waits(std::span<Shard* const> shards) {
   return std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
+}
+
+void await_reply(const Request& request) {
+  Session& session = *request.session;
+  session.await_letter();
+  session.keep_pushes();
+  note_command(session, request.spec);
 }
 
 bool depends_on_lease(const CommandSpec& spec) {
@@ -41,11 +47,12 @@ void count_lease_loss(ClusterState& cluster) {
 // The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
 // cannot be a deadlock.
 void TravellingCommands::send(const Request& request, StoreWait wait) {
-  Session& session = *request.session;
+  if (may_rest(request)) {
+    line_up(request, std::move(wait));
+    return scripts_.run_soon();
+  }
   const std::span<Shard* const> shards = wanted_.of(request);
-  session.await_letter();
-  session.keep_pushes();
-  note_command(session, request.spec);
+  await_reply(request);
   if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
     home_.counters.commands_queued.add();
     shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0], std::move(wait)),
@@ -56,8 +63,9 @@ void TravellingCommands::send(const Request& request, StoreWait wait) {
   }
 }
 
-void TravellingCommands::resume_parked() {
-  for (Completion* const command : std::exchange(parked_, {})) command->try_again();
+void TravellingCommands::line_up(const Request& request, StoreWait wait) {
+  await_reply(request);
+  scripts_.add(new SequencedCommand(*this, request, wanted_.of(request), std::move(wait)));
 }
 
 void TravellingCommands::refuse_queued() {
@@ -85,7 +93,7 @@ void TravellingCommands::drop_queued() {
     Output nothing;
     home_.complete(*command->request().session, nothing);
   }
-  resume_parked();
+  home_.held.resume();
 }
 
 // ---- one command
@@ -95,6 +103,7 @@ Completion::Completion(TravellingCommands& owner, const Request& request, StoreW
       home_(owner.home_),
       session_(*request.session),
       spec_(request.spec),
+      wait_way_(may_rest(request) ? WaitWay::kSlice : WaitWay::kGranted),
       words_(request.args),
       place_(owner.all_.insert(owner.all_.end(), this)),
       store_wait_(std::move(wait)) {
@@ -107,34 +116,28 @@ std::vector<uint32_t> Completion::missing(const Server& server,
   return missing_shards(server, {nullptr, spec_, words_.args()}, ShardSet(server.shards, shards));
 }
 
-void Completion::run(Server& server, Client& client, std::span<Shard* const> shards) {
+void Completion::run(Server& server, Client& client, CommandShards& shards) {
   withdrawn_ = taken_.exchange(true);
-  if (withdrawn_) return home_.port.post(this);
+  if (withdrawn_) return post();
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
-  std::optional<ShardSet> held;  // only commands of these routes look at it
-  if (spec_->route > Route::kAll) held.emplace(server.shards, shards);
   const uint8_t alerts = client.info->alerts.load();
   if (alerts & ClientInfo::kKilled) {  // CLIENT KILL has answered: nothing may happen after that
     outcome_ = Outcome::kUnknown;
-    return home_.port.post(this);
+    return post();
   }
   if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
     client.judged = true;
     if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
   }
-  const int64_t now_ms = advance_clocks(shards);
   const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
   lease_losses_ = server.cluster.lease_losses.load();
-  const int64_t clock_ms = shards.front()->keyspace.clock_ms();
-  must_wait_ = wait_reason(WaitWay::kGranted, request(), server, clock_ms).has_value();
-  if (must_wait_) return home_.port.post(this);
-  Effects effects;
-  effects.begin(server.change_listeners, shards);
+  must_wait_ = wait_reason(wait_way_, request(), server, shards.clock_ms()).has_value();
+  if (must_wait_) return post();
+  shards.record();
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
   const Request request{session, spec_, words_.args()};
   output_.open(nullptr);
-  Call call(server, request, client, {now_ms, held ? &*held : nullptr, effects.if_begun()},
-            output_);
+  Call call(server, request, client, shards.held(), output_);
   // The commands that it calls are shown as the options and monitors of now want it.
   if (session != nullptr) home_.clock.begin_batch();
   outcome_ = call.run_timed(Way::kRun, nullptr, &store_wait_);
@@ -144,19 +147,20 @@ void Completion::run(Server& server, Client& client, std::span<Shard* const> sha
   took_ns_ = call.took_ns();
   error_code_ = call.reply.error_code();
   output_.close();
-  for (Shard* shard : shards) shard->publish_memory();
+  for (Shard* shard : shards.all()) shard->publish_memory();
+  Effects& effects = shards.effects();
   log_needs_.raise(effects.finish_records(), effects.take_awaits(request));
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.
   const bool is_home = session != nullptr;
   if (!is_home) effects.tell();
-  home_.port.post(this);  // before serve_waiting(), since it may bring the news that it waits
+  post();  // before serve_waiting(), since it may bring the news that it waits
   if (is_home) effects.tell();
-  if (nobody_waits(shards)) return;
-  advance_clocks(shards);  // what EXEC has put there may have expired meanwhile
-  effects.begin(server.change_listeners, shards);
-  serve_waiting(server, shards, effects.if_begun());
+  if (nobody_waits(shards.all())) return;
+  shards.advance_time();  // what EXEC has put there may have expired meanwhile
+  shards.record();
+  serve_waiting(server, shards.all(), effects.if_begun());
   effects.finish();
 }
 
@@ -166,8 +170,8 @@ void Completion::try_again() {
     Output nothing;
     home_.complete(session_, nothing);
   } else if (is_wanted) {
-    if (wait_reason(WaitWay::kGranted, request(), home_.server, monotonic_clock_ms()))
-      return owner_.parked_.push_back(this);
+    if (const auto reason = wait_reason(wait_way_, request(), home_.server, monotonic_clock_ms()))
+      return home_.held.hold([this] { try_again(); }, *reason);
     if (awaits_store()) return;
     session_.letter_came();
     owner_.send(request(), std::move(store_wait_));
@@ -244,7 +248,9 @@ void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
   Shard* const held[] = {&shard_};
   const std::vector<uint32_t> missing = completion_->missing(server_, held);
   if (missing.empty()) {
-    completion_->run(server_, client_, held);
+    CommandShards shards(server_);
+    shards.begin(held);
+    completion_->run(server_, client_, shards);
   } else {
     submit(new SequencedCommand(*this, missing), me);
   }
@@ -261,7 +267,10 @@ SequencedCommand::SequencedCommand(TravellingCommands& owner, const Request& req
   for (Shard* shard : shards_) locks.push_back(&shard->lock);
   if (request.spec->flags & kAtHome) runs_on = &owner.home_.port;
   if (request.session->queueing()) request.session->transaction->keep_words();
-  if (may_rest(request)) fiber_.emplace([this] { completion_->run(server_, client_, shards_); });
+  if (!may_rest(request)) return;
+  owner_ = &owner;
+  has_token = server_.options.current().script_keys == ScriptKeys::kAll;
+  fiber_.emplace([this] { run_with_shards(); });
 }
 
 SequencedCommand::SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more)
@@ -281,53 +290,71 @@ void SequencedCommand::add_shards(std::span<const uint32_t> more) {
 
 // A client may have begun to wait since the shards were chosen, for whom one more is needed. Then
 // all are left, and the command waits for more. As the set only grows, this ends.
-void SequencedCommand::execute(LoopPort&) {
+void SequencedCommand::execute(LoopPort& me) {
   missing_ = completion_->missing(server_, shards_);
   if (!missing_.empty()) return;
-  if (!fiber_) return completion_->run(server_, client_, shards_);
+  if (!fiber_) return run_with_shards();
+  if (!has_token) {
+    rests = !fiber_->resume();
+    return;
+  }
+  // While it rests, the thread does not count as holding its late shards either.
+  CommandShards& shards = owner_->home_.token_shards;
+  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::entered();
   rests = !fiber_->resume();
+  if (!rests) return shards.end(me);
+  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::left();
 }
 
-namespace {
+void SequencedCommand::run_with_shards() {
+  std::optional<CommandShards> own;
+  CommandShards& shards = has_token ? owner_->home_.token_shards : own.emplace(server_);
+  shards.begin(shards_);
+  completion_->run(server_, client_, shards);
+}
 
 // Goes on with a command that rests, and whose shards are in no grant queue.
-class Resting final : public Message, public Runnable {
+class SequencedCommand::Resting final : public Message, public Runnable {
  public:
-  Resting(SequencedCommand& command, LoopPort& home) : command_(command), home_(home) {}
+  explicit Resting(SequencedCommand& command) : command_(command) {}
   // The thread does not count as holding the shards meanwhile, so that it may serve others.
   void rest() {
-    for (size_t i = 0; i < command_.shards().size(); i++) HeldCount::left();
-    home_.post(this);  // not into the run queue, of which this turn may still take many pieces
+    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::left();
+    // Not into the run queue, of which this turn may still take many pieces.
+    command_.runs_on->post(this);
   }
-  void deliver() override { home_.enqueue(this); }
+  void deliver() override { command_.runs_on->enqueue(this); }
   void run(LoopPort& me) override {
-    for (size_t i = 0; i < command_.shards().size(); i++) HeldCount::entered();
-    command_.rests = false;
+    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::entered();
     command_.execute(me);
     if (command_.rests) return rest();
-    for (Shard* shard : command_.shards()) shard->lock.leave(me);
+    for (ShardLock* lock : command_.locks) lock->leave(me);
     command_.finished(me);
     delete this;
   }
 
  private:
   SequencedCommand& command_;
-  LoopPort& home_;
 };
 
-}  // namespace
-
-bool SequencedCommand::run_entered(LoopPort& me) {
+bool SequencedCommand::run_entered(LoopPort& me, std::vector<Message*>& replies) {
+  completion_->reply_into(&replies);
   execute(me);
-  if (!rests) return true;
-  (new Resting(*this, me))->rest();
-  return false;
+  completion_->reply_into(nullptr);
+  if (rests) return (new Resting(*this))->rest(), false;
+  for (ShardLock* lock : locks) lock->leave(me);
+  if (!missing_.empty()) return finished(me), false;
+  delete this;
+  return true;
 }
 
 void SequencedCommand::finished(LoopPort& me) {
-  if (missing_.empty()) return delete this;
-  add_shards(missing_);
-  submit(this, me);
+  if (!missing_.empty()) {
+    add_shards(missing_);
+    return submit(this, me);
+  }
+  if (has_token) owner_->scripts_.take_token_back();
+  delete this;
 }
 
 }  // namespace cobnut

@@ -18,9 +18,12 @@
 #include "base/fiber.h"
 #include "clients/owned_words.h"
 #include "command/request.h"
+#include "executor/command_shards.h"
 #include "executor/home_loop.h"
 #include "executor/route.h"
+#include "executor/script_line.h"
 #include "executor/stores/store_wait.h"
+#include "executor/waits/wait_reason.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {
@@ -36,11 +39,13 @@ class TravellingCommands {
   // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
   // session sent before has run.
   void send(const Request& request, StoreWait wait = {});  // `wait`: of an earlier try
-  void resume_parked();
+  // The same for a request that may rest. It starts with the next ScriptLine::run().
+  void line_up(const Request& request, StoreWait wait = {});
+  ScriptLine& scripts() { return scripts_; }
   // A script is slow, or all keys are being replaced. Those that still wait get an error.
   void refuse_queued();
-  // The process ends. Those that still wait never run, and get no reply. REQUIRES: the connections
-  // are closing.
+  // The process ends. Those that still wait never run, and get no reply. A command in slices ends
+  // too. REQUIRES: the connections are closing.
   void drop_queued();
 
  private:
@@ -50,8 +55,8 @@ class TravellingCommands {
 
   HomeLoop& home_;
   WantedShards wanted_;
+  ScriptLine scripts_{home_};
   std::list<Completion*> all_;
-  std::vector<Completion*> parked_;  // they have got their shards, and found a reason to wait
 };
 
 // Carries the reply to the connection's loop. It carries the request too, since that loop counts
@@ -66,13 +71,17 @@ class Completion final : public Message {
   // More shards that it needs, for clients who wait (key_waits.h). REQUIRES: `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
-  void run(Server& server, Client& client, std::span<Shard* const> shards);
+  void run(Server& server, Client& client, CommandShards& shards);
+  // For the connection's loop, while it runs the request itself: this goes there instead of into
+  // the inbox. nullptr: no longer.
+  void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
   void deliver() override;
   // It has not run, since it found a reason to wait (wait_reason.h). Queues it anew if that is
   // over, else parks it.
   void try_again();
 
  private:
+  void post() { replies_ != nullptr ? replies_->push_back(this) : home_.port.post(this); }
   void reply();
   bool awaits_store();
   bool awaits_write_through();
@@ -81,9 +90,12 @@ class Completion final : public Message {
   HomeLoop& home_;
   Session& session_;  // gone if the command was withdrawn
   const CommandSpec* spec_;
+  // A script is judged anew: a pause or a failover may have had the token before it.
+  const WaitWay wait_way_;
   OwnedWords words_;
   const std::list<Completion*>::iterator place_;  // among those of its loop
   std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
+  std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
   uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
@@ -119,16 +131,19 @@ class SequencedCommand final : public MultiShardJob {
   void execute(LoopPort& me) override;
   void finished(LoopPort& me) override;
 
-  std::span<Shard* const> shards() const { return shards_; }
+  int db() const { return client_.db; }
   Request request() const { return completion_->request(); }
-  // Instead of submit(), for a thread that has entered all of these shards. True: the command has
-  // ended, and the caller still holds them. False: it rests. It has taken the shards over then, and
-  // leaves them when it ends.
-  bool run_entered(LoopPort& me);
+  // Instead of submit(), for its own loop, which has entered all of these shards. It takes them
+  // over. True: the command has ended and is gone, and its reply is in `replies`. False: it goes on
+  // later.
+  bool run_entered(LoopPort& me, std::vector<Message*>& replies);
 
  private:
+  class Resting;
   void add_shards(std::span<const uint32_t> more);
+  void run_with_shards();
 
+  TravellingCommands* owner_ = nullptr;  // only of a command that may rest
   Server& server_;
   std::vector<Shard*> shards_;
   std::vector<uint32_t> missing_;

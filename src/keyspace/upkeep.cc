@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace_parts.h"
+#include "keyspace/values/collection.h"
 
 namespace cobnut {
 
@@ -43,6 +44,16 @@ bool Upkeep::expire_slice(int64_t deadline_us) {
     if (monotonic_clock_us() >= deadline_us) return true;
   }
   return false;
+}
+
+void Upkeep::expire_key(const Key& key) {
+  for (int db = 0; db < keyspace_.databases(); db++) {
+    const Found found = keyspace_.peek(db, key);
+    const Collection* const members = found ? found->collection() : nullptr;
+    while (members != nullptr && members->next_expiry_ms() < keyspace_.now_ms()) {
+      if (!keyspace_.reap_members(*keyspace_.table(db), key, found)) break;
+    }
+  }
 }
 
 void Upkeep::expire_due(int64_t budget_us) {

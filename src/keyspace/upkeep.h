@@ -19,7 +19,10 @@ class Upkeep {
   bool run(int64_t budget_us);
 
   void expire_due(int64_t budget_us);  // removes keys that have expired, if there may be some
-  int64_t next_expiry_ms() const;      // when run() has to look for those, or INT64_MAX
+  // Removes what has expired of this key and its members, in all databases. REQUIRES: expiry is not
+  // paused.
+  void expire_key(const Key& key);
+  int64_t next_expiry_ms() const;  // when run() has to look for those, or INT64_MAX
   // DEBUG SET-ACTIVE-EXPIRE. Lookups still remove keys that have expired.
   void set_active_expire(bool active) { active_expire_ = active; }
   bool active_expire() const { return active_expire_; }

@@ -148,7 +148,6 @@ void LoopThread::stop_now() {
     connection->close();
   }
   executor_.travelling().drop_queued();
-  executor_.home().held.resume();  // a command in slices ends when it sees its connection closed
   executor_.home().signals.wake_due(INT64_MAX);
   stopped_.store(true);
 }

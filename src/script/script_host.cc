@@ -5,12 +5,14 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/errors.h"
 #include "base/fiber.h"
 #include "base/log.h"
 #include "command/effects.h"
 #include "command/table.h"
 #include "executor/admission/access_check.h"
 #include "executor/call.h"
+#include "executor/command_shards.h"
 #include "executor/home_loop.h"
 #include "script/interpreter.h"
 
@@ -29,6 +31,11 @@ constexpr Bytes kNoMemoryForReply = "-ERR not enough memory for the reply of thi
 constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects before it rests
 
 }  // namespace
+
+CommandShards* shards_with_token(const Context& cx) {
+  HomeLoop* const home = cx.session->info().home;
+  return home != nullptr && home->token_shards.is_behind(cx.keys) ? &home->token_shards : nullptr;
+}
 
 CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript& running)
     : cx_(cx),
@@ -123,16 +130,29 @@ Args CommandHost::args_of(const CommandSpec* spec, std::span<const Bytes> words)
   return args;
 }
 
+// Before admission, which looks at the keys and their slots. False: the script was killed. It may
+// catch that error, but then no later command of it runs either.
+bool CommandHost::enter_shards(const Request& request) {
+  if (!lacks_shard_ && !rights_.declared_keys_only &&
+      routable(request.spec, request.args.words())) {
+    lacks_shard_ =
+        !shards_->enter_for(request, session_.info().home->port, [this] { return is_killed(); });
+  }
+  return !lacks_shard_;
+}
+
 void CommandHost::call_into(Output& output, std::span<const Bytes> words, int resp) {
   const CommandSpec* const spec = command_table().resolve(words);
   const Request request{&session_, spec, args_of(spec, words)};
+  if (shards_ != nullptr && !enter_shards(request))
+    return Reply(output, resp).error(is_function() ? err::kFunctionKilled : err::kScriptKilled);
   ScriptRights rights = rights_;
   rights.every_command = allow_all.load(std::memory_order_relaxed);
   Client client = session_.client;
   client.resp = resp;
   client.in_script = client.never_waits = true;
   client.over_limit = rights_.allow_oom;
-  Call::Held held = Call::held_by(cx_);
+  Call::Held held = shards_ != nullptr ? shards_->held() : Call::held_by(cx_);
   // A slow script may be waiting for TIME to advance. Its keys still do not expire.
   if (is_slow_ && spec != nullptr && spec->name == "time")
     held.now_ms = std::max(held.now_ms, wall_clock_ms());

@@ -12,6 +12,11 @@
 
 namespace cobnut {
 
+class CommandShards;
+
+// Those of the script that runs for `cx`, if it has the token. Else nullptr.
+CommandShards* shards_with_token(const Context& cx);
+
 class CommandHost final : public ScriptHost {
  public:
   // DEBUG SET-DISABLE-DENY-SCRIPTS
@@ -32,6 +37,7 @@ class CommandHost final : public ScriptHost {
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
   void let_messages_leave() const;
   void call_into(Output& output, std::span<const Bytes> words, int resp);
+  bool enter_shards(const Request& request);
   Args args_of(const CommandSpec* spec, std::span<const Bytes> words);
   Position position_of(Bytes key);
 
@@ -39,7 +45,9 @@ class CommandHost final : public ScriptHost {
   Session& session_;
   const ScriptRights rights_;
   RunningScript& running_;
-  const int db_;  // of the client
+  CommandShards* const shards_ = shards_with_token(cx_);
+  bool lacks_shard_ = false;  // it was killed while it waited for one
+  const int db_;              // of the client
   // Read once: the options may change while the script rests.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
   int64_t served_ms_;                 // monotonic: when the loop last served others

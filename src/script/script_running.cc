@@ -220,11 +220,7 @@ size_t interpreter_bytes() {
   return bytes;
 }
 
-void script_shards(const Server& server, Args args, ShardSet& wanted) {
-  if (server.options.current().script_keys == ScriptKeys::kAll) {
-    wanted.add_all();
-    return;
-  }
+void script_shards(const Server&, Args args, ShardSet& wanted) {
   const std::optional<int64_t> keys = parse_int(args[2]);
   if (!keys || *keys < 0) {
     wanted.add_shard(0);
@@ -236,9 +232,7 @@ void script_shards(const Server& server, Args args, ShardSet& wanted) {
     wanted.add(key);
 }
 
-void script_change_shards(const Server& server, Args, ShardSet& wanted) {
-  server.options.current().script_keys == ScriptKeys::kAll ? wanted.add_shard(0) : wanted.add_all();
-}
+void script_change_shards(const Server&, Args, ShardSet& wanted) { wanted.add_all(); }
 
 namespace {
 
@@ -285,9 +279,9 @@ Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool ro
 
 // The option may have changed since the shards were chosen.
 bool only_declared_keys(const Context& cx) {
+  if (cx.server.options.current().script_keys == ScriptKeys::kDeclared) return true;
   const ShardSet* const held = cx.keys.held();
-  const bool all_held = held == nullptr || held->has_all();
-  return !all_held || cx.server.options.current().script_keys == ScriptKeys::kDeclared;
+  return shards_with_token(cx) == nullptr && held != nullptr && !held->has_all();
 }
 
 // Calls run(interpreter, host), or replies why the script may not start.

@@ -116,10 +116,10 @@ void run_function(Context& cx, Args args, const Function& function);
 constexpr uint64_t kRunsScript =
     kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kRests;
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
-// All shards, or those of KEYS.
+// The shards of KEYS. A script with the token enters others later (executor/command_shards.h).
 void script_shards(const Server& server, Args args, ShardSet& wanted);
-// For commands that remove or replace scripts or libraries: the first shard (I20), and at least one
-// shard of every script. So they cannot run between two scripts of an EXEC (I36).
+// For commands that remove or replace scripts or libraries: all shards. So they have the first
+// (I20), and cannot run between two scripts of an EXEC (I36).
 void script_change_shards(const Server& server, Args args, ShardSet& wanted);
 
 }  // namespace cobnut

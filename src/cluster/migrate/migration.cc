@@ -17,6 +17,7 @@
 #include "process/cluster_errors.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
+#include "shard/sequencer.h"
 
 namespace cobnut {
 namespace {
@@ -60,6 +61,7 @@ class Transfer {
     if (!has_some()) return {false, error_};
     if (!await_stores() || !connect()) return {true, error_};
     close_slots(true);
+    sequencer().await_running_scripts();  // they were let in before, and may use any key (I23)
     const bool is_drained = drain_outbox();
     for (const auto& [shard, keys] : wanted_) {
       for (std::span<const Key> left = keys;

@@ -39,7 +39,7 @@ class NamedKeys {
   std::vector<Position> all_;
 };
 
-// The shards that this thread holds while it runs the request.
+// The shards that this thread holds alone while it runs the request.
 class ShardsOfRequest {
  public:
   ShardsOfRequest(const Request& request, const Keys* keys, const Server& server)

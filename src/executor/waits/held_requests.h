@@ -17,7 +17,7 @@ class HeldRequests {
   HeldRequests(Server& server, ReadySessions& sessions) : server_(server), sessions_(sessions) {}
 
   void hold(Session& session, Hold reason);
-  // The same for a command that runs in slices, between two of them.
+  // The same for a command that has left the input: it has travelled, or runs in slices.
   void hold(std::function<void()> goes_on, Hold reason);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);

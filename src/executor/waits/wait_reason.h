@@ -24,7 +24,8 @@ enum class WaitWay : uint8_t {
   kBatch = 1 << 1,    // into a batch, whose shards are held
   kAlone = 1 << 2,    // to run by itself: a script, EXEC, a command that may block, and the like
   kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
-  kSlice = 1 << 4,    // to run its next slice, whose shard is held (sliced_command.h)
+  // To run on its own loop, which has its shards now: a slice (sliced_command.h), or a script.
+  kSlice = 1 << 4,
 };
 
 // The first of `holds` for which the request waits. Callers use wait_reason().
