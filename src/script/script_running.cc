@@ -107,7 +107,8 @@ FunctionStore& function_store() {
 
 namespace {
 
-thread_local ThreadCache<Script> called_scripts;
+thread_local ThreadCache<Script> called_scripts;     // by SHA-1, as clients spell it
+thread_local ThreadCache<Script> evaluated_scripts;  // by text, which spares EVAL the SHA-1
 thread_local ThreadCache<Function> called_functions;
 
 // Loads the functions of all libraries. They have loaded before, so they load again. A library
@@ -124,7 +125,11 @@ void load_functions(Interpreter& interpreter) {
 }  // namespace
 
 std::shared_ptr<const Script> script_to_call(Bytes sha) {
-  return called_scripts.find(script_store(), sha);
+  return called_scripts.find(script_store(), sha, to_lower);
+}
+
+std::shared_ptr<const Script> script_with_text(Bytes text) {
+  return evaluated_scripts.find(script_store(), text, script_sha);
 }
 
 std::shared_ptr<const Function> function_to_call(Bytes name) {
@@ -209,6 +214,7 @@ void tidy_interpreters() {
   if (idle.size() > 1) idle.erase(idle.begin());  // scripts that rested at the same time had them
   for (const auto& kept : idle) kept->forget_removed_scripts();
   called_scripts.follow(script_store().generation());
+  evaluated_scripts.follow(script_store().generation());
   called_functions.follow(function_store().generation());
 }
 

@@ -61,7 +61,8 @@ RunningScripts& running_scripts();
 ScriptStore& script_store();
 FunctionStore& function_store();
 // As find() of these stores, for those who call what they find (thread_cache.h).
-std::shared_ptr<const Script> script_to_call(Bytes sha);
+std::shared_ptr<const Script> script_to_call(Bytes sha);  // in upper or lower case
+std::shared_ptr<const Script> script_with_text(Bytes text);
 std::shared_ptr<const Function> function_to_call(Bytes name);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
 // scripts may rest on the same loop.

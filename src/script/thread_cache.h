@@ -3,10 +3,13 @@
 // references. Owner: one thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 
@@ -16,7 +19,8 @@ template <typename Thing>
 class ThreadCache {
  public:
   using Pointer = std::shared_ptr<const Thing>;
-  static constexpr size_t kNamesMax = 64;  // then it begins anew
+  static constexpr size_t kNamesMax = 64;             // then it begins anew
+  static constexpr size_t kNameBytesMax = 32 * 1024;  // a longer name is not kept
 
   // Forgets all if the store has changed. `generation` grows with each change.
   void follow(uint64_t generation) {
@@ -25,12 +29,14 @@ class ThreadCache {
   }
 
   // `store` has generation() and find(name). nullptr: there is none of this name.
-  template <typename Store>
-  Pointer find(Store& store, Bytes name) {
+  // The store is asked for key_of(name), which is computed only if the name is not cached.
+  template <typename Store, typename KeyOf = std::identity>
+  Pointer find(Store& store, Bytes name, KeyOf key_of = {}) {
     follow(store.generation());
     if (const auto known = found_.find(name); known != found_.end()) return known->second;
-    const auto holder = std::make_shared<const Pointer>(store.find(name));
-    if (*holder == nullptr) return nullptr;
+    Pointer thing = store.find(key_of(name));
+    if (thing == nullptr || name.size() > kNameBytesMax) return thing;
+    const auto holder = std::make_shared<const Pointer>(std::move(thing));
     if (found_.size() == kNamesMax) found_.clear();
     return found_.emplace(name, Pointer(holder, holder->get())).first->second;
   }

@@ -40,6 +40,22 @@ TEST_CASE("thread cache: a script that the store has lost is not found, and is f
   CHECK(cache.find(store, sha) != nullptr);
 }
 
+TEST_CASE("thread cache: the SHA-1 of a text is computed once, unless the text is long") {
+  for (const size_t bytes : {ThreadCache<Script>::kNameBytesMax, size_t{1} << 20}) {
+    ScriptStore store;
+    ThreadCache<Script> cache;
+    int computed = 0;
+    const auto counted_sha = [&](Bytes text) { return computed++, script_sha(text); };
+    const std::string text(bytes, ' ');
+    const auto script = store.add(*make_script(text), false);
+    for (int i = 0; i < 3; i++) CHECK(cache.find(store, text, counted_sha) == script);
+    CHECK(computed == (bytes > ThreadCache<Script>::kNameBytesMax ? 3 : 1));
+    CHECK(cache.find(store, text + ' ', counted_sha) == nullptr);
+    store.flush();
+    CHECK(cache.find(store, text, counted_sha) == nullptr);
+  }
+}
+
 TEST_CASE("thread cache: a script that is in use outlives any number of others") {
   ScriptStore store;
   ThreadCache<Script> cache;

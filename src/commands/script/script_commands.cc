@@ -29,7 +29,7 @@ std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
 void cmd_eval(Context& cx, Args args) {
   if (cx.client.replays) return replay_script(cx, args);
   show_script_to_monitors(cx, args);
-  std::shared_ptr<const Script> script = script_to_call(script_sha(args[1]));
+  std::shared_ptr<const Script> script = script_with_text(args[1]);
   if (script == nullptr) script = add_script(cx, args[1], false);
   if (script != nullptr) run_script(cx, args, *script);
 }
@@ -37,7 +37,7 @@ void cmd_eval(Context& cx, Args args) {
 void cmd_evalsha(Context& cx, Args args) {
   if (cx.client.replays) return replay_script(cx, args);
   show_script_to_monitors(cx, args);
-  const std::shared_ptr<const Script> script = script_to_call(to_lower(args[1]));
+  const std::shared_ptr<const Script> script = script_to_call(args[1]);
   script != nullptr ? run_script(cx, args, *script) : cx.reply.error(err::kNoScript);
 }
 
@@ -50,7 +50,7 @@ bool eval_only_reads(std::span<const Bytes> words) {
 
 bool evalsha_only_reads(std::span<const Bytes> words) {
   if (words.size() < 2) return false;
-  const std::shared_ptr<const Script> script = script_to_call(to_lower(words[1]));
+  const std::shared_ptr<const Script> script = script_to_call(words[1]);
   return script != nullptr && script->flags.no_writes;
 }
 
