@@ -2,6 +2,7 @@
 //
 //   begin            sets the limit of memory, and the hook that looks after the script
 //   push_script      takes the compiled function, or compiles the text
+//   set_words        fills KEYS and ARGV
 //   call_and_answer  runs it, and turns its result or its error into the reply
 //   end              outside of protect(): takes the limits away and collects garbage if need be
 //
@@ -21,6 +22,7 @@
 #include "script/libraries.h"
 #include "script/lua_strings.h"
 #include "script/sandbox.h"
+#include "script/table_shape.h"
 
 namespace cobnut {
 namespace {
@@ -38,12 +40,16 @@ constexpr int kEnterPlace = 1;  // the function enter() on the outermost stack
 int keep(lua_State* lua) { return luaL_ref(lua, LUA_REGISTRYINDEX); }
 void push_kept(lua_State* lua, int number) { lua_rawgeti(lua, LUA_REGISTRYINDEX, number); }
 
-void push_array(lua_State* lua, std::span<const Bytes> texts) {
-  lua_createtable(lua, static_cast<int>(texts.size()), 0);
+void set_elements(lua_State* lua, std::span<const Bytes> texts) {  // of the table on top
   for (size_t i = 0; i < texts.size(); i++) {
     lua_pushlstring(lua, texts[i].data(), texts[i].size());
     lua_rawseti(lua, -2, static_cast<int>(i + 1));
   }
+}
+
+void push_array(lua_State* lua, std::span<const Bytes> texts) {
+  lua_createtable(lua, static_cast<int>(texts.size()), 0);
+  set_elements(lua, texts);
 }
 
 // A field of the table at `index`, which stays on the stack; empty if it is no text. Metamethods of
@@ -115,10 +121,12 @@ void Interpreter::open() {
   kept_.scripts = keep(lua);
   lua_newtable(lua);
   kept_.callbacks = keep(lua);
-  lua_pushliteral(lua, "KEYS");
-  kept_.keys = keep(lua);
-  lua_pushliteral(lua, "ARGV");
-  kept_.argv = keep(lua);
+  for (const auto& [words, name] : {std::pair(&keys_, "KEYS"), std::pair(&argv_, "ARGV")}) {
+    lua_pushstring(lua, name);
+    words->name = keep(lua);
+    lua_newtable(lua);
+    words->table = keep(lua);
+  }
   lua_pushcfunction(lua, enter);
   kept_.enter = keep(lua);
   // Lua makes this text outside of a protected call, unless it is there.
@@ -276,10 +284,25 @@ Status Interpreter::compile(const Script& script) {
   return compiled;
 }
 
-void Interpreter::set_words(int name, std::span<const Bytes> words) {  // the globals on top
-  push_kept(lua_, name);
-  push_array(lua_, words);
+// Sets the global KEYS or ARGV. A new table for each run would be most of a short script's garbage.
+void Interpreter::set_words(Words& words, std::span<const Bytes> texts) {
+  if (words.shape && std::cmp_equal(words.shape->array_size, texts.size())) {
+    push_kept(lua_, words.table);
+    const bool is_like_new = shape_at(lua_, -1) == *words.shape;
+    if (is_like_new) set_elements(lua_, texts);
+    lua_pop(lua_, 1);
+    if (is_like_new) return;
+  }
+  words.shape.reset();  // memory may run out below
+  push_kept(lua_, kept_.globals);
+  push_kept(lua_, words.name);
+  push_array(lua_, texts);
+  const TableShape shape = shape_at(lua_, -1);
+  lua_pushvalue(lua_, -1);
+  lua_rawseti(lua_, LUA_REGISTRYINDEX, words.table);
   lua_rawset(lua_, -3);
+  lua_pop(lua_, 1);
+  words.shape = shape;
 }
 
 void Interpreter::run(const Script& script, std::span<const Bytes> keys,
@@ -289,10 +312,8 @@ void Interpreter::run(const Script& script, std::span<const Bytes> keys,
     begin(run.host);
     push_kept(lua_, kept_.traceback);
     push_script(script);
-    push_kept(lua_, kept_.globals);
-    set_words(kept_.keys, keys);
-    set_words(kept_.argv, arguments);
-    lua_pop(lua_, 1);
+    set_words(keys_, keys);
+    set_words(argv_, arguments);
     call_and_answer(run, 0);
   });
   end(run, status);
@@ -328,6 +349,7 @@ void Interpreter::run_function(const Function& function, std::span<const Bytes> 
                                std::span<const Bytes> arguments, ScriptHost& host, Reply& reply) {
   Run run{.name = function.name, .host = host, .reply = reply};
   running_function_ = true;
+  give_up_words();
   const Status status = protect([&] {
     begin(run.host);
     push_kept(lua_, kept_.traceback);

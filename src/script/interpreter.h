@@ -11,6 +11,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -20,6 +21,7 @@
 #include "script/function_store.h"
 #include "script/host.h"
 #include "script/lua.h"
+#include "script/table_shape.h"
 
 namespace cobnut {
 
@@ -66,6 +68,13 @@ class Interpreter {
     bool answers = false;  // the reply is being written
   };
 
+  // KEYS or ARGV. A script cannot keep anything beyond its end, so the next one may get the same
+  // table with other texts in it.
+  struct Words {
+    int name = 0, table = 0;          // their numbers in the registry
+    std::optional<TableShape> shape;  // of the table when it was new; nothing: do not use it again
+  };
+
   static Interpreter& of(lua_State* lua);
   static void* allocate(void* self, void* block, size_t before, size_t size);
   void open();
@@ -86,7 +95,9 @@ class Interpreter {
   void look(lua_State* lua);
   void stop_at_next_line(lua_State* lua, Bytes error);
   void push_script(const Script& script);
-  void set_words(int name, std::span<const Bytes> words);
+  void set_words(Words& words, std::span<const Bytes> texts);
+  // Before code of a library runs: it can reach the globals of scripts, and keep what it finds.
+  void give_up_words() { keys_.shape = argv_.shape = std::nullopt; }
   void begin(ScriptHost& host);
   void call_and_answer(Run& run, int arguments);
   void write_error(Run& run);
@@ -110,7 +121,6 @@ class Interpreter {
   struct Kept {
     int scripts, callbacks;  // id of a script, name of a function -> compiled function
     int globals;             // of scripts, not protected
-    int keys, argv;          // the texts "KEYS" and "ARGV"
     int traceback, enter;    // the functions of these names
   };
 
@@ -122,6 +132,7 @@ class Interpreter {
   bool ran_out_ = false, is_full_ = false;
   lua_State* lua_ = nullptr;
   Kept kept_{};
+  Words keys_, argv_;
   void* body_ = nullptr;
   void (*run_body_)(void*) = nullptr;
 

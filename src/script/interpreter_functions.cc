@@ -76,6 +76,7 @@ const char* why_not(const Library& library, const Function& function) {
 Status Interpreter::load_library(Library& library, int64_t longest_ms) {
   bool compiled = false;
   library.functions.clear();
+  give_up_words();
   loading_ = &library;
   loading_until_ms_ = monotonic_clock_ms() + longest_ms;
   memory_max_ = script_memory_max_;

@@ -164,6 +164,76 @@ TEST_CASE("interpreter: no script can change what the next one finds") {
   CHECK(run(interpreter, "return redis.call('x')") == "+OK\r\n");
 }
 
+// The length of a table with a hole, and the order of added keys, depend on the table's past.
+constexpr const char* kDescribeArgv = R"(
+  local found = {tostring(getmetatable(ARGV)), #ARGV}
+  for name, value in pairs(ARGV) do found[#found + 1] = name .. '=' .. tostring(value) end
+  ARGV[2] = nil
+  found[#found + 1] = #ARGV
+  ARGV.x, ARGV.y, ARGV[9] = 1, 2, 3
+  for name in pairs(ARGV) do found[#found + 1] = name end
+  return table.concat(found, ' '))";
+
+TEST_CASE("interpreter: ARGV is like new, whatever the script before has done to it") {
+  const std::vector<Bytes> earlier = {"a", "b", "c", "d"}, later = {"e", "f", "g", "h"};
+  for (size_t count = 0; count <= later.size(); count++) {
+    Interpreter unused, interpreter;
+    const std::string fresh = run(unused, kDescribeArgv, std::span(later).first(count));
+    REQUIRE(fresh.starts_with("$"));
+    for (const Bytes change :
+         {"", "ARGV[1] = nil", "ARGV[1] = KEYS", "table.remove(ARGV, 1)", "table.insert(ARGV, 1)",
+          "ARGV.name = 1", "ARGV.name = 1 ARGV.name = nil", "ARGV[0] = 1",
+          "setmetatable(ARGV, {__index = function() return 1 end, __metatable = 1})",
+          "setmetatable({}, ARGV)", "setfenv(1, {ARGV = {}})", "ARGV[1] = 1 error()",
+          "for i = 1, 64 do ARGV[i] = i end for i = 5, 64 do ARGV[i] = nil end"}) {
+      for (size_t before = 0; before <= earlier.size(); before++) {
+        CAPTURE(change);
+        run(interpreter, change, std::span(earlier).first(before));
+        CHECK(run(interpreter, kDescribeArgv, std::span(later).first(count)) == fresh);
+      }
+    }
+  }
+}
+
+TEST_CASE("interpreter: scripts that only read KEYS and ARGV leave no garbage") {
+  Interpreter interpreter;
+  TestHost host;
+  const Script script = *make_script("return #KEYS + #ARGV[1]");
+  const Bytes words[] = {"same"};
+  const auto call = [&] {
+    return written([&](Reply& to) { interpreter.run(script, words, words, host, to); });
+  };
+  REQUIRE(call() == ":5\r\n");
+  const size_t before = interpreter.memory_bytes();
+  for (int i = 0; i < 100; i++) REQUIRE(call() == ":5\r\n");
+  CHECK(interpreter.memory_bytes() <= before);
+}
+
+TEST_CASE("interpreter: no script changes an ARGV that a library has kept") {
+  Interpreter interpreter;
+  const auto run_with = [&](Bytes argument) { run(interpreter, "return 1", {&argument, 1}); };
+  Result<Library> library = make_library(R"(#!lua name=l
+    local kept = {getfenv(0).ARGV}
+    redis.register_function('f', function()
+      kept[#kept + 1] = getfenv(0).ARGV
+      local texts = ''
+      for _, argv in ipairs(kept) do texts = texts .. argv[1] end
+      return texts
+    end))");
+  REQUIRE(library.ok());
+  TestHost host;
+  const auto call = [&] {
+    return written(
+        [&](Reply& to) { interpreter.run_function(library->functions[0], {}, {}, host, to); });
+  };
+  run_with("a");
+  REQUIRE(interpreter.load_library(*library).ok());
+  run_with("b");
+  CHECK(call() == "$2\r\nab\r\n");
+  run_with("c");
+  CHECK(call() == "$3\r\nabc\r\n");
+}
+
 TEST_CASE("interpreter: pairs() goes through a protected table, and returns no other") {
   Interpreter interpreter;
   CHECK(run(interpreter, "local _, t = pairs(redis) return t == redis") == ":1\r\n");
