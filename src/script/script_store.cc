@@ -46,12 +46,9 @@ std::string read_flags(Bytes names, ScriptFlags* flags) {
 
 std::string script_sha(Bytes text) { return hex_digits(sha1(text)); }
 
-Result<Script> make_script(Bytes text) {
-  static std::atomic<uint64_t> last_id{0};
-  Script script{.id = last_id.fetch_add(1, std::memory_order_relaxed) + 1,
-                .sha = script_sha(text),
-                .text = std::string(text)};
-  if (!text.starts_with("#!")) return script;
+Result<ScriptFlags> script_flags(Bytes text) {
+  ScriptFlags flags;
+  if (!text.starts_with("#!")) return flags;
   const size_t end = text.find('\n');
   if (end == Bytes::npos) return Error{"ERR Invalid script shebang"};
   const auto words = split_quoted(text.substr(2, end - 2));
@@ -61,12 +58,23 @@ Result<Script> make_script(Bytes text) {
   for (size_t i = 1; i < words->size(); i++) {
     const Bytes word = (*words)[i];
     if (!word.starts_with("flags=")) return Error{"ERR Unknown lua shebang option: " + (*words)[i]};
-    const std::string unknown = read_flags(word.substr(6), &script.flags);
+    const std::string unknown = read_flags(word.substr(6), &flags);
     if (!unknown.empty()) return Error{"ERR Unexpected flag in script shebang: " + unknown};
   }
-  script.flags.declared = true;
-  script.body_at = end;  // the line break stays, so that lines keep their numbers
-  return script;
+  flags.declared = true;
+  return flags;
+}
+
+Result<Script> make_script(Bytes text) {
+  static std::atomic<uint64_t> last_id{0};
+  Result<ScriptFlags> flags = script_flags(text);
+  if (!flags.ok()) return Error{flags.error()};
+  // The line break after the flags stays in the body, so that lines keep their numbers.
+  return Script{.id = last_id.fetch_add(1, std::memory_order_relaxed) + 1,
+                .sha = script_sha(text),
+                .text = std::string(text),
+                .body_at = flags->declared ? text.find('\n') : 0,
+                .flags = *flags};
 }
 
 std::shared_ptr<const Script> ScriptStore::find(Bytes sha) {

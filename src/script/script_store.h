@@ -38,7 +38,7 @@ struct Script {
 };
 
 std::string script_sha(Bytes text);
-// Reads the first line.
+Result<ScriptFlags> script_flags(Bytes text);  // reads the first line
 Result<Script> make_script(Bytes text);
 
 class ScriptStore {

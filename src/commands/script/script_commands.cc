@@ -43,9 +43,9 @@ void cmd_evalsha(Context& cx, Args args) {
 
 // The script need not be known yet.
 bool eval_only_reads(std::span<const Bytes> words) {
-  if (words.size() < 2 || !words[1].starts_with("#!")) return false;
-  Result<Script> script = make_script(words[1]);
-  return script.ok() && script->flags.no_writes;
+  if (words.size() < 2) return false;
+  Result<ScriptFlags> flags = script_flags(words[1]);
+  return flags.ok() && flags->no_writes;
 }
 
 bool evalsha_only_reads(std::span<const Bytes> words) {
