@@ -10,6 +10,7 @@ namespace cobnut {
 namespace {
 
 constexpr int kStackNeeded = 8;  // by one level of a value
+static_assert(kStackNeeded <= LUA_MINSTACK);
 
 void push_text(lua_State* lua, Bytes text) { lua_pushlstring(lua, text.data(), text.size()); }
 
@@ -25,8 +26,7 @@ class ReplyReader {
  public:
   ReplyReader(lua_State* lua, Bytes bytes) : lua_(lua), rest_(bytes) {}
 
-  void push() {
-    luaL_checkstack(lua_, kStackNeeded, "a reply is nested too deeply");
+  void push() {  // REQUIRES: the stack has room for kStackNeeded values
     const char kind = rest_.front();
     const Bytes line = take_line();
     switch (kind) {
@@ -64,8 +64,9 @@ class ReplyReader {
 
  private:
   Bytes take_line() {
-    const size_t end = rest_.find("\r\n");
-    const Bytes line = rest_.substr(1, end - 1);
+    size_t end = 1;  // most lines have a few bytes, for which find() is slower
+    while (end + 2 < rest_.size() && (rest_[end] != '\r' || rest_[end + 1] != '\n')) end++;
+    const Bytes line(rest_.data() + 1, end - 1);
     rest_.remove_prefix(end + 2);
     return line;
   }
@@ -74,6 +75,9 @@ class ReplyReader {
     const Bytes taken = rest_.substr(0, bytes);
     rest_.remove_prefix(bytes + 2);
     return taken;
+  }
+  void make_room_for_elements() {
+    luaL_checkstack(lua_, kStackNeeded, "a reply is nested too deeply");
   }
   void skip() {
     push();
@@ -86,6 +90,7 @@ class ReplyReader {
   }
   void push_array(size_t size) {
     lua_createtable(lua_, static_cast<int>(std::min<size_t>(size, INT32_MAX)), 0);
+    make_room_for_elements();
     for (size_t i = 1; i <= size; i++) {
       push();
       lua_rawseti(lua_, -2, static_cast<int>(i));
@@ -94,6 +99,7 @@ class ReplyReader {
   void push_table(size_t size, bool is_set) {  // else a map
     lua_createtable(lua_, 0, 1);
     lua_createtable(lua_, 0, static_cast<int>(std::min<size_t>(size, INT32_MAX)));
+    make_room_for_elements();
     for (size_t i = 0; i < size; i++) {
       push();
       is_set ? lua_pushboolean(lua_, 1) : push();

@@ -11,6 +11,7 @@ namespace cobnut {
 constexpr const char* kCountedField = "ignore_error_stats_update";
 
 // Pushes a reply as redis.call returns it. `reply`: one of ours, whole.
+// REQUIRES: the stack of the calling C function is empty.
 void push_reply(lua_State* lua, Bytes reply);
 // Pushes {err = "CODE text"}.
 void push_error(lua_State* lua, Bytes text);

@@ -10,12 +10,13 @@ namespace {
 
 constexpr size_t kMegabyte = size_t{1} << 20;
 
-// Answers every command with OK.
+// Gives every command the same reply.
 class TestHost final : public ScriptHost {
  public:
   int looks_until_killed = INT32_MAX;
+  std::string reply = "+OK\r\n";
 
-  Bytes call(std::span<const Bytes>, int) override { return "+OK\r\n"; }
+  Bytes call(std::span<const Bytes>, int) override { return reply; }
   int may_run(std::span<const Bytes>) override { return 1; }
   bool is_killed() override { return --looks_until_killed < 0; }
 };
@@ -338,6 +339,26 @@ TEST_CASE("interpreter: a reply has a limit, also if a table is in itself") {
             "return t") == error);
   CHECK(run(interpreter, "return {{1, {2}}, {map = {a = {}}}}") ==
         "*2\r\n*2\r\n:1\r\n*1\r\n:2\r\n*2\r\n$1\r\na\r\n*0\r\n");
+}
+
+TEST_CASE("interpreter: the reply of a command may be nested, and its lines may be empty") {
+  Interpreter interpreter;
+  const auto run_on = [&](Bytes text, const std::string& reply) {
+    TestHost host;
+    host.reply = reply;
+    return written([&](Reply& to) { interpreter.run(*make_script(text), {}, {}, host, to); });
+  };
+  const auto nested = [](Bytes level, int depth) {
+    std::string reply;
+    for (int i = 0; i < depth; i++) reply += level;
+    return reply + ":7\r\n";
+  };
+  const Bytes echo = "return redis.call('x')";
+  for (const std::string& reply : {nested("*1\r\n", 200), nested("*3\r\n+\r\n$0\r\n\r\n", 2)})
+    CHECK(run_on(echo, reply) == reply);
+  CHECK(run_on("return #redis.call('x').ok", "+a\rb\n\r\r\n") == ":5\r\n");
+  for (const Bytes level : {"*1\r\n", "%1\r\n:1\r\n"})
+    CHECK(contains(run_on(echo, nested(level, LUAI_MAXCSTACK)), "nested too deeply"));
 }
 
 // It follows from the hash of the keys: all of their bytes have to count.

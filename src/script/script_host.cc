@@ -43,7 +43,7 @@ CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript&
       rights_(rights),
       running_(running),
       db_(cx.client.db),
-      served_ms_(monotonic_clock_ms()) {
+      served_ms_(running.began_ms) {
   if (cx.keys.effects() != nullptr) cx.keys.effects()->begin_transaction();
 }
 
@@ -124,9 +124,10 @@ Args CommandHost::args_of(const CommandSpec* spec, std::span<const Bytes> words)
   Args args(words);
   if (!routable(spec, words)) return args;
   const KeyRange range = key_range(*spec, words);
-  positions_.clear();
-  for (size_t i = 0; i < range.count; i++) positions_.push_back(position_of(words[range.word(i)]));
-  args.set_keys(positions_.data(), range.count, range.first, range.step);
+  if (range.count > 1) positions_.resize(range.count);
+  Position* const positions = range.count > 1 ? positions_.data() : &only_position_;
+  for (size_t i = 0; i < range.count; i++) positions[i] = position_of(words[range.word(i)]);
+  args.set_keys(positions, range.count, range.first, range.step);
   return args;
 }
 

@@ -50,11 +50,12 @@ class CommandHost final : public ScriptHost {
   const int db_;              // of the client
   // Read once: the options may change while the script rests.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
-  int64_t served_ms_;                 // monotonic: when the loop last served others
-  bool is_slow_ = false;              // it has run for busy-reply-threshold, or 5 s if that is 0
-  bool is_busy_ = false;              // it is slow, and other clients get -BUSY
-  std::vector<Position> positions_;   // of the keys of the command that it calls
-  char last_key_[64];                 // of the commands that it has called, and its position
+  int64_t served_ms_;                // monotonic: when the loop last served others
+  bool is_slow_ = false;             // it has run for busy-reply-threshold, or 5 s if that is 0
+  bool is_busy_ = false;             // it is slow, and other clients get -BUSY
+  std::vector<Position> positions_;  // of the keys of the command that it calls
+  Position only_position_ = 0;  // instead, if that has one key: most scripts then allocate nothing
+  char last_key_[64];           // of the commands that it has called, and its position
   size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet
   Position last_position_ = 0;
   Output nested_reply_;  // if another script has called this one
