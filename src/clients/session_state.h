@@ -108,8 +108,9 @@ class SessionState {
   // For WAIT: it has sent a command that may write.
   bool has_written = false;
   // The replies went above kOutputStall in its last batch: it runs one request a batch.
-  bool large_replies = false;
-  bool reads_alone = false;  // its next requests share no shard, since one has failed as a reader
+  bool large_replies : 1 = false;
+  // One of its requests has failed as a reader, so those of its next batch share no shard.
+  bool reads_alone : 1 = false;
   bool in_turn = false;      // at the end of the turn the executor writes its output
   bool output_held = false;  // ReplyGate holds its output, although a command may run or wait
 

@@ -83,6 +83,53 @@ TEST_CASE("a command over several shards, one of them busy, goes through the seq
   h.executor.home().forget(*session);
 }
 
+TEST_CASE("a batch passes over a client whose shard is busy, and keeps the others together") {
+  Harness h;
+  REQUIRE(&h.shard_of("a") != &h.shard_of("b"));
+  auto before = make_session(), waiting = make_session(), after = make_session();
+  Intruder intruder(h.shard_of("a"));
+  h.receive(*before, "put b 1\r\n");
+  h.receive(*waiting, "put a 2\r\n");
+  CHECK(h.run(*after, "get b\r\n") == "+OK\r\n$1\r\n1\r\n");
+  CHECK(h.server.counters[0].batches.get() == 1);
+  intruder.leave();
+  CHECK(h.run(*after, "") == "+OK\r\n");
+  for (Session* session : {before.get(), waiting.get(), after.get()})
+    h.executor.home().forget(*session);
+}
+
+TEST_CASE("a read runs beside another reader, and a write after it waits for that reader") {
+  Harness h(2);
+  auto session = make_session();
+  CHECK(h.run(*session, "read a\r\nput a 1\r\nread a\r\n") == "$-1\r\n+OK\r\n$1\r\n1\r\n");
+  CHECK(h.server.counters[0].batches.get() == 1);  // the only reader has upgraded
+  Intruder reader(h.shard_of("a"), LockMode::kShared);
+  CHECK(h.run(*session, "read a\r\nput a 2\r\nread a\r\n") == "$1\r\n1\r\n");
+  reader.leave();
+  CHECK(h.run(*session, "") == "+OK\r\n$1\r\n2\r\n");
+  CHECK(h.shard_of("a").lock.word() == 0);
+  h.executor.home().forget(*session);
+}
+
+TEST_CASE("a reader that meets a due key runs again alone, and each request runs once") {
+  Harness h(2);
+  auto session = make_session(), other = make_session();
+  Keyspace& keyspace = h.shard_of("a").keyspace;
+  const Key key("a");
+  keyspace.put(0, key, {}, string_value("old"), moment_at(monotonic_clock_ms()).unix_ms - 1,
+               Event::kSet);
+  Intruder reader(h.shard_of("a"), LockMode::kShared);
+  h.receive(*session, "put b 1\r\nread a\r\nput b 2\r\nread b\r\n");
+  CHECK(h.run(*other, "read b\r\n") == "+OK\r\n$1\r\n1\r\n");
+  CHECK(keyspace.stats().expired.get() == 0);
+  reader.leave();
+  CHECK(h.run(*session, "") == "$-1\r\n+OK\r\n$1\r\n2\r\n");
+  CHECK(keyspace.stats().expired.get() == 1);
+  CHECK(h.server.commands_run() == 5);
+  h.executor.home().forget(*session);
+  h.executor.home().forget(*other);
+}
+
 TEST_CASE("a client that does not read runs nothing more until half of what it is owed is gone") {
   Harness h;
   auto session = make_session();

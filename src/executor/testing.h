@@ -41,6 +41,12 @@ inline void cmd_get(Context& cx, Args args) {
   found ? cx.reply.bulk(found->text(buffer)) : cx.reply.null();
 }
 
+inline void cmd_read(Context& cx, Args args) {
+  const Entry* const entry = cx.keys.read(args.key());
+  TextBuffer buffer;
+  entry != nullptr ? cx.reply.bulk(entry->text(buffer)) : cx.reply.null();
+}
+
 inline void cmd_drop(Context& cx, Args args) {
   const Found found = cx.keys.edit(args.key());
   if (found) cx.keys.remove(args.key(), found, Event::kDel);
@@ -164,6 +170,12 @@ inline constexpr CommandSpec kTestCommands[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, 1, 1},
      .route = Route::kKeys},
+    {.name = "read",
+     .run = cmd_read,
+     .arity = 2,
+     .flags = kReadonly | kShares,
+     .keys = {1, 1, 1},
+     .route = Route::kKeys},
     {.name = "wipe", .run = cmd_wipe, .arity = 2, .flags = kWrite, .route = Route::kAll},
 };
 
@@ -174,11 +186,11 @@ struct TestPort final : LoopPort {
 // Another thread that holds a shard until it is told to leave it.
 class Intruder {
  public:
-  explicit Intruder(Shard& shard)
-      : thread_([this, &shard] {
-          entered_.set_value(shard.lock.try_enter());
+  explicit Intruder(Shard& shard, LockMode mode = LockMode::kAlone)
+      : thread_([this, &shard, mode] {
+          entered_.set_value(shard.lock.try_enter(mode));
           leave_.get_future().wait();
-          shard.leave(port_);
+          mode == LockMode::kAlone ? shard.leave(port_) : shard.lock.leave_shared(port_);
           while (!port_.idle()) port_.run_all();
         }) {
     REQUIRE(entered_.get_future().get());
@@ -195,9 +207,11 @@ class Intruder {
   std::thread thread_;
 };
 
-// A process of one loop over 4 shards, without a socket.
+// A process of one loop over 4 shards, without a socket. With `loops` above 1 it shares shards, as
+// if there were others.
 struct Harness : Flusher {
-  Harness() : server(Options{}, 1), executor((build(), server), 0, port, *this) {
+  explicit Harness(size_t loops = 1)
+      : server(Options{}, loops), executor((build(), server), 0, port, *this) {
     static const std::span<const CommandSpec> rows{kTestCommands};
     static const CommandFamily families[] = {{&rows}};
     static const CommandTable table{families};

@@ -41,6 +41,12 @@ class Party final : public Harness {
     for (const auto& intruder : intruders) intruder->leave();
     return settle();
   }
+  // The same while a script rests, whose loop never runs out of work: a few turns.
+  std::string send_beside_script(uint64_t number, std::string_view lines) {
+    receive(client(number), std::string(lines) + "\r\n");
+    for (int i = 0; i < 8; i++) executor.run_turn(monotonic_clock_ms());
+    return take_replies();
+  }
   // Runs all that can run now, and returns what the clients were answered.
   std::string settle() {
     run_turns();
