@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <unordered_set>
+#include <utility>
 
 namespace cobnut::linearizability {
 namespace {
@@ -185,7 +186,110 @@ class Search {
   std::unordered_set<Configuration, ConfigurationHash> seen_;
 };
 
+// The versions give the order of each key's writes. So a transaction that can run now does no harm
+// by running now, and no choice is ever taken back.
+class Replay {
+ public:
+  explicit Replay(std::span<const std::vector<Transaction>> clients) {
+    for (const std::vector<Transaction>& client : clients) {
+      if (!client.empty()) left_.emplace_back(client);
+      for (const Transaction& transaction : client) {
+        for (const Access& access : transaction.accesses) count(access);
+      }
+    }
+    for (auto& [key, versions] : versions_) now_[key] = {0, versions[0]};
+  }
+
+  Verdict run() {
+    while (!left_.empty()) {
+      int64_t horizon = kNever;  // what was called after the first return cannot be next
+      for (const auto& client : left_) horizon = std::min(horizon, client.front().returned);
+      const auto next = std::ranges::find_if(left_, [&](const auto& client) {
+        return client.front().called <= horizon && try_to_run(client.front());
+      });
+      if (next == left_.end()) return {Answer::kNo, "", explain()};
+      *next = next->subspan(1);
+      if (next->empty()) left_.erase(next);
+    }
+    return {};
+  }
+
+ private:
+  struct Uses {
+    int reads = 0, misses = 0;
+  };
+  struct State {
+    int64_t version = 0;
+    Uses left;
+    bool is_seen = false;  // by the transaction that is being tried
+  };
+
+  void count(const Access& access) {
+    Uses& uses = versions_[access.key][access.version];
+    uses.reads += access.how == Access::How::kReads;
+    uses.misses += access.how == Access::How::kMisses;
+  }
+
+  // False: the access cannot happen in this state.
+  bool advance(State& state, const Access& access) const {
+    const bool was_seen = std::exchange(state.is_seen, access.how != Access::How::kMisses);
+    if (access.how == Access::How::kWrites) {
+      const std::map<int64_t, Uses>& versions = versions_.at(access.key);
+      const auto next = versions.upper_bound(state.version);
+      if (next == versions.end() || next->first != access.version) return false;
+      state.version = access.version;
+      const Uses left = std::exchange(state.left, next->second);
+      return left.reads == 0 && left.misses == 0;
+    }
+    (access.how == Access::How::kReads ? state.left.reads : state.left.misses)--;
+    if (access.version != state.version) return false;
+    return access.how == Access::How::kReads || (state.left.reads == 0 && !was_seen);
+  }
+
+  bool try_to_run(const Transaction& transaction) {
+    std::map<std::string, State> after;
+    for (const Access& access : transaction.accesses) {
+      if (!advance(after.try_emplace(access.key, now_[access.key]).first->second, access))
+        return false;
+    }
+    for (const auto& [key, state] : after) now_[key] = {state.version, state.left};
+    return true;
+  }
+
+  std::string explain() const {
+    constexpr const char* kVerbs[] = {" reads ", " writes ", " misses "};
+    std::string text = "none of the clients' next transactions can run:\n";
+    for (const auto& client : left_) {
+      const Transaction& next = client.front();
+      text += "  [" + std::to_string(next.called) + ", " + std::to_string(next.returned) + "] " +
+              next.name + ":";
+      std::string before;
+      for (const Access& access : next.accesses) {
+        const std::string said = kVerbs[static_cast<size_t>(access.how)] + access.key + " " +
+                                 std::to_string(access.version) + ",";
+        if (std::exchange(before, said) != said) text += said;
+      }
+      text.back() = '\n';
+    }
+    text += "the keys then:\n";
+    for (const auto& [key, state] : now_) {
+      text += "  " + key + " " + std::to_string(state.version) + ", still to be read " +
+              std::to_string(state.left.reads) + " times and missed " +
+              std::to_string(state.left.misses) + " times\n";
+    }
+    return text;
+  }
+
+  std::vector<std::span<const Transaction>> left_;  // of each client that has some
+  std::map<std::string, std::map<int64_t, Uses>> versions_;
+  std::map<std::string, State> now_;
+};
+
 }  // namespace
+
+Verdict check_together(std::span<const std::vector<Transaction>> clients) {
+  return Replay(clients).run();
+}
 
 std::string to_string(const Operation& operation) {
   std::string text =

@@ -4,6 +4,8 @@
 // with Lowe's memory of the configurations already seen (set of operations done, value):
 // exponential in the number of operations that overlap, linear in the length of the history.
 // Bounded by Limits; any thread.
+//
+// check_together() decides the same for transactions over several keys, without a search.
 #pragma once
 
 #include <cstddef>
@@ -63,5 +65,32 @@ struct Verdict {
 Verdict check(std::span<const Operation> history, const Limits& limits = {});
 
 std::string to_string(const Operation& operation);
+
+// ---- several keys at once
+
+// Every key starts at version 0, and each write gives it a higher version. A counter tells its
+// version in the reply to INCR. A key that only one client writes can hold its version as its value.
+struct Access {
+  enum class How : uint8_t {
+    kReads,
+    kWrites,
+    kMisses,  // this version had expired or was evicted
+  };
+  How how = How::kReads;
+  std::string key;
+  int64_t version = 0;
+};
+
+// What must seem to happen at one moment: a command, an EXEC or a script.
+struct Transaction {
+  std::vector<Access> accesses;  // in the order in which it made them
+  int64_t called = 0, returned = 0;
+  std::string name;  // for the report only
+};
+
+// Whether the transactions could have run one at a time, each between its call and its return, and
+// those of each client in their order, also within a pipeline. A version that was missed never comes
+// back, and none vanishes inside a transaction. The answer is never kUnknown, and names no key.
+Verdict check_together(std::span<const std::vector<Transaction>> clients);
 
 }  // namespace cobnut::linearizability

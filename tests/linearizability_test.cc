@@ -232,5 +232,58 @@ TEST_CASE(
   }
 }
 
+// ---- several keys at once
+
+Access reads(const char* key, int64_t version) { return {Access::How::kReads, key, version}; }
+Access writes(const char* key, int64_t version) { return {Access::How::kWrites, key, version}; }
+Access misses(const char* key, int64_t version) { return {Access::How::kMisses, key, version}; }
+
+// By default, all overlap.
+Transaction does(const std::vector<Access>& accesses, int64_t called = 0, int64_t returned = 9) {
+  return {.accesses = accesses, .called = called, .returned = returned};
+}
+
+bool fit(const std::vector<std::vector<Transaction>>& clients) {
+  return check_together(clients).answer == Answer::kYes;
+}
+
+TEST_CASE("together: a transaction is seen whole or not at all") {
+  const Transaction both = does({writes("a", 1), writes("b", 1)});
+  CHECK(fit({{both}, {does({reads("a", 0), reads("b", 0)})}, {does({reads("b", 1)})}, {}}));
+  CHECK(!fit({{both}, {does({reads("a", 1), reads("b", 0)})}}));
+  CHECK(!fit({{both}, {does({reads("a", 0), reads("a", 1)})}}));
+  CHECK(!fit({{does({writes("a", 1), writes("a", 2)})}, {does({reads("a", 1)})}}));
+  CHECK(!fit({{does({writes("a", 1), writes("b", 2)})}, {does({writes("a", 2), writes("b", 1)})}}));
+}
+
+TEST_CASE("together: two readers agree on the order of two writes") {
+  const Transaction a = does({writes("a", 1)}), b = does({writes("b", 1)});
+  const Transaction only_a = does({reads("a", 1), reads("b", 0)});
+  CHECK(fit({{a}, {b}, {only_a}}));
+  CHECK(!fit({{a}, {b}, {only_a}, {does({reads("a", 0), reads("b", 1)})}}));
+}
+
+TEST_CASE("together: each version is written once, and before it is read") {
+  CHECK(fit({{does({writes("a", 7)})}, {does({writes("a", 3), reads("a", 3)})}}));
+  CHECK(!fit({{does({writes("a", 1)})}, {does({writes("a", 1)})}}));
+  CHECK(!fit({{does({writes("a", 2)})}, {does({reads("a", 1)})}}));
+}
+
+TEST_CASE("together: time and the order of a pipeline count") {
+  CHECK(fit({{does({writes("a", 1)}, 0, 2)}, {does({reads("a", 0)}, 2, 3)}}));
+  CHECK(!fit({{does({writes("a", 1)}, 0, 1)}, {does({reads("a", 0)}, 2, 3)}}));
+  CHECK(!fit({{does({writes("a", 1)}, 2, 3)}, {does({reads("a", 1)}, 0, 1)}}));
+  CHECK(!fit({{does({writes("a", 1)}), does({reads("a", 0)})}}));
+}
+
+TEST_CASE("together: what has vanished stays away, and nothing vanishes inside a transaction") {
+  const Transaction set = does({writes("a", 1)});
+  const Transaction hit = does({reads("a", 1)}), miss = does({misses("a", 1)});
+  CHECK(fit({{set, does({writes("a", 2)})}, {miss, does({reads("a", 2)})}, {hit, miss}}));
+  CHECK(!fit({{set}, {miss, hit}}));
+  CHECK(!fit({{does({writes("a", 1), misses("a", 1)})}}));
+  CHECK(!fit({{set}, {does({reads("a", 1), misses("a", 1)})}}));
+}
+
 }  // namespace
 }  // namespace cobnut::linearizability

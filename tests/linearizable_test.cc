@@ -1,6 +1,6 @@
-// Histories of real clients over sockets are linearizable: registers and counters, read and written
-// by several connections at once, one at a time and within commands over several shards.
+// Histories of real clients over sockets are linearizable, key by key and over several keys at once.
 #include <doctest/doctest.h>
+#include <sched.h>
 
 #include <atomic>
 #include <chrono>
@@ -9,7 +9,10 @@
 #include <thread>
 #include <vector>
 
+#include "tests/folder.h"
 #include "tests/linearizability.h"
+#include "tests/logged_server.h"
+#include "tests/mixed_load.h"
 #include "tests/server_process.h"
 
 namespace cobnut::test {
@@ -28,8 +31,7 @@ Value value_of(const std::string& text, bool nil) {
   return nil ? Value{} : Value{std::stoll(text)};
 }
 
-// Every client runs `rounds` steps; a step may add several operations (a multi-key command, a
-// pipeline), which all share its call and its return.
+// Every client runs `rounds` steps. A step adds its operation, and this adds the times.
 template <typename Step>
 History record(const ServerProcess& server, int rounds, Step step) {
   std::vector<History> histories(kClients);
@@ -43,15 +45,11 @@ History record(const ServerProcess& server, int rounds, Step step) {
       ready++;
       while (ready < kClients) std::this_thread::yield();
       for (int round = 0; round < rounds; round++) {
-        const size_t first = history.size();
         const int64_t called = now_ns();
         step(client, random, me * rounds + round, history);
-        const int64_t returned = now_ns();
-        for (size_t i = first; i < history.size(); i++) {
-          history[i].client = me;
-          history[i].called = called;
-          history[i].returned = returned;
-        }
+        history.back().client = me;
+        history.back().called = called;
+        history.back().returned = now_ns();
       }
     });
   }
@@ -102,69 +100,129 @@ TEST_CASE("linearizable: GET, SET, DEL and INCRBY by single commands") {
       }));
 }
 
-// Within a multi-key command all keys are read or written at one moment; the checker looks at each
-// key by itself, which is what single-key clients beside it can see.
-TEST_CASE("linearizable: MSET and MGET over shards mixed with single-key commands") {
-  ServerProcess server;
-  REQUIRE(server.ok());
-  const std::vector<std::string> keys{"register:0", "register:1", "register:2"};
-  check_linearizable(record(
-      server, rounds(3000),
-      [&](Connection& client, std::mt19937& random, int unique, History& history) {
-        const std::string value = std::to_string(unique);
-        switch (random() % 4) {
-          case 0:
-            client.run({"MSET", keys[0], value, keys[1], value, keys[2], value});
-            for (const std::string& key : keys) {
-              history.push_back({.key = key, .kind = Kind::kWrite, .argument = unique});
-            }
-            break;
-          case 1: {
-            const Answer got = client.run({"MGET", keys[0], keys[1], keys[2]});
-            for (size_t i = 0; i < got.size(); i++) {
-              history.push_back({.key = keys[i],
-                                 .kind = Kind::kRead,
-                                 .result = value_of(got.text(i), got.is_nil(i))});
-            }
-            break;
-          }
-          case 2: {
-            const std::string key = random_key(random);
-            client.run({"SET", key, value});
-            history.push_back({.key = key, .kind = Kind::kWrite, .argument = unique});
-            break;
-          }
-          default: {
-            const std::string key = random_key(random);
-            const Answer got = client.run({"GET", key});
-            history.push_back(
-                {.key = key, .kind = Kind::kRead, .result = value_of(got.text(), got.is_nil())});
-          }
-        }
-      }));
+// ---- several keys at once
+
+constexpr int kThreads = 4;
+const char* const kShardCounts[] = {"2", "256"};  // nearly all keys share a shard, or hardly any
+
+Flags with_shards(const char* shards, Flags flags = {}) {
+  // A script that hangs must be reported as that, and not as a BUSY reply to somebody else.
+  flags.insert(flags.end(), {"--shards", shards, "--busy-reply-threshold", "0"});
+  return flags;
 }
 
-TEST_CASE("linearizable: pipelines that overlap each other") {
-  ServerProcess server;
+TEST_CASE("linearizable: commands, transactions and scripts beside expiry and blocked clients") {
+  for (const char* shards : kShardCounts) {
+    for (const int depth : {1, 8}) {
+      CAPTURE(std::string(shards));
+      CAPTURE(depth);
+      ServerProcess server(with_shards(shards), kThreads);
+      REQUIRE(server.ok());
+      check_mixed_load(server, {.transactions = rounds(depth == 1 ? 2000 : 4000), .depth = depth});
+    }
+  }
+}
+
+// Readers then overlap most, and a batch often writes to a shard that it reads.
+TEST_CASE("linearizable: pipelines of reads and writes without scripts and transactions") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    ServerProcess server(with_shards(shards), kThreads);
+    REQUIRE(server.ok());
+    check_mixed_load(server, {.transactions = rounds(8000), .depth = 16, .only_commands = true});
+  }
+}
+
+TEST_CASE("linearizable: beside eviction") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    ServerProcess server(with_shards(shards, {"--maxmemory-policy", "volatile-random"}), kThreads);
+    REQUIRE(server.ok());
+    Connection client = server.connect();
+    const int64_t limit = std::stoll(info_value(client, "memory", "used_memory")) + (8 << 20);
+    REQUIRE(client.run({"CONFIG", "SET", "maxmemory", std::to_string(limit)}).text() == "OK");
+    check_mixed_load(server, {.transactions = rounds(2000), .depth = 4, .evicts = true});
+    CHECK(info_value(client, "stats", "evicted_keys") != "0");
+  }
+}
+
+TEST_CASE("linearizable: the log keeps the order of changes") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    const Folder folder;
+    const Flags flags = with_log(folder, "no", with_shards(shards));
+    std::string digest;
+    {
+      ServerProcess server(flags, kThreads);
+      REQUIRE(server.ok());
+      check_mixed_load(server, {.transactions = rounds(2000), .depth = 4});
+      digest = server.connect().run({"DEBUG", "DIGEST"}).text();
+    }
+    ServerProcess again(flags, kThreads);
+    REQUIRE(again.ok());
+    CHECK(again.connect().run({"DEBUG", "DIGEST"}).text() == digest);
+  }
+}
+
+// A thread then loses its core all the time, also while it holds shards or waits for them.
+TEST_CASE("linearizable: 8 threads on one core") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    cpu_set_t all, one;
+    REQUIRE(sched_getaffinity(0, sizeof all, &all) == 0);
+    CPU_ZERO(&one);
+    CPU_SET(sched_getcpu(), &one);
+    REQUIRE(sched_setaffinity(0, sizeof one, &one) == 0);  // the server inherits it
+    ServerProcess server(with_shards(shards), 8);
+    REQUIRE(sched_setaffinity(0, sizeof all, &all) == 0);
+    REQUIRE(server.ok());
+    check_mixed_load(server, {.transactions = rounds(1000), .depth = 4});
+  }
+}
+
+// Each round has a key that lives for 2 ms, and a writer that comes at about its end. The writer's
+// clock is old, because it has worked in another shard first.
+TEST_CASE("linearizable: nobody prolongs a key that a reader has seen gone") {
+  ServerProcess server(with_shards("256", {"--enable-debug-command", "yes"}), kThreads);
   REQUIRE(server.ok());
-  check_linearizable(
-      record(server, rounds(1000),
-             [](Connection& client, std::mt19937& random, int unique, History& history) {
-               const std::string set = random_key(random), get = random_key(random);
-               const std::string add = "counter:" + std::to_string(random() % 3);
-               client.append({"SET", set, std::to_string(unique)});
-               client.append({"INCRBY", add, "1"});
-               client.append({"GET", get});
-               client.answer();
-               history.push_back({.key = set, .kind = Kind::kWrite, .argument = unique});
-               history.push_back({.key = add,
-                                  .kind = Kind::kIncrement,
-                                  .argument = 1,
-                                  .result = client.answer().integer()});
-               const Answer got = client.answer();
-               history.push_back(
-                   {.key = get, .kind = Kind::kRead, .result = value_of(got.text(), got.is_nil())});
-             }));
+  Connection writer = server.connect();
+  writer.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
+  writer.run({"MSET", "a", std::string(500, 'a'), "b", std::string(500, 'b')});
+  const int count = rounds(400);
+  std::atomic<int> round_now{-1};
+  std::vector<std::atomic<bool>> was_missed(static_cast<size_t>(count));
+  std::vector<bool> was_prolonged;
+  const auto key_of = [](int round) { return "brief:" + std::to_string(round); };
+  const auto read = [&] {
+    Connection reader = server.connect();
+    for (int round = round_now; round < count; round = round_now) {
+      if (reader.run({"GET", key_of(round)}).is_nil() && round >= 0)
+        was_missed[static_cast<size_t>(round)] = true;
+    }
+  };
+  const std::string script =
+      "for i = 1, tonumber(ARGV[2]) do redis.call('lcs', 'a', 'b', 'len') end "
+      "return redis.call('persist', ARGV[1])";
+  in_threads(kThreads, [&](int me) {
+    if (me > 0) return read();
+    for (int round = 0; round < count; round++) {
+      writer.run({"SET", key_of(round), "v", "PX", "2"});
+      round_now = round;
+      const int delays = round / 2 % 8;
+      if (round % 2 == 0) {
+        writer.append({"EVAL", script, "1", "a", key_of(round), std::to_string(delays)});
+      } else {
+        for (int i = 0; i < delays; i++) writer.append({"LCS", "a", "b", "LEN"});
+        writer.append({"PERSIST", key_of(round)});
+        for (int i = 0; i < delays; i++) writer.answer();
+      }
+      was_prolonged.push_back(writer.answer().integer() == 1);
+    }
+    round_now = count;
+  });
+  int revived = 0;
+  for (size_t i = 0; i < was_prolonged.size(); i++) revived += was_prolonged[i] && was_missed[i];
+  CHECK(revived == 0);
 }
 
 }  // namespace

@@ -61,6 +61,7 @@ class Answer {
   std::string line() const;  // all of it, parts in brackets
   bool is_nil(size_t i) const { return reply_->element[i]->type == REDIS_REPLY_NIL; }
   const redisReply* part(size_t i) const { return reply_->element[i]; }  // for replies within it
+  const redisReply& whole() const { return *reply_; }
 
  private:
   std::unique_ptr<redisReply, void (*)(void*)> reply_;
