@@ -22,6 +22,7 @@ SCRIPTS = {
     "connect-redis@9": ["node", "connect_redis.mjs"],
     "socket.io@4": ["node", "socket_io.mjs"],
     "bullmq@6": ["node", "bullmq.mjs"],
+    "bullmq-workers@6": ["node", "bullmq_workers.mjs"],
     "rate-limiter-flexible@11": ["node", "rate_limiter_flexible.mjs"],
     "redlock@4": ["node", "redlock.mjs"],
     # These get the port with TLS, and after it the folder of the certificates.
@@ -34,6 +35,7 @@ SCRIPTS = {
     "tls-ruby-redis": ["ruby", "tls_ruby_redis.rb"],
 }
 LAST_WORDS = {"tls-redis@5": ["redis"], "tls-ioredis@5": ["ioredis"]}
+THREADS = {"bullmq-workers@6": 8}  # of Cobnut, in place of its default
 
 
 class SecuredServer(suite.TestedServer):
@@ -58,7 +60,10 @@ def outcome_of(name, binary, folder):
     outcome = suite.Outcome(name)
     started = time.monotonic()
     has_tls = name.startswith("tls-")
-    with (SecuredServer if has_tls else suite.TestedServer)(binary) as server:
+    server = (SecuredServer if has_tls else suite.TestedServer)(binary)
+    if name in THREADS and server.is_cobnut:
+        server.flags += ["--threads", str(THREADS[name])]
+    with server:
         more = [server.authority.folder] if has_tls else []
         run = subprocess.Popen(
             [*SCRIPTS[name], str(server.port), *more, *LAST_WORDS.get(name, [])],

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import spawn_suite
 import suite
 from tests.harness import until
+from tests.harness.programs import chosen_threads, is_cobnut
 
 # The suite starts this script as its server. It gives out ports in a row, so the two programs take turns. With TLS
 # each server has two ports.
@@ -24,8 +25,9 @@ esac
 class ClusterSuite(spawn_suite.SpawnSuite):
     def __init__(self, sources: str, tools: str, folder: str, program: str, mixed_with: str, jobs: int) -> None:
         super().__init__(sources, tools, folder, program, jobs)
-        # A unit starts up to 20 servers, so each of ours gets one thread.
-        tested = f'{shlex.quote(self.program)} "$@"' + (" --threads 1" if "cobnut" in os.path.basename(program) else "")
+        # A unit starts up to 20 servers, so by default each of ours gets one thread.
+        threads = chosen_threads(self.program) or (["--threads", "1"] if is_cobnut(self.program) else [])
+        tested = f'{shlex.quote(self.program)} "$@" {shlex.join(threads)}'
         other = f'{shlex.quote(os.path.abspath(mixed_with))} "$@"' if mixed_with else tested
         self.starter = os.path.join(folder, "starter")
         with open(self.starter, "w", encoding="utf-8") as file:

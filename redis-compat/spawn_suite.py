@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 import suite
 from tests.harness.compression import TINY_SAMPLE
+from tests.harness.programs import chosen_threads
 
 PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
 
@@ -24,7 +25,10 @@ class SpawnSuite(suite.Suite):
             self.first_ports.put(highest - job * PORTS_OF_UNIT)
 
     def spawn(self, unit: str, progress: Callable[[str], None]) -> suite.Outcome:
-        return self.run_apart(unit, self.program, suite.skipping(suite.SKIPPED_IN_SPAWN), progress)
+        options = suite.skipping(suite.SKIPPED_IN_SPAWN)
+        if threads := chosen_threads(self.program):
+            options = [*options, "--config", "threads", threads[-1]]
+        return self.run_apart(unit, self.program, options, progress)
 
     def run_apart(self, unit: str, program: str, options: list[str], progress: Callable[[str], None]) -> suite.Outcome:
         """The logs of the unit's servers are kept if a test fails."""

@@ -82,6 +82,12 @@ def is_cobnut(program: str) -> bool:
     return "cobnut" in version(program).lower()
 
 
+def chosen_threads(program: str) -> list[str]:
+    """The flag for the threads that COBNUT_TEST_THREADS asks for. Empty without the variable, and for other servers."""
+    threads = os.environ.get("COBNUT_TEST_THREADS")
+    return ["--threads", threads] if threads and is_cobnut(program) else []
+
+
 def real_servers() -> list[str]:
     """One program for each version of Redis and Valkey on this machine. Prints which wanted versions are missing."""
     programs = [program_of("redis"), program_of("valkey"), shutil.which("redis-server"), shutil.which("valkey-server")]

@@ -91,7 +91,8 @@ class Server:
     def words(self) -> list[str]:
         """The command line."""
         return [*self.wrapper, self.program, *filter(None, [self.file]),
-                "--port", str(self.port), "--bind", HOST, "--dir", self.folder, *self.flags]
+                "--port", str(self.port), "--bind", HOST, "--dir", self.folder, *self.flags,
+                *programs.chosen_threads(self.program)]
 
     def start(self) -> None:
         """Starts the process, and does not wait for it."""
