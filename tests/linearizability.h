@@ -69,7 +69,7 @@ std::string to_string(const Operation& operation);
 // ---- several keys at once
 
 // Every key starts at version 0, and each write gives it a higher version. A counter tells its
-// version in the reply to INCR. A key that only one client writes can hold its version as its value.
+// version in the reply to INCR. A key that only one client writes can hold it as its value.
 struct Access {
   enum class How : uint8_t {
     kReads,
@@ -89,8 +89,8 @@ struct Transaction {
 };
 
 // Whether the transactions could have run one at a time, each between its call and its return, and
-// those of each client in their order, also within a pipeline. A version that was missed never comes
-// back, and none vanishes inside a transaction. The answer is never kUnknown, and names no key.
+// those of each client in their order, also within a pipeline. A version that was missed never
+// comes back, and none vanishes inside a transaction. The answer is kYes or kNo, without a key.
 Verdict check_together(std::span<const std::vector<Transaction>> clients);
 
 }  // namespace cobnut::linearizability

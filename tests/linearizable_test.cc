@@ -1,4 +1,4 @@
-// Histories of real clients over sockets are linearizable, key by key and over several keys at once.
+// Histories of real clients over sockets are linearizable, key by key and over several keys.
 #include <doctest/doctest.h>
 #include <sched.h>
 

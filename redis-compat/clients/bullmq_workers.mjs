@@ -1,5 +1,5 @@
 // npm's bullmq@6 under load: node bullmq_workers.mjs PORT [JOBS]. Its scripts build the names of keys that they do not
-// declare. Each producer and each worker has connections of its own, so the scripts meet on several threads of the server.
+// declare. Each producer and each worker has its own connections, so the scripts meet on several server threads.
 import assert from 'node:assert/strict';
 import { Queue, Worker } from 'bullmq';
 import { port, run } from './testing.mjs';
@@ -37,7 +37,8 @@ const tests = {
     assert.equal(runs.findIndex((count) => count !== 1), -1);
     let kept = 0;
     for (const queue of queues.slice(0, QUEUES.length)) {
-      const { completed: done, ...others } = await queue.getJobCounts('completed', 'failed', 'wait', 'prioritized', 'active');
+      const { completed: done, ...others } =
+        await queue.getJobCounts('completed', 'failed', 'wait', 'prioritized', 'active');
       assert.deepEqual(others, { failed: 0, wait: 0, prioritized: 0, active: 0 });
       kept += done;
     }

@@ -214,7 +214,8 @@ class Bench:
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
-        cores.run(self.wanted, self.options.steady_writes, self.options.rounds, self.keys, self.amount)
+        cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
+                                          self.options.steady_writes))
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -222,6 +223,7 @@ class Bench:
 def command_of(options: argparse.Namespace) -> str:
     """The command that repeats a comparison, without the paths of this machine."""
     words = ["--compare", *(f"/path/to/{os.path.basename(program)}" for program in options.compare)]
+    words += [f"--rows {options.rows}"] if options.rows else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
     words += ["--quick"] if options.quick else []
@@ -231,8 +233,9 @@ def command_of(options: argparse.Namespace) -> str:
 def compare(options: argparse.Namespace) -> None:
     kinds = [cobnut(options.binary), *map(Kind, options.compare)]
     run = Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options), options.steady_writes)
-    result = comparison.measure(run, command_of(options))
-    print(f"{pages.caption(result)}\n\n{pages.for_terminal(result.tables, result.servers)}")
+    result = comparison.measure(run, command_of(options), is_whole=not options.rows)
+    caption = pages.caption(result) if result.is_whole else pages.cores_caption(result)
+    print(f"{caption}\n\n{pages.for_terminal(result.tables, result.servers)}")
     if options.write_docs:
         print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
 
@@ -246,7 +249,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
-                        help="with --compare: draw the plot, and rewrite the marked tables of the manual")
+                        help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
+                             "with `--rows cores` too: rewrite only the section on several cores")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -265,8 +269,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.write_docs and not options.compare:
         parser.error("--write-docs needs --compare")
-    if options.compare and (options.peer or options.rows):
-        parser.error("--compare takes neither --peer nor --rows")
+    if options.compare and (options.peer or options.rows not in ("", "cores")):
+        parser.error("--compare takes no --peer, and no other rows than `--rows cores`")
     return options
 
 

@@ -4,12 +4,13 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 NONE = math.nan
+MOST, LEAST = math.inf, -math.inf
 
 
 class Limits(NamedTuple):
     """What Cobnut must reach, and what it aims at. If the aim is above the must, more is better."""
     must: float
-    aim: float
+    aim: float  # MOST or LEAST: there is only a must
     is_ratio: bool = True  # to the best of the other figures
 
 
@@ -37,6 +38,7 @@ class Comparison(NamedTuple):
     load: str  # a sentence about the default load
     machine: str
     command: str
+    is_whole: bool = True  # False: it has only the tables of the section on several cores
 
 
 def rounded(value: float) -> str:

@@ -1,8 +1,10 @@
 """Shows a comparison on the terminal, and writes it into the manual: the plot, and the marked tables.
 
 A page marks a table's place with `<!-- figures: NAME -->` and `<!-- /figures -->`. The name `run` stands for the
-machine and the command. Targets and verdicts go only to the terminal.
+machine and the command, and `cores run` for those of the section that can be measured alone. Targets and verdicts
+go only to the terminal.
 """
+import math
 import re
 import textwrap
 from collections.abc import Sequence
@@ -26,9 +28,17 @@ def markdown(table: Table, servers: Sequence[str]) -> str:
     return "\n".join(lines)
 
 
-def caption(comparison: Comparison) -> str:
-    text = f"{comparison.load} All figures are from one run of this command on {comparison.machine}:"
+def origin(comparison: Comparison, subject: str) -> str:
+    text = f"{subject} are from one run of this command on {comparison.machine}:"
     return f"{textwrap.fill(text, COLUMNS)}\n\n    {comparison.command}"
+
+
+def caption(comparison: Comparison) -> str:
+    return origin(comparison, f"{comparison.load} Except for those of several cores, all figures")
+
+
+def cores_caption(comparison: Comparison) -> str:
+    return origin(comparison, "The figures of this section")
 
 
 def judged(table: Table, figure: Figure, limits: Limits) -> str:
@@ -37,7 +47,8 @@ def judged(table: Table, figure: Figure, limits: Limits) -> str:
     if limits.is_ratio:
         value /= min(others) if sign > 0 else max(others)
     cells = [figure.case, table.heading + ", as a ratio to the best peer" * limits.is_ratio, rounded(value),
-             f"{limits.must:g}", f"{limits.aim:g}", verdict(sign * value, sign * limits.must, sign * limits.aim)]
+             f"{limits.must:g}", f"{limits.aim:g}" * math.isfinite(limits.aim),
+             verdict(sign * value, sign * limits.must, sign * limits.aim)]
     return f"| {' | '.join(cells)} |"
 
 
@@ -53,17 +64,26 @@ def for_terminal(tables: Sequence[Table], servers: Sequence[str] = ()) -> str:
 
 
 def write(comparison: Comparison, root: Path) -> list[str]:
-    """Returns the names of the files. Writes none of them unless each table has exactly one place."""
+    """Returns the names of the files. Writes none of them unless each table has exactly one place.
+
+    A comparison that is not whole leaves the other tables and the plot as they are.
+    """
     parts = {table.name: markdown(table, comparison.servers) for table in comparison.tables}
-    parts["run"] = caption(comparison)
+    parts["cores run"] = cores_caption(comparison)
+    if comparison.is_whole:
+        parts["run"] = caption(comparison)
     texts = {name: (root / name).read_text(encoding="utf-8") for name in PAGES}
-    marks = [mark for text in texts.values() for mark in MARKED.findall(text)]
+    marks = [mark for text in texts.values() for mark in MARKED.findall(text) if comparison.is_whole or mark in parts]
     if wrong := sorted(name for name in {*marks, *parts} if marks.count(name) != (name in parts)):
         raise RuntimeError(f"{' and '.join(PAGES)} need one {BEGIN.format('NAME')} with its {END} for each table, "
                            f"and no others; check: {', '.join(wrong)}")
-    texts = {name: MARKED.sub(lambda mark: f"{BEGIN.format(mark[1])}\n{parts[mark[1]]}\n\n{END}", text)
-             for name, text in texts.items()}
-    texts[PLOT] = plot.draw(comparison)
+
+    def filled(mark: re.Match[str]) -> str:
+        return f"{BEGIN.format(mark[1])}\n{parts[mark[1]]}\n\n{END}" if mark[1] in parts else mark[0]
+
+    texts = {name: MARKED.sub(filled, text) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}
+    if comparison.is_whole:
+        texts[PLOT] = plot.draw(comparison)
     for name, text in texts.items():
         (root / name).write_text(text, encoding="utf-8")
     return list(texts)

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 from tests.harness import ROOT
 
 from . import cores, pages, plot
-from .figures import NONE, Comparison, Figure, Limits, Table, rounded
+from .figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
@@ -50,10 +50,18 @@ class Targets(unittest.TestCase):
             "| Zipf | % | 84.0 | 82.5 | 83.6 | aim |"])
 
     def test_two_threads_are_judged_against_one(self) -> None:
-        row = cores.Row("cores_set", "SET", "set", "uniform", cores.UNIFORM)
-        figures = [cores.scaling_figure(row, [100, 185, 300]), cores.scaling_figure(row, [100])]
-        self.assertEqual(pages.targets([Table("threads", "1/s", figures)]).splitlines()[2:],
-                         ["| SET | 1/s | 1.85 | 1.8 | 1.9 | must |"])
+        row = cores.Row("set", "SET", "set", "uniform", cores.Gains(1.3, 1.8, 1.7))
+        figures = [cores.scaling_figure(row, has_sockets, rates) for has_sockets in (False, True)
+                   for rates in ([100, 125], [100, 175, 300], [100, 190], [100])]
+        self.assertEqual(pages.targets([Table("threads", "1/s", figures)]).splitlines()[2:], [
+            "| SET | 1/s | 1.25 | 1.3 | 1.7 | MISSED |", "| SET | 1/s | 1.75 | 1.3 | 1.7 | aim |",
+            "| SET | 1/s | 1.90 | 1.3 | 1.7 | aim |", "| SET | 1/s | 1.25 | 1.8 |  | MISSED |",
+            "| SET | 1/s | 1.75 | 1.8 |  | MISSED |", "| SET | 1/s | 1.90 | 1.8 |  | must |"])
+
+    def test_a_cost_may_have_only_a_must(self) -> None:
+        figures = [Figure("EVAL", [ours, 4, 5], Limits(0.75, LEAST)) for ours in (1, 3.2)]
+        self.assertEqual([line.split(" | ", 2)[2] for line in pages.targets([Table("", "", figures)]).splitlines()[2:]],
+                         ["0.25 | 0.75 |  | must |", "0.80 | 0.75 |  | MISSED |"])
 
     def test_thread_counts_end_with_the_cores(self) -> None:
         self.assertEqual([cores.thread_counts(count) for count in (1, 2, 6, 8)],
@@ -69,7 +77,8 @@ class Pages(unittest.TestCase):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.root / "docs").mkdir()
         self.first, self.second = (self.root / name for name in pages.PAGES)
-        self.first.write_text(f"before\n{marked('run')}between\n{marked('cpu')}after\n", encoding="utf-8")
+        self.first.write_text(f"before\n{marked('run')}between\n{marked('cpu')}{marked('cores run')}after\n",
+                              encoding="utf-8")
         self.second.write_text(marked("flood"), encoding="utf-8")
 
     def files(self) -> dict[Path, str]:
@@ -81,11 +90,21 @@ class Pages(unittest.TestCase):
         cpu = marked("cpu", "| µs | Cobnut 1.0 | A & <B> 2.0 |\n|---|--:|--:|\n| GET | 2.00 | 8.00 |\n"
                             "| SET | 0.30 | 0.10 |\n| large | 300 |  |\n\n")
         flood = marked("flood", "| % of hits | a | b | c |\n|---|--:|--:|--:|\n| alone | 90.0 | 100 | 80.0 |\n\n")
-        written = {self.first: f"before\n{run}between\n{cpu}after\n", self.second: flood,
+        cores_run = marked("cores run", f"{pages.cores_caption(COMPARISON)}\n\n")
+        written = {self.first: f"before\n{run}between\n{cpu}{cores_run}after\n", self.second: flood,
                    self.root / pages.PLOT: plot.draw(COMPARISON)}
         self.assertEqual(self.files(), written)
         pages.write(COMPARISON, self.root)
         self.assertEqual(self.files(), written)
+
+    def test_the_section_on_cores_is_written_alone(self) -> None:
+        section = COMPARISON._replace(tables=[Table("cpu", "µs", [Figure("GET", [1, 2])])], is_whole=False)
+        pages.write(section, self.root)
+        cpu = marked("cpu", f"{pages.markdown(section.tables[0], section.servers)}\n\n")
+        cores_run = marked("cores run", f"{pages.cores_caption(section)}\n\n")
+        self.assertEqual(self.files(), {self.first: f"before\n{marked('run')}between\n{cpu}{cores_run}after\n",
+                                        self.second: marked("flood")})
+        self.assertRaises(RuntimeError, pages.write, section._replace(tables=[Table("unknown", "", [])]), self.root)
 
     def test_wrong_marks_change_no_file(self) -> None:
         begin = pages.BEGIN.format("flood")
@@ -107,7 +126,8 @@ class Manual(unittest.TestCase):
         """Otherwise `--write-docs` would fail only after the whole run."""
         sources = "".join(path.read_text(encoding="utf-8")
                           for path in [Path(cores.__file__), *Path(ROOT, "tools/bench/compare").glob("*.py")])
-        self.assertCountEqual(pages.MARKED.findall(self.text), ["run", *re.findall(r'Table\("([a-z ]+)"', sources)])
+        self.assertCountEqual(pages.MARKED.findall(self.text),
+                              ["run", "cores run", *re.findall(r'Table\("([a-z ]+)"', sources)])
 
     def test_the_front_page_quotes_the_tables(self) -> None:
         """`--write-docs` leaves its sentences alone, so this tells which of their figures a new run has changed."""
@@ -115,6 +135,14 @@ class Manual(unittest.TestCase):
         quoted = re.findall(r"\b(?:\d\.\d\d|\d\d\.\d|\d\d,\d{3})\b", front)  # as `rounded` writes them
         self.assertTrue(quoted)
         self.assertEqual([number for number in quoted if f"| {number} |" not in self.text], [])
+
+    def test_the_front_page_quotes_one_thread_and_the_default(self) -> None:
+        front = " ".join(Path(ROOT, "README.md").read_text(encoding="utf-8").split())
+        cases = {"On one thread": "GET, pipeline depth 16",
+                 "With the default of a thread on each core": "GET, pipeline depth 16: µs of server CPU"}
+        for threads, case in cases.items():
+            ours = re.findall(rf"\| {case} \| ([\d.]+) \|", self.text)[0]
+            self.assertRegex(front, rf"{threads}\D*{re.escape(ours)} µs")
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ foreach(client read_through exchanges steady_writes replica_lag backed_writes sc
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 target_link_libraries(store_misses PRIVATE PkgConfig::STORE_DRIVERS)
+add_executable(cores_model tools/bench/cores_model.cc)  # what more cores than the machine has would gain
 
 # These hold for every target below. -O1 takes a third less time to compile than -O3.
 add_compile_options(-O1 -fno-lto)

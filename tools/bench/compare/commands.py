@@ -119,15 +119,16 @@ def all_cores(run: Run) -> list[Table]:
                    *(stack.enter_context(kind.server()) for kind in run.kinds[1:])]
         for server in servers:
             server.load_strings(run.keys, VALUE_BYTES)
+        loops = servers[0].number("server", "cobnut_loops")
         for command in PLOTTED[::2]:
             cpu_us, per_second = speeds(run, servers, command, run.turns, None)
             figures += [Figure(f"{command.case}: µs of server CPU", cpu_us),
                         Figure(f"{command.case}: operations per second", per_second)]
-    return [Table("default threads", "default threads, nothing pinned", figures)]
+    return [Table("default threads", f"default threads (Cobnut has {loops}), nothing pinned", figures)]
 
 
 def threads(run: Run) -> list[Table]:
-    return cores.measure(lambda _: True, run.steady_writes, run.rounds, run.keys, run.amount)
+    return cores.measure(lambda _: True, run)
 
 
 def with_tls(run: Run) -> list[Table]:
