@@ -20,7 +20,7 @@ from .figures import LEAST, MOST, NONE, Figure, Limits, Table
 from .kinds import Metered
 from .load import R
 
-RUN_MS = 800
+RUN_MS = 700
 SOCKET_US = 10  # about what receiving a pipeline and sending its replies take
 
 
