@@ -16,6 +16,7 @@ from .kinds import Metered
 
 CORES = (16, 64)
 KEYS = 1_000_000  # as in the model
+HANDOVER_NS_MAX = 2000
 READS = {1: "get", 10: "mget", 100: "mget100"}  # the load of `cores` that reads so many keys
 
 
@@ -38,7 +39,7 @@ def default_shards(build: str, threads: int) -> int:
         return server.number("server", "cobnut_shards")
 
 
-def measure(build: str, rounds: int) -> str:
+def measure(build: str, rounds: int, handover_ns: int) -> str:
     def median_of(*words: object) -> float:
         return statistics.median(figure_of([os.path.join(build, "cores"), *words]) for _ in range(rounds))
 
@@ -46,7 +47,9 @@ def measure(build: str, rounds: int) -> str:
         return round(1e9 / median_of(command, choice, KEYS, RUN_MS, 0, "--threads", 1))
 
     shards = {threads: default_shards(build, threads) for threads in (1, *CORES)}
-    handover_ns = round(median_of("handover"))
+    handover_ns = handover_ns or round(median_of("handover"))
+    if handover_ns > HANDOVER_NS_MAX:
+        raise RuntimeError(f"a cache line took {handover_ns} ns to another core, so other programs use the cores")
     figures = []
     for load in LOADS:
         read_ns, write_ns = cost_ns(READS[load.read_keys], load.choice), cost_ns("set", load.choice)
@@ -65,9 +68,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m tools.bench.cores_model", description=__doc__)
     parser.add_argument("--build", default="build", help="has cobnut, cores and cores_model (default %(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="a cost is the median of so many runs")
+    parser.add_argument("--handover-ns", type=int, default=0,
+                        help="what a cache line takes from one core to another (default: as measured)")
     options = parser.parse_args()
     try:
-        print(measure(options.build, options.rounds))
+        print(measure(options.build, options.rounds, options.handover_ns))
     except (AssertionError, RuntimeError, OSError) as error:
         print(f"cores_model: {error}", file=sys.stderr)
         return 1
