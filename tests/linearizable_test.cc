@@ -133,6 +133,36 @@ TEST_CASE("linearizable: pipelines of reads and writes without scripts and trans
   }
 }
 
+// A reader stays in the shard for long, so that it is there also on a machine with few free cores.
+TEST_CASE("linearizable: a pipeline that reads a key and then writes it waits for other readers") {
+  ServerProcess server({}, kThreads);
+  REQUIRE(server.ok());
+  std::vector<std::string> long_read(5000, "counter");
+  long_read[0] = "MGET";
+  constexpr int kReaders = 2;
+  std::atomic<int> readers{kReaders}, torn{0};
+  std::atomic<int64_t> writes{0};
+  in_threads(kThreads, [&](int me) {
+    Connection client = server.connect();
+    if (me < kReaders) {
+      for (int i = 0; i < rounds(600); i++) {
+        const Answer values = client.run(long_read);
+        torn += values.text(0) != values.text(long_read.size() - 2);
+      }
+      readers--;
+      return;
+    }
+    do {
+      client.append({"GET", "counter"});
+      client.append({"INCR", "counter"});
+      client.answer();
+      writes += client.answer().integer() > 0;
+    } while (readers > 0 && client.ok());
+  });
+  CHECK(torn.load() == 0);
+  CHECK(server.connect().run({"GET", "counter"}).text() == std::to_string(writes.load()));
+}
+
 TEST_CASE("linearizable: beside eviction") {
   for (const char* shards : kShardCounts) {
     CAPTURE(std::string(shards));
