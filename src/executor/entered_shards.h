@@ -1,6 +1,6 @@
 // The shards that a loop holds or shares for its current batch. It enters them one by one as it
-// finds their keys, and keeps the order of held_shards.h: enter, set the time, record changes, leave.
-// In a shard that it shares, it only reads (keyspace/reading.h).
+// finds their keys, and keeps the order of held_shards.h: enter, set the time, record changes,
+// leave. In a shard that it shares, it only reads (keyspace/reading.h).
 //
 // One Effects serves all batches, and only while somebody reads changes: making one for each batch
 // would cost every GET. Owner: the loop's thread.

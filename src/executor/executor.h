@@ -13,10 +13,10 @@
 //   leave    leaves the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
-// batch passes over that session. It comes first in the next batch, which is empty then and can wait
-// some microseconds for its shards (shard/ordered_entry.h). If they stay busy, the command goes into
-// the shard's queue, or through the sequencer if it needs several, and the session waits for the
-// reply. Commands marked kSolo run alone, between batches.
+// batch passes over that session. It comes first in the next batch, which is empty then and can
+// wait some microseconds for its shards (shard/ordered_entry.h). If they stay busy, the command
+// goes into the shard's queue, or through the sequencer if it needs several, and the session waits
+// for the reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
 // the batch, if each command of its queue could. Scripts run when the batch has left its shards
@@ -104,6 +104,7 @@ class Executor final : private LoopWaker {
   bool gather_session(Session& session);
   Gathered gather_one(Session& session, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
+  Gathered take(Session& session, const Request& request);
   Gathered meet_busy_shard(Session& session, Request& request);
   Entering await_shards(const Request& request, LockMode mode);
   // The session waits. If it has requests in the batch, it asks again when those have run.

@@ -186,12 +186,13 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     }
     if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
       return hold_back(session, *reason, first);
-    if (!entered) {
-      if (batch_size_ > 0) return Gathered::kBusy;
-      if (const Gathered end = meet_busy_shard(session, request); end != Gathered::kTaken)
-        return end;
-    }
+    if (!entered) return batch_size_ > 0 ? Gathered::kBusy : meet_busy_shard(session, request);
   }
+  return take(session, request);
+}
+
+[[gnu::always_inline]] inline Executor::Gathered Executor::take(Session& session,
+                                                                const Request& request) {
   session.consume_request();
   batch_size_++;
   batch_keys_ += request.args.key_count();
@@ -204,7 +205,7 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
   return Gathered::kNothing;
 }
 
-// The first request of a batch has found a shard busy. kTaken: it has its shards now.
+// The first request of a batch has found a shard busy.
 [[gnu::noinline]] Executor::Gathered Executor::meet_busy_shard(Session& session, Request& request) {
   const Entering entering = await_shards(request, mode_of(request));
   if (entering == Entering::kInterrupted) return Gathered::kAlone;
@@ -214,7 +215,7 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
     return Gathered::kNothing;
   }
   const std::optional<Hold> reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_);
-  return reason ? hold_back(session, *reason, true) : Gathered::kTaken;
+  return reason ? hold_back(session, *reason, true) : take(session, request);
 }
 
 // Enters the shards of the request and no others. If a target of a blocked client is busy, it

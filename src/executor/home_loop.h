@@ -16,7 +16,6 @@
 
 #include "base/arena.h"
 #include "executor/command_clock.h"
-#include "executor/command_shards.h"
 #include "executor/entered_shards.h"
 #include "executor/ready_sessions.h"
 #include "executor/waits/blocked_clients.h"
@@ -26,6 +25,8 @@
 #include "process/server.h"
 
 namespace cobnut {
+
+class CommandShards;
 
 struct HomeLoop {
   HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher);
@@ -56,7 +57,7 @@ struct HomeLoop {
   ReadySessions sessions;
   CommandClock clock;
   EnteredShards entered;
-  CommandShards token_shards{server};  // of the script to which this loop has given the token
+  CommandShards* token_shards = nullptr;  // of the script that has the token (script_line.h)
   HeldRequests held;
   SignalWaits signals{port};
   ReplyGate gate;

@@ -1,19 +1,19 @@
 #include "executor/script_line.h"
 
-#include <utility>
-
 #include "base/clock.h"
 #include "executor/home_loop.h"
-#include "executor/travelling_command.h"
 #include "shard/ordered_entry.h"
 
 namespace cobnut {
 
-ScriptLine::ScriptLine(HomeLoop& home) : home_(home), prefetcher_(home.server.shards) {}
+ScriptLine::ScriptLine(HomeLoop& home)
+    : home_(home), prefetcher_(home.server.shards), token_shards_(home.server) {
+  home.token_shards = &token_shards_;
+}
 
 void ScriptLine::run() {
   if (added_.size() > 1) prefetch_keys();
-  for (SequencedCommand* script : added_) {
+  for (LinedScript* script : added_) {
     if (script->has_token) {
       waiting_.push_back(script);
     } else {
@@ -55,7 +55,7 @@ void ScriptLine::run_with_token() {
   has_spun_ = false;
   const int64_t began_ns = coarse_clock_ns();
   for (size_t i = 0; i < kScriptsAtOnce && !waiting_.empty(); i++) {
-    SequencedCommand* const script = waiting_.front();
+    LinedScript* const script = waiting_.front();
     waiting_.pop_front();
     has_lent_token_ = !start(script);
     if (has_lent_token_) return;
@@ -72,7 +72,7 @@ void ScriptLine::take_token_back() {
 
 // True: the script has ended, and is gone. Messages do not interrupt the wait, since a script can
 // only queue afterwards, and would keep the token for longer.
-bool ScriptLine::start(SequencedCommand* script) {
+bool ScriptLine::start(LinedScript* script) {
   Patience patience;
   if (enter_in_order(script->locks, LockMode::kAlone, home_.port, patience, false) ==
       Entering::kEntered)
@@ -84,7 +84,7 @@ bool ScriptLine::start(SequencedCommand* script) {
 
 // As a reader, and before the token is taken: so it keeps nobody waiting for long.
 void ScriptLine::prefetch_keys() {
-  for (const SequencedCommand* script : added_) {
+  for (const LinedScript* script : added_) {
     const Request request = script->request();
     const KeyRange range = key_range(*request.spec, request.args.words());
     for (size_t i = 0; range.count <= Prefetcher::kEntriesAtOnce && i < range.count; i++) {

@@ -13,21 +13,31 @@
 #include <deque>
 #include <vector>
 
+#include "command/request.h"
+#include "executor/command_shards.h"
 #include "executor/prefetcher.h"
 #include "shard/sequencer.h"
 
 namespace cobnut {
 
-class Message;
-class SequencedCommand;
 struct HomeLoop;
+
+// What the line needs of a script.
+class LinedScript : public MultiShardJob {
+ public:
+  virtual Request request() const = 0;
+  virtual int db() const = 0;
+  // Instead of submit(), for its own loop, which has entered all of its locks. It takes them over.
+  // True: the script has ended and is gone, and its reply is in `replies`. False: it goes on later.
+  virtual bool run_entered(LoopPort& me, std::vector<Message*>& replies) = 0;
+};
 
 class ScriptLine final : private TokenTaker {
  public:
   explicit ScriptLine(HomeLoop& home);
 
   // The next run() starts it, if it can.
-  void add(SequencedCommand* script) { added_.push_back(script); }
+  void add(LinedScript* script) { added_.push_back(script); }
   bool has_some() const { return !added_.empty() || !waiting_.empty(); }
   void run();       // REQUIRES: the thread holds no shard
   void run_soon();  // any thread: by a message
@@ -42,18 +52,19 @@ class ScriptLine final : private TokenTaker {
  private:
   void token_is_free() override { run_soon(); }
   void prefetch_keys();
-  bool start(SequencedCommand* script);
+  bool start(LinedScript* script);
   void run_with_token();
 
   HomeLoop& home_;
   Prefetcher prefetcher_;
-  std::vector<SequencedCommand*> added_;
-  std::deque<SequencedCommand*> waiting_;  // for the token
-  std::vector<Message*> replies_;          // of the scripts that have ended in this run()
-  bool has_asked_ = false;                 // it stands in the token's list
-  bool has_spun_ = false;                  // since it last had the token
-  bool has_lent_token_ = false;            // to a script that rests or has queued
-  std::atomic<bool> is_called_{false};     // the message of run_soon() is on its way
+  CommandShards token_shards_;
+  std::vector<LinedScript*> added_;
+  std::deque<LinedScript*> waiting_;    // for the token
+  std::vector<Message*> replies_;       // of the scripts that have ended in this run()
+  bool has_asked_ = false;              // it stands in the token's list
+  bool has_spun_ = false;               // since it last had the token
+  bool has_lent_token_ = false;         // to a script that rests or has queued
+  std::atomic<bool> is_called_{false};  // the message of run_soon() is on its way
 };
 
 }  // namespace cobnut

@@ -17,7 +17,7 @@ int64_t advance_clocks(std::span<Shard* const> shards) {
 }
 
 bool try_enter_shards(const Server& server, std::span<Shard* const> shards) {
-  const bool may_wait = HeldCount::of_this_thread() == 0;
+  const bool may_wait = shards.size() == 1 && HeldCount::of_this_thread() == 0;
   for (size_t i = 0; i < shards.size(); i++) {
     if (may_wait ? enter_after_readers(shards[i]->lock) : shards[i]->lock.try_enter()) continue;
     leave_shards(server, shards.first(i));

@@ -13,8 +13,8 @@ namespace cobnut {
 // that time never runs backwards for a key. REQUIRES: they are held.
 int64_t advance_clocks(std::span<Shard* const> shards);
 
-// Enters all of these shards, or none if one is busy, and sets their time. A thread that holds no
-// shard waits for readers to leave. Eviction inside a command only tries.
+// Enters all of these shards, or none if one is busy, and sets their time. A thread that has none
+// and wants one waits for its readers to leave. So eviction inside a command only tries.
 bool try_enter_shards(const Server& server, std::span<Shard* const> shards);
 // Waits until all of them are free at once. Meanwhile it holds none: a command over several shards
 // may have got one already, and wait for another one that this thread would hold (I3). REQUIRES:

@@ -299,7 +299,7 @@ void SequencedCommand::execute(LoopPort& me) {
     return;
   }
   // While it rests, the thread does not count as holding its late shards either.
-  CommandShards& shards = owner_->home_.token_shards;
+  CommandShards& shards = *owner_->home_.token_shards;
   for (size_t i = 0; i < shards.late_count(); i++) HeldCount::entered();
   rests = !fiber_->resume();
   if (!rests) return shards.end(me);
@@ -308,7 +308,7 @@ void SequencedCommand::execute(LoopPort& me) {
 
 void SequencedCommand::run_with_shards() {
   std::optional<CommandShards> own;
-  CommandShards& shards = has_token ? owner_->home_.token_shards : own.emplace(server_);
+  CommandShards& shards = has_token ? *owner_->home_.token_shards : own.emplace(server_);
   shards.begin(shards_);
   completion_->run(server_, client_, shards);
 }

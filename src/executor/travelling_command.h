@@ -122,7 +122,7 @@ class QueuedCommand final : public Job {
 };
 
 // For several shards, one of which was busy, and for a command that may rest.
-class SequencedCommand final : public MultiShardJob {
+class SequencedCommand final : public LinedScript {
  public:
   SequencedCommand(TravellingCommands& owner, const Request& request,
                    std::span<Shard* const> shards, StoreWait wait = {});
@@ -131,12 +131,9 @@ class SequencedCommand final : public MultiShardJob {
   void execute(LoopPort& me) override;
   void finished(LoopPort& me) override;
 
-  int db() const { return client_.db; }
-  Request request() const { return completion_->request(); }
-  // Instead of submit(), for its own loop, which has entered all of these shards. It takes them
-  // over. True: the command has ended and is gone, and its reply is in `replies`. False: it goes on
-  // later.
-  bool run_entered(LoopPort& me, std::vector<Message*>& replies);
+  Request request() const override { return completion_->request(); }
+  int db() const override { return client_.db; }
+  bool run_entered(LoopPort& me, std::vector<Message*>& replies) override;
 
  private:
   class Resting;

@@ -33,8 +33,9 @@ constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects be
 }  // namespace
 
 CommandShards* shards_with_token(const Context& cx) {
-  HomeLoop* const home = cx.session->info().home;
-  return home != nullptr && home->token_shards.is_behind(cx.keys) ? &home->token_shards : nullptr;
+  const HomeLoop* const home = cx.session->info().home;
+  const bool has_token = home != nullptr && home->token_shards->is_behind(cx.keys);
+  return has_token ? home->token_shards : nullptr;
 }
 
 CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript& running)

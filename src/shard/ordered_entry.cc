@@ -1,6 +1,7 @@
 #include "shard/ordered_entry.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <thread>
 
@@ -75,18 +76,12 @@ Entering enter_in_order(std::span<ShardLock* const> locks, LockMode mode, LoopPo
 }
 
 bool enter_after_readers(ShardLock& lock) {
-  constexpr int64_t kLongBatchUs = 1000;
-  if (lock.try_enter()) return true;
-  WriterMark mark(lock);
-  for (Patience patience(kLongBatchUs); !lock.held() && !lock.has_queued_work();) {
-    mark.set_if_needed();
-    if (lock.admits(LockMode::kAlone) && lock.try_enter()) return true;
-    if (!patience.pause()) break;
-    // A reader may need this core.
-    if (patience.waited_us() > Patience::kUsualUs && HeldCount::of_this_thread() == 0)
-      std::this_thread::yield();
+  if (!lock.try_claim()) return false;
+  for (Patience patience; lock.has_readers();) {
+    // A reader may need this core, or its command takes long.
+    if (!patience.pause()) std::this_thread::sleep_for(std::chrono::microseconds(20));
   }
-  return false;
+  return true;
 }
 
 }  // namespace cobnut

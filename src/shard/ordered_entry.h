@@ -45,8 +45,8 @@ Entering enter_in_order(std::span<ShardLock* const> locks, LockMode mode, LoopPo
                         Patience& patience, bool yields = true);
 
 // try_enter() for background work, which cannot queue. Readers can overlap for ever, so it keeps
-// new ones out and waits for the others. It fails at once if the shard is held or has queued work.
-// REQUIRES: the thread holds only lower shards, and shares none.
+// new ones out and waits until the others have ended their batches.
+// REQUIRES: the thread holds and shares no shard.
 bool enter_after_readers(ShardLock& lock);
 
 }  // namespace cobnut

@@ -13,7 +13,8 @@
 //   - Who waits for the token holds no shard, and stands in a list. Jobs leave their list in the
 //     order of submit().
 //   - While scripts and jobs both wait, they take turns.
-//   - A free token goes to the loop that asks first, since a sleeping one takes long to wake. A loop
+//   - A free token goes to the loop that asks first, since a sleeping one takes long to wake. A
+//   loop
 //     that has waited for kFairAfterUs gets it next.
 //
 // Any thread. One mutex guards it all, and is held for no system call.

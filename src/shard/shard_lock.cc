@@ -18,9 +18,18 @@ uint32_t released(uint32_t word, bool work_left) {
 bool ShardLock::try_upgrade() {
   for (uint32_t word = kReader; !word_.compare_exchange_weak(word, (word - kReader) | kHeld);) {
     interleave();
-    if ((word & kReaders) != kReader) return false;
+    if ((word & kTaken) != kReader) return false;
   }
   holder_.set();
+  return true;
+}
+
+bool ShardLock::try_claim() {
+  for (uint32_t word = 0; !word_.compare_exchange_weak(word, word | kHeld);) {
+    interleave();
+    if ((word & kHeld) || (word < kReader && (word & (kQueue | kGrants)))) return false;
+  }
+  entered();
   return true;
 }
 

@@ -8,7 +8,7 @@
 //
 // The state of a shard is one word:
 //
-//   HELD     a thread holds the shard alone
+//   HELD     a thread holds the shard alone, or will when its readers have gone
 //   QUEUE    commands wait in its queue
 //   GRANTS   commands over several shards wait in its grant queue
 //   DRAIN    some loop has a Drain of this shard in its run queue
@@ -23,8 +23,8 @@
 //
 // Several shards: a thread enters one after another. It may wait briefly for a busy one
 // (ordered_entry.h). If that stays busy, the thread leaves those that it has, and submit() puts the
-// job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at the
-// head of its queue. The loop that grants the last shard of a job runs the job from its own run
+// job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at
+// the head of its queue. The loop that grants the last shard of a job runs the job from its own run
 // queue.
 //
 // QUEUE and GRANTS are hints: they may be set for a moment while the queue is empty. A queue may
@@ -129,7 +129,7 @@ class ShardLock {
 
   uint32_t id() const { return id_; }
   bool held() const { return (word() & kHeld) != 0; }  // by somebody
-  bool has_readers() const { return word() >= kReader; }
+  bool has_readers() const { return word_.load() >= kReader; }
   bool has_queued_work() const { return (word() & (kQueue | kGrants)) != 0; }
   // Whether try_enter() would succeed. It only reads, so the holder keeps the cache line.
   bool admits(LockMode mode) const { return (word() & keeps_out(mode)) == 0; }
@@ -157,6 +157,10 @@ class ShardLock {
   bool try_enter(LockMode mode) { return mode == LockMode::kAlone ? try_enter() : try_share(); }
   // A reader becomes the holder, if it is the only one. Else it stays a reader.
   bool try_upgrade();
+
+  // try_enter() that also succeeds while there are readers. The caller holds the shard as soon as
+  // has_readers() is false, and must wait for that.
+  bool try_claim();
 
   // Between these two calls no new reader enters.
   void mark_writer() { word_.fetch_add(kWriter); }

@@ -105,10 +105,30 @@ TEST_CASE("readers: a writer that gives up takes its mark back") {
     ShardLock* const locks[] = {&lock};
     Patience patience;
     CHECK(enter_in_order(locks, LockMode::kAlone, me, patience) == Entering::kImpatient);
-    CHECK(!enter_after_readers(lock));
   }).join();
   CHECK(lock.word() == ShardLock::kReader);
   lock.leave_shared(me);
+}
+
+TEST_CASE("readers: background work comes next, even if a command queues meanwhile") {
+  TestLoop me, helper;
+  ShardLock lock(0);
+  CountedJob job;
+  REQUIRE(lock.try_share());
+  std::thread background([&] {
+    CHECK(enter_after_readers(lock));
+    CHECK((!lock.has_readers() && job.runs == 0));
+    lock.leave_to(helper);
+  });
+  yield_until([&] { return lock.held(); });
+  CHECK(!lock.try_share());
+  CHECK(!lock.try_upgrade());
+  lock.push(&job, me);
+  lock.leave_shared(me);
+  background.join();
+  helper.turn_until_idle();
+  CHECK(job.runs == 1);
+  CHECK(lock.word() == 0);
 }
 
 // ---- waiting in order

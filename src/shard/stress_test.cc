@@ -1,8 +1,8 @@
 // The protocol under load: many loops, shards and connections, transfers whose sum stays zero,
 // audits that must see it, the order of each connection on each shard, commands that bring further
 // work in their midst, readers, loops that wait in order, scripts that enter shards in any order, a
-// thread that is no loop. Ends by operation count; COBNUT_STRESS_SECONDS repeats it with other seeds
-// for that long.
+// thread that is no loop. Ends by operation count; COBNUT_STRESS_SECONDS repeats it with other
+// seeds for that long.
 #define DOCTEST_CONFIG_NO_SHORT_MACRO_NAMES  // CHECK is ours here: a violation aborts on the spot
 #include <doctest/doctest.h>
 #include <sched.h>
@@ -109,7 +109,7 @@ class World {
     int64_t sum = 0;
     for (const ShardLock* lock : locks) {
       const TestShard& shard = *shards[lock->id()];
-      ASSERT(lock->has_readers() && !lock->held() && !shard.inside);
+      ASSERT(lock->has_readers() && !shard.inside);
       sum += shard.sum;
       interleave();
     }
