@@ -48,10 +48,10 @@ Value integer_value(int64_t integer) { return {.encoding = Encoding::kInt, .inte
 
 void Keyspace::change_time(const Moment& now) {
   now_ms_ = now.unix_ms;
-  clock_ms_ = now.clock_ms;
+  clock_ms_ = std::max(now.clock_ms, reader_clock_ms_.load(std::memory_order_relaxed));
   parts_->entries.look_at_sizes(stats_.keys.get());
   parts_->entries.set_clock_ms(clock_ms_);
-  parts_->maps.set_time(now);
+  parts_->maps.set_time({.clock_ms = clock_ms_, .unix_ms = now_ms_});
 }
 
 void Keyspace::set_unix_time(int64_t unix_ms) {

@@ -25,7 +25,6 @@
 #include <span>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "keyspace/key_reader.h"
@@ -135,14 +134,15 @@ class Keyspace {
   // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
   // back; the monotonic clock never does (base/clock.h).
   int64_t now_ms() const { return now_ms_; }  // Unix
-  // Monotonic. Readers raise it to the second in which they use a key (reading.h). So a thread asks
-  // after the last reader has left, before it sets the time.
+  // Monotonic. Readers raise it to the second in which they use a key (reading.h), and set_time()
+  // does not take it back.
   int64_t clock_ms() const {
     return std::max(clock_ms_, reader_clock_ms_.load(std::memory_order_relaxed));
   }
   void set_time(const Moment& now) {
-    DEBUG_ASSERT(now.clock_ms >= reader_clock_ms_.load(std::memory_order_relaxed));
-    if (now.clock_ms != clock_ms_ || now.unix_ms != now_ms_) change_time(now);
+    if (now.clock_ms != clock_ms_ || now.unix_ms != now_ms_ ||
+        now.clock_ms < reader_clock_ms_.load(std::memory_order_relaxed))
+      change_time(now);
   }
   void set_now_ms(int64_t now_ms) { set_time({now_ms, now_ms}); }  // of tests: both clocks agree
 
