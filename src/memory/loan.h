@@ -2,8 +2,8 @@
 // reply borrows the block of a value until the socket has taken it, and a request borrows the block
 // that it has given to a value. These rules hold:
 //
-//   1. Only the owner of a block lends it. For a value that is the thread that holds the shard. So
-//      an owner that sees no loan may rely on that for as long as it makes none.
+//   1. Only the owner of a block lends it. For a value that is a thread that holds or shares the
+//      shard. So a holder that sees no loan may rely on that for as long as it makes none.
 //   2. The owner does not write to a block that is lent, and does not move it. It copies the bytes
 //      into a new block first.
 //   3. The owner frees a block only if leave_to_borrowers() refuses it. Otherwise the last loan
