@@ -17,8 +17,9 @@
 //   rebuild.cc  growth                             shrink.cc   merging and freeing
 //   expiry.cc   which segments have deadlines
 //
-// Owner: the thread that holds the shard. Cost: 7.3 to 9.1 bytes a key; 4 KB, and with
-// more than one segment 12 bytes for each slot of the shard.
+// Owner: the thread that holds the shard. Readers that share it use only peek() and the prefetches.
+// Cost: 7.3 to 9.1 bytes a key; 4 KB, and with more than one segment 12 bytes for each slot of the
+// shard.
 #pragma once
 
 #include <functional>

@@ -4,7 +4,7 @@
 //
 // Its memory comes from the CollectionHeap of its shard, which counts it. RENAME to a key of
 // another shard moves the object without copying its elements. Owner: the thread that holds the
-// shard.
+// shard. Readers that share the shard call const functions side by side, so these write nothing.
 #pragma once
 
 #include <cstddef>
