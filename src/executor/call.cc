@@ -78,7 +78,7 @@ Outcome Call::perform_command() {
 
 [[gnu::noinline]] Outcome Call::perform_watched(const ScriptRights* script, StoreWait* wait) {
   if (server_.write_guards.has(WriteGuard::kStores) && !client_.replays &&
-      !needs_no_store(request_, keys, server_))
+      keys.reading() == nullptr && !needs_no_store(request_, keys, server_))
     return perform_with_stores(script, wait);
   return perform_command();
 }
@@ -93,7 +93,8 @@ Outcome Call::perform_command() {
 
 // False: the request needs its shards alone. All that decides this is asked before it runs, so
 // there is nothing to take back.
-[[gnu::always_inline]] inline bool Call::prepare_reading() {
+[[gnu::noinline]] bool Call::prepare_reading() {
+  DEBUG_ASSERT(request_.spec->flags & kShares);
   Reading& reading = *keys.reading();
   reading.begin_command(!client_.no_touch || (request_.spec->flags & kTouches));
   const bool has_stores = server_.write_guards.has(WriteGuard::kStores);
@@ -109,22 +110,9 @@ Outcome Call::perform_command() {
   return true;
 }
 
-// The keys come first, since admission looks at them while their slot moves.
-[[gnu::noinline]] Outcome Call::run_as_reader() {
-  DEBUG_ASSERT(request_.spec->flags & kShares);
-  if (!prepare_reading()) [[unlikely]]
-    return Outcome::kRunsAlone;
-  const Bytes error = refusal_to_run({request_, client_, server_, &keys});
-  if (!error.empty()) [[unlikely]]
-    return refuse(Way::kRun, error);
-  if (keys.effects() != nullptr) return perform_command();
-  Context cx = context();
-  cx.spec.run(cx, request_.args);
-  return Outcome::kRan;
-}
-
+// A reader's keys come first, since admission looks at them while their slot moves.
 Outcome Call::run() {
-  if (keys.reading() != nullptr) return run_as_reader();
+  if (keys.reading() != nullptr && !prepare_reading()) return Outcome::kRunsAlone;
   const Bytes error = refusal_to_run({request_, client_, server_, &keys});
   if (!error.empty()) [[unlikely]]
     return refuse(Way::kRun, error);
@@ -143,15 +131,14 @@ void Call::add_own_shards(ModeScope& scope) {
 }
 
 Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
-  if (keys.reading() != nullptr) {
-    ASSERT(way == Way::kRun && wait == nullptr);
-    return outcome_ = run_as_reader();
-  }
+  const bool is_reader = keys.reading() != nullptr;
+  if (is_reader && !prepare_reading()) return outcome_ = Outcome::kRunsAlone;
   Admission* const admission = script != nullptr ? script->admission : nullptr;
   const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
   if (!error.empty()) return outcome_ = refuse(way, error);
   ModeScope untouched(Keyspace::kUntouched);
-  if (client_.no_touch && !(request_.spec->flags & kTouches)) add_own_shards(untouched);
+  if (client_.no_touch && !is_reader && !(request_.spec->flags & kTouches))
+    add_own_shards(untouched);
   return outcome_ = perform(script, wait);
 }
 

@@ -62,7 +62,6 @@ class Call {
 
  private:
   Outcome refuse(Way way, Bytes error);
-  Outcome run_as_reader();
   bool prepare_reading();
   Outcome perform(const ScriptRights* script, StoreWait* wait);
   template <typename Function>
