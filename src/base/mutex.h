@@ -5,6 +5,8 @@
 
 #include <mutex>
 
+#include "base/spin.h"
+
 #if defined(__clang__)
 #define COBNUT_THREAD_SAFETY(attribute) __attribute__((attribute))
 #else
@@ -23,6 +25,16 @@ class COBNUT_THREAD_SAFETY(capability("mutex")) Mutex {
   void unlock() COBNUT_THREAD_SAFETY(release_capability()) { mutex_.unlock(); }
   bool try_lock() COBNUT_THREAD_SAFETY(try_acquire_capability(true)) { return mutex_.try_lock(); }
 
+  // For a mutex that threads often meet at, and hold for less time than it takes to fall asleep.
+  void lock_spinning() COBNUT_THREAD_SAFETY(acquire_capability()) {
+    constexpr int kPausesMax = 32;  // between two tries; 63 in all, about 3 us
+    for (int pauses = 1; pauses <= kPausesMax; pauses *= 2) {
+      if (mutex_.try_lock()) return;
+      for (int i = 0; i < pauses; i++) spin_pause();
+    }
+    mutex_.lock();
+  }
+
  private:
   std::mutex mutex_;
 };
@@ -31,6 +43,9 @@ class COBNUT_THREAD_SAFETY(capability("mutex")) Mutex {
 class COBNUT_THREAD_SAFETY(scoped_lockable) MutexLock {
  public:
   explicit MutexLock(Mutex& mutex) COBNUT_THREAD_SAFETY(acquire_capability(mutex)) : lock_(mutex) {}
+  struct Spinning {};  // Mutex::lock_spinning()
+  MutexLock(Mutex& mutex, Spinning) COBNUT_THREAD_SAFETY(acquire_capability(mutex))
+      : lock_((mutex.lock_spinning(), mutex), std::adopt_lock) {}
   ~MutexLock() COBNUT_THREAD_SAFETY(release_capability()) {}
   MutexLock(const MutexLock&) = delete;
   MutexLock& operator=(const MutexLock&) = delete;

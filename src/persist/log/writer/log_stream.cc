@@ -1,13 +1,16 @@
 #include "persist/log/writer/log_stream.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstring>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/spin.h"
 #include "command/record.h"
 #include "persist/log/files/log_format.h"
 
@@ -24,6 +27,12 @@ void copy_frame(char* to, Bytes records, int64_t now_ms, uint32_t flags, uint32_
   if (!records.empty()) memcpy(to + sizeof frame, records.data(), records.size());
 }
 
+size_t number_of_this_thread() {
+  static std::atomic<size_t> threads{0};
+  thread_local const size_t number = threads.fetch_add(1, std::memory_order_relaxed);
+  return number;
+}
+
 }  // namespace
 
 // ---- what holders of shards do
@@ -37,10 +46,22 @@ uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32
     copy_frame(large.bytes.get(), records, now_ms, flags, note);
     return append_block(std::move(large), flags, serial);
   }
-  const MutexLock guard(mutex_);
-  end_full_file();
-  if (serial != nullptr) *serial = serial_;
-  return append_small(records, now_ms, flags, note);
+  Copier& copier = copiers_[number_of_this_thread() % kCopiers];
+  char* place = nullptr;
+  uint64_t begin = 0;
+  {
+    const MutexLock guard(mutex_, MutexLock::Spinning{});
+    end_full_file();
+    if (serial != nullptr) *serial = serial_;
+    if (readers_.empty() || copier.begin.load(std::memory_order_acquire) != Copier::kIdle)
+      return append_small(records, now_ms, flags, note);
+    begin = appended_.load();
+    copier.begin.store(begin, std::memory_order_release);  // of the thread's earlier frames
+    place = reserve(size, flags);
+  }
+  copy_frame(place, records, now_ms, flags, note);
+  copier.begin.store(Copier::kIdle, std::memory_order_release);
+  return begin + size;
 }
 
 uint64_t LogStream::append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note,
@@ -60,10 +81,8 @@ uint64_t LogStream::append_block(Block block, uint32_t flags, uint32_t* serial) 
   const MutexLock guard(mutex_);
   end_full_file();
   if (serial != nullptr) *serial = serial_;
-  block.begin = appended_.load();
-  block.serial = serial_;
-  blocks_.push_back(std::move(block));
-  return count(blocks_.back(), blocks_.back().capacity, flags);
+  push_block(std::move(block));
+  return count(blocks_.back().capacity, flags);
 }
 
 uint64_t LogStream::append_unless_changed(uint64_t since, Bytes records, int64_t now_ms,
@@ -75,10 +94,15 @@ uint64_t LogStream::append_unless_changed(uint64_t since, Bytes records, int64_t
 }
 
 uint64_t LogStream::append_small(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) {
-  const size_t size = sizeof(Frame) + records.size();
-  Block& block = block_with(size);
-  copy_frame(block.bytes.get() + block.size, records, now_ms, flags, note);
-  return count(block, size, flags);
+  copy_frame(reserve(sizeof(Frame) + records.size(), flags), records, now_ms, flags, note);
+  return appended_.load();
+}
+
+char* LogStream::reserve(size_t size, uint32_t flags) {
+  const Block& block = block_with(size);
+  char* const place = block.bytes.get() + (appended_.load() - block.begin);
+  count(size, flags);
+  return place;
 }
 
 LogStream::Block LogStream::new_block(size_t capacity) {
@@ -87,20 +111,29 @@ LogStream::Block LogStream::new_block(size_t capacity) {
 
 LogStream::Block& LogStream::block_with(size_t room) {
   if (blocks_.empty() || blocks_.back().is_closed ||
-      blocks_.back().capacity - blocks_.back().size < room) {
+      blocks_.back().begin + blocks_.back().capacity < appended_.load() + room) {
     const bool is_short = !blocks_.empty() && blocks_.back().is_kept && room <= kShortBlockBytes;
     if (spares_.empty()) spares_.push_back(new_block(is_short ? kShortBlockBytes : kBlockBytes));
-    blocks_.push_back(std::move(spares_.back()));
-    blocks_.back().begin = appended_.load();
-    blocks_.back().serial = serial_;
+    push_block(std::move(spares_.back()));
     spares_.pop_back();
   }
   return blocks_.back();
 }
 
-uint64_t LogStream::count(Block& block, size_t size, uint32_t flags) {
+void LogStream::push_block(Block block) {
+  block.begin = appended_.load();
+  block.serial = serial_;
+  if (!blocks_.empty()) blocks_.back().end = block.begin;
+  blocks_.push_back(std::move(block));
+}
+
+// The last block does not keep its end, so that a frame writes one shared cache line less.
+uint64_t LogStream::end_of(const Block& block) const {
+  return &block == &blocks_.back() ? appended_.load() : block.end;
+}
+
+uint64_t LogStream::count(size_t size, uint32_t flags) {
   const uint64_t end = appended_.load() + size;
-  block.size += size;
   if ((flags & FrameHeader::kCollector) == 0) changed_ = end;
   appended_.store(end);
   return end;
@@ -188,6 +221,22 @@ Chunk logged_part(Chunk chunk) {
   return part;
 }
 
+// Waits until the frames before `end` are whole. A copy waits for nothing, so this takes long only
+// if its thread has lost its core. REQUIRES: `end` was read under the mutex.
+void LogStream::await_copies(uint64_t end) const {
+  constexpr int kPausesMax = 256;
+  for (const Copier& copier : copiers_) {
+    for (int pauses = 0; copier.begin.load(std::memory_order_acquire) < end;) {
+      if (pauses == kPausesMax) {
+        std::this_thread::yield();
+      } else {
+        spin_pause();
+        pauses++;
+      }
+    }
+  }
+}
+
 void LogStream::add(StreamReader& reader) {
   const MutexLock guard(mutex_);
   ASSERT(!reader.attached_.load());
@@ -201,6 +250,7 @@ void LogStream::add(StreamReader& reader) {
 void LogStream::remove(StreamReader& reader) {
   const MutexLock guard(mutex_);
   if (!reader.attached_.exchange(false)) return;
+  await_copies(appended_.load());
   std::erase(readers_, &reader);
   for (Block& block : blocks_) block.is_kept |= block.begin < reader.taken_;
   drop_released();
@@ -215,7 +265,7 @@ void LogStream::drop_released() {
   }
   released_.store(released);
   pause_after_.store(pause_after);
-  for (; !blocks_.empty() && blocks_.front().end() <= released; blocks_.pop_front()) {
+  for (; !blocks_.empty() && end_of(blocks_.front()) <= released; blocks_.pop_front()) {
     Block& block = blocks_.front();
     if (block.capacity != kBlockBytes || block.is_kept || spares_.size() == kSparesMax) continue;
     spares_.push_back({.bytes = std::move(block.bytes), .capacity = kBlockBytes});
@@ -224,21 +274,24 @@ void LogStream::drop_released() {
 
 std::vector<Chunk> StreamReader::take() {
   std::vector<Chunk> taken;
-  const MutexLock guard(stream_.mutex_);
-  if (!attached_.load() || taken_ == stream_.appended_.load()) return taken;
-  for (LogStream::Block& block : stream_.blocks_) {
-    if (block.end() <= taken_) continue;
-    const size_t from = taken_ - block.begin;
-    taken.push_back(
-        {block.bytes, block.bytes.get() + from, block.size - from, block.end(), block.serial});
-    taken_ = block.end();
+  {
+    const MutexLock guard(stream_.mutex_, MutexLock::Spinning{});
+    if (!attached_.load() || taken_ == stream_.appended_.load()) return taken;
+    for (LogStream::Block& block : stream_.blocks_) {
+      const uint64_t end = stream_.end_of(block);
+      if (end <= taken_) continue;
+      char* const bytes = block.bytes.get() + (taken_ - block.begin);
+      taken.push_back({block.bytes, bytes, end - taken_, end, block.serial});
+      taken_ = end;
+    }
+    stream_.blocks_.back().is_closed |= stream_.blocks_.size() <= LogStream::kBlocksOfUsual;
   }
-  stream_.blocks_.back().is_closed |= stream_.blocks_.size() <= LogStream::kBlocksOfUsual;
+  stream_.await_copies(taken.back().end);
   return taken;
 }
 
 void StreamReader::release(uint64_t position) {
-  const MutexLock guard(stream_.mutex_);
+  const MutexLock guard(stream_.mutex_, MutexLock::Spinning{});
   if (!attached_.load()) return;
   ASSERT(position >= released_.load() && position <= taken_);
   released_.store(position);

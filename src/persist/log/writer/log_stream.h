@@ -5,20 +5,30 @@
 //   S1  A frame is never cut: it lies in one block, as it will lie in its file (log_format.h). The
 //       log's thread fills in what is missing of its header: the bytes that Frame calls `sums` and
 //       `note`. No other reader may touch these.
-//   S2  append() never waits for a reader. The mutex is held while up to 1 MiB is copied. A larger
-//       frame is copied before, into a block of its own. A long batch brings its own block.
+//   S2  append() never waits for a reader. It reserves room under the mutex, and copies the frame
+//       after it has let go. A frame of more than 1 MiB is copied before, into a block of its own.
+//       A long batch brings its own block.
 //   S3  Positions only grow. The position after a frame is the number of bytes that were ever
 //       appended, and says what a reply depends on.
 //   S4  Readers share the blocks. A block is free when all of them have released it.
 //   S5  The stream decides where the log's files begin, so whoever appends a frame learns its file
 //       at once. It names a file by a serial, which only rises. The log's thread makes a file for
 //       each serial that has something to log, and knows its number (log_inventory.h).
+//   S6  Frames stand in the order of their reservations. A thread reserves while it holds the
+//       shards that it has changed, so that is the order of the changes to each key.
+//   S7  A reader sees only whole frames. take() stops at a frame that is still being copied, and
+//       waits until it is whole. So it returns all up to any position that appended() has shown,
+//       and no frame is written, sent or acknowledged before an earlier one.
+//   S8  A block stays while a frame is copied into it, since no reader has released that frame.
+//       remove() waits for the copies as take() does. Without readers a frame is copied under the
+//       mutex.
 //
 // Memory: each reader has a limit for what waits for it, above which commands that write have to
 // pause. So it is the highest of these limits, and a few blocks that are not full. Any thread,
 // except where it says otherwise.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -72,7 +82,7 @@ class StreamReader {
 
   // -- the reader's thread
   // All that was appended since the last call, in order; nothing while the stream does not have
-  // this reader.
+  // this reader. It may wait for a thread that is copying a frame (S7).
   std::vector<Chunk> take();
   // The reader has done with all chunks up to this position, and keeps none of them.
   void release(uint64_t position);
@@ -172,14 +182,19 @@ class LogStream {
   struct Block {
     std::shared_ptr<char[]> bytes;
     size_t capacity = 0;
-    size_t size = 0;         // whole frames
     uint64_t begin = 0;      // position
+    uint64_t end = 0;        // position; set when the next block begins: see end_of()
     uint32_t serial = 0;     // of the file that gets its frames
     bool is_closed = false;  // the next frame goes into another block
     bool is_kept = false;    // by a removed reader, or by a batch: never used again
-
-    uint64_t end() const { return begin + size; }
   };
+  // Where the frame begins that a thread is copying. Each thread has a cache line of its own for
+  // it. One that finds it taken, as there are more than kCopiers, copies under the mutex.
+  struct alignas(64) Copier {
+    static constexpr uint64_t kIdle = UINT64_MAX;
+    std::atomic<uint64_t> begin{kIdle};  // set under the mutex
+  };
+  static constexpr size_t kCopiers = 64;
   // A reader that keeps up closes the block that it takes from. So the same few blocks are used
   // again and again, from their beginning on, and stay in the processor's cache.
   static constexpr size_t kBlocksOfUsual = 2;
@@ -194,17 +209,24 @@ class LogStream {
   void end_full_file() NEEDS(mutex_);
   void next_serial() NEEDS(mutex_);
   Block& block_with(size_t room) NEEDS(mutex_);
-  uint64_t count(Block& block, size_t size, uint32_t flags) NEEDS(mutex_);
+  void push_block(Block block) NEEDS(mutex_);
+  uint64_t end_of(const Block& block) const NEEDS(mutex_);
+  char* reserve(size_t size, uint32_t flags) NEEDS(mutex_);
+  uint64_t count(size_t size, uint32_t flags) NEEDS(mutex_);
+  void await_copies(uint64_t end) const;
   void drop_released() NEEDS(mutex_);
 
-  Mutex mutex_;  // a leaf
+  // The one cache line that all threads write for a short frame.
+  alignas(64) Mutex mutex_;  // a leaf
+  std::atomic<uint64_t> appended_{0};
+  uint64_t changed_ GUARDED_BY(mutex_) = 0;  // the position after the last change
+
+  std::array<Copier, kCopiers> copiers_;
   std::deque<Block> blocks_ GUARDED_BY(mutex_);
   std::vector<Block> spares_ GUARDED_BY(mutex_);
-  uint64_t changed_ GUARDED_BY(mutex_) = 0;  // the position after the last change
   uint32_t serial_ GUARDED_BY(mutex_) = 0;
   uint64_t file_began_ GUARDED_BY(mutex_) = 0;  // position
   std::atomic<uint64_t> file_bytes_max_{kFileBytes};
-  std::atomic<uint64_t> appended_{0};
   std::atomic<uint64_t> released_{0};  // by all readers: position
   std::atomic<uint16_t> format_{1};
   std::atomic<uint64_t> pause_after_{UINT64_MAX};  // the least position at which a reader is behind

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <mutex>
 #include <string>
 #include <thread>
 
@@ -245,6 +246,55 @@ TEST_CASE("log stream: each thread's frames stay in order for each reader, and n
   };
   threads.emplace_back([&] { read(replicas.reader, false); });
   read(log.reader, true);
+  for (std::thread& thread : threads) thread.join();
+  CHECK(stream.waiting() == 0);
+}
+
+// The frames are long, so that readers often meet one that is being copied. Each mutex stands for a
+// shard, and counts its changes. There are more threads than places for copiers.
+TEST_CASE("log stream: a reader gets all that was appended, whole and in the order of changes") {
+  constexpr int kThreads = 70, kFrames = 40, kShards = 8;
+  const auto records_of = [](int64_t change) {
+    return std::string(8 * static_cast<size_t>(1 + change * 7919 % 16'000),
+                       static_cast<char>('a' + change % 26));
+  };
+  struct Changes {
+    std::mutex mutex;
+    int64_t count = 0;
+  } shards[kShards];
+  LogStream stream;
+  TestReader log(stream), replicas(stream);
+  std::vector<std::thread> threads;
+  for (int writer = 0; writer < kThreads; writer++) {
+    threads.emplace_back([&, writer] {
+      for (int i = 0; i < kFrames; i++) {
+        const int shard = (writer + i) % kShards;
+        const std::lock_guard held(shards[shard].mutex);
+        const int64_t change = shards[shard].count++;
+        stream.append(records_of(change), change, static_cast<uint32_t>(shard));
+      }
+    });
+  }
+  const auto read = [&](StreamReader& reader) {
+    std::vector<int64_t> next(kShards);
+    uint64_t end = 0;
+    for (int total = 0; total < kThreads * kFrames;) {
+      const uint64_t shown = stream.appended();
+      if (shown == end) std::this_thread::yield();
+      for (Chunk chunk : reader.take()) {
+        for (StreamFrame frame; take_frame(&chunk, &frame); total++) {
+          REQUIRE(frame.flags < kShards);
+          REQUIRE(frame.now_ms == next[frame.flags]++);
+          REQUIRE((frame.records == records_of(frame.now_ms)));
+          end = frame.end;
+        }
+      }
+      REQUIRE(end >= shown);
+      reader.release(end);
+    }
+  };
+  threads.emplace_back([&] { read(replicas.reader); });
+  read(log.reader);
   for (std::thread& thread : threads) thread.join();
   CHECK(stream.waiting() == 0);
 }
