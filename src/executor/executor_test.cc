@@ -99,7 +99,7 @@ TEST_CASE("a batch passes over a client whose shard is busy, and keeps the other
 }
 
 TEST_CASE("a read runs beside another reader, and a write after it waits for that reader") {
-  Harness h(2);
+  Harness h(4, 2);
   auto session = make_session();
   CHECK(h.run(*session, "read a\r\nput a 1\r\nread a\r\n") == "$-1\r\n+OK\r\n$1\r\n1\r\n");
   CHECK(h.server.counters[0].batches.get() == 1);  // the only reader has upgraded
@@ -112,7 +112,7 @@ TEST_CASE("a read runs beside another reader, and a write after it waits for tha
 }
 
 TEST_CASE("a reader that meets a due key runs again alone, and each request runs once") {
-  Harness h(2);
+  Harness h(4, 2);
   auto session = make_session(), other = make_session();
   Keyspace& keyspace = h.shard_of("a").keyspace;
   const Key key("a");

@@ -51,9 +51,7 @@ std::span<Shard* const> WantedShards::of(const Request& request) {
   shards_.clear();
   set_.clear();
   mark_shards(server_, request, set_);
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (set_.has(i)) shards_.push_back(server_.shards[i]);
-  }
+  set_.each([this](Shard& shard) { shards_.push_back(&shard); });
   return shards_;
 }
 

@@ -207,22 +207,22 @@ class Intruder {
   std::thread thread_;
 };
 
-// A process of one loop over 4 shards, without a socket. With `loops` above 1 it shares shards, as
-// if there were others.
+// A process of one loop, without a socket. With `loops` above 1 it shares shards, as if there were
+// others.
 struct Harness : Flusher {
-  explicit Harness(size_t loops = 1)
-      : server(Options{}, loops), executor((build(), server), 0, port, *this) {
+  explicit Harness(size_t shards = 4, size_t loops = 1)
+      : server(Options{}, loops), executor((build(shards), server), 0, port, *this) {
     static const std::span<const CommandSpec> rows{kTestCommands};
     static const CommandFamily families[] = {{&rows}};
     static const CommandTable table{families};
     set_command_table(&table);
   }
-  void build() {
-    server.shards.build(4, {.databases = 2,
-                            .pages = server.pages,
-                            .large = large_allocator(AllocatorKind::kPooled),
-                            .budget = server.budget,
-                            .now_ms = wall_clock_ms()});
+  void build(size_t shards) {
+    server.shards.build(shards, {.databases = 2,
+                                 .pages = server.pages,
+                                 .large = large_allocator(AllocatorKind::kPooled),
+                                 .budget = server.budget,
+                                 .now_ms = wall_clock_ms()});
     server.loops.push_back(&port);
   }
 

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <bit>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -19,9 +21,11 @@ namespace cobnut {
 // The shards of the process, in the order of their slots. Fixed once build() has run.
 class ShardMap {
  public:
+  static constexpr size_t kCountMax = kSlots / 4;
+
   // `count`: a power of two.
   void build(size_t count, const ShardSetup& setup) {
-    ASSERT(shards_.empty() && std::has_single_bit(count));
+    ASSERT(shards_.empty() && std::has_single_bit(count) && count <= kCountMax);
     const auto slots_each = static_cast<uint32_t>(kSlots / count);
     slot_shift_ = std::countr_zero(slots_each);
     for (uint32_t i = 0; i < count; i++) {
@@ -48,30 +52,51 @@ class ShardMap {
   int slot_shift_ = 0;
 };
 
-// Some shards of a map: those that a command asks for, or that are held for it.
+// Some shards of a map: those that a command asks for, or that are held for it. It allocates
+// nothing, and a look at the whole set takes one step for 64 shards.
 class ShardSet {
  public:
   // REQUIRES: the map is built, and outlives the set.
-  explicit ShardSet(const ShardMap& map) : map_(map), has_(map.size()) {}
+  explicit ShardSet(const ShardMap& map) : map_(map) {}
   ShardSet(const ShardMap& map, std::span<Shard* const> shards) : ShardSet(map) {
     for (const Shard* shard : shards) add_shard(shard->lock.id());
   }
 
   void add(Position position) { add_shard(map_.index_of(position)); }
   void add(Bytes key) { add(key_position(key)); }
-  void add_shard(size_t index) { has_[index] = 1; }
-  void add_all() { std::ranges::fill(has_, uint8_t{1}); }
-  void remove_shard(size_t index) { has_[index] = 0; }
-  void clear() { std::ranges::fill(has_, uint8_t{0}); }
+  void add_shard(size_t index) { words_[index / kWordBits] |= bit_of(index); }
+  void add_all() { std::fill_n(words_.begin(), word_count(), full_word()); }
+  void remove_shard(size_t index) { words_[index / kWordBits] &= ~bit_of(index); }
+  void clear() { std::fill_n(words_.begin(), word_count(), uint64_t{0}); }
 
-  bool has(size_t index) const { return has_[index] != 0; }
-  bool has_all() const { return std::ranges::find(has_, uint8_t{0}) == has_.end(); }
-  bool empty() const { return std::ranges::find(has_, uint8_t{1}) == has_.end(); }
+  bool has(size_t index) const { return (words_[index / kWordBits] >> index % kWordBits & 1) != 0; }
+  bool has_all() const { return are_all_words(full_word()); }
+  bool empty() const { return are_all_words(0); }
   const ShardMap& map() const { return map_; }
+  // Calls f(Shard&) for each shard of the set, in the order of their slots.
+  template <typename F>
+  void each(F f) const {
+    for (size_t word = 0; word < word_count(); word++) {
+      for (uint64_t bits = words_[word]; bits != 0; bits &= bits - 1)
+        f(*map_[word * kWordBits + static_cast<size_t>(std::countr_zero(bits))]);
+    }
+  }
 
  private:
+  static constexpr size_t kWordBits = 64;
+
+  static uint64_t bit_of(size_t index) { return uint64_t{1} << index % kWordBits; }
+  size_t word_count() const { return (map_.size() + kWordBits - 1) / kWordBits; }
+  uint64_t full_word() const {
+    return map_.size() < kWordBits ? bit_of(map_.size()) - 1 : UINT64_MAX;
+  }
+  bool are_all_words(uint64_t bits) const {
+    return std::ranges::all_of(std::span(words_).first(word_count()),
+                               [bits](uint64_t word) { return word == bits; });
+  }
+
   const ShardMap& map_;
-  std::vector<uint8_t> has_;  // bytes, since a bit takes more instructions
+  std::array<uint64_t, ShardMap::kCountMax / kWordBits> words_{};
 };
 
 }  // namespace cobnut

@@ -115,11 +115,10 @@ std::vector<uint32_t> missing_shards(const Server& server, const Request& reques
     if (!any_moves) return {};
     for (size_t i = 0; i < request.args.key_count(); i++) targets.add(request.args.key(i));
   } else {  // it may change any key of its shards
-    for (size_t i = 0; i < server.shards.size(); i++) {
-      if (!held.has(i) || !server.shards[i]->waits.any_moves()) continue;
-      server.shards[i]->waits.each(
-          [&](const WaitTable::Waited& waited) { targets.add_targets(waited); });
-    }
+    held.each([&](const Shard& shard) {
+      if (!shard.waits.any_moves()) return;
+      shard.waits.each([&](const WaitTable::Waited& waited) { targets.add_targets(waited); });
+    });
   }
   return targets.missing();
 }
