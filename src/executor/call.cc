@@ -125,9 +125,7 @@ void Call::add_own_shards(ModeScope& scope) {
   if (spec.route == Route::kQueued || (spec.flags & kRests)) return;
   for (size_t i = 0; i < request_.args.key_count(); i++) scope.add(keys.at(request_.args.key(i)));
   if (spec.route != Route::kCustom || keys.held() == nullptr) return;
-  for (Shard* shard : server_.shards) {
-    if (keys.holds(shard->lock.id())) scope.add(shard->keyspace);
-  }
+  keys.held()->each([&](Shard& shard) { scope.add(shard.keyspace); });
 }
 
 Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {

@@ -63,9 +63,7 @@ class ShardsOfRequest {
   template <typename F>
   void each(F f) const {
     for (size_t i = 0; keys_ != nullptr && i < request_.args.key_count(); i++) f(*shard_of(i));
-    for (size_t i = 0; several_ != nullptr && i < server_.shards.size(); i++) {
-      if (several_->has(i)) f(*server_.shards[i]);
-    }
+    if (several_ != nullptr) several_->each(f);
     if (batch_ == nullptr) return;
     for (const uint32_t index : batch_->indexes()) f(*server_.shards[index]);
   }
