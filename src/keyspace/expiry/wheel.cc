@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstdlib>
+#include <memory>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/prefetch.h"
@@ -40,12 +42,12 @@ Wheel::Wheel(int64_t origin_ms) : origin_ms_(origin_ms) {
 }
 
 Wheel::~Wheel() {
-  for (auto& level : slots_) {
-    for (Chunk* list : level) delete_list(list);
+  for (uint32_t level = 0; level < kLevels; level++) {
+    while (levels_[level] != nullptr) delete_list(detach(level, first_bit(occupied_[level], 0)));
   }
   delete_list(due_);
   delete_list(moving_);
-  ASSERT_EQ(chunks_, 0u);
+  ASSERT_EQ(bytes_, 0u);
 }
 
 Tick Wheel::tick_of(int64_t deadline_ms) const {
@@ -71,7 +73,11 @@ void Wheel::place(Tick tick, uint64_t item) {
   const Tick later = std::max(tick, now_);
   const uint32_t level = (31 - static_cast<uint32_t>(std::countl_zero((later ^ now_) | 1))) / 8;
   const uint32_t slot = slot_at(later, level);
-  Chunk*& head = slots_[level][slot];
+  if (levels_[level] == nullptr) [[unlikely]] {
+    levels_[level] = std::make_unique<Level>();
+    bytes_ += sizeof(Level);
+  }
+  Chunk*& head = (*levels_[level])[slot];
   if (head == nullptr || head->count == kItemsPerChunk) {
     head = new_chunk(head);
     occupied_[level][slot / 64] |= uint64_t{1} << slot % 64;
@@ -120,7 +126,7 @@ bool Wheel::detach_old() {
   while (renewed_ < kLevels * kSlots) {
     const uint32_t level = renewed_ / kSlots, slot = renewed_ % kSlots;
     renewed_++;
-    if (slots_[level][slot] == nullptr) continue;
+    if (levels_[level] == nullptr || (*levels_[level])[slot] == nullptr) continue;
     due_ = detach(level, slot);
     return true;
   }
@@ -188,13 +194,16 @@ int64_t Wheel::next_ms() const {
   return ms_of(event.tick);
 }
 
-size_t Wheel::memory_bytes() const { return sizeof(*this) + chunks_ * sizeof(Chunk); }
+size_t Wheel::memory_bytes() const { return sizeof(*this) + bytes_; }
 
 Wheel::Chunk* Wheel::detach(uint32_t level, uint32_t slot) {
-  Chunk* list = slots_[level][slot];
+  Chunk* list = std::exchange((*levels_[level])[slot], nullptr);
   ASSERT(list != nullptr);
-  slots_[level][slot] = nullptr;
   occupied_[level][slot / 64] &= ~(uint64_t{1} << slot % 64);
+  if (first_bit(occupied_[level], 0) == kSlots) {
+    levels_[level].reset();
+    bytes_ -= sizeof(Level);
+  }
   return list;
 }
 
@@ -205,7 +214,7 @@ Wheel::Chunk* Wheel::new_chunk(Chunk* next) {
   ASSERT(chunk != nullptr);
   chunk->next = next;
   chunk->count = 0;
-  chunks_++;
+  bytes_ += sizeof(Chunk);
   return chunk;
 }
 
@@ -213,7 +222,7 @@ Wheel::Chunk* Wheel::new_chunk(Chunk* next) {
 Wheel::Chunk* Wheel::delete_chunk(Chunk* chunk) {
   Chunk* next = chunk->next;
   free(chunk);
-  chunks_--;
+  bytes_ -= sizeof(Chunk);
   return next;
 }
 

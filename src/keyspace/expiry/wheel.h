@@ -13,13 +13,15 @@
 // table then looks at its keys and arms them again. That costs as much for each item as it costs to
 // expire a key, in the slices of the caller.
 //
-// Cost: O(1) and 12.8 bytes an item, in chunks of 256 bytes, and 8 KiB for the wheel. Owner: the
-// thread that holds the shard.
+// Cost: O(1) and 12.8 bytes an item, in chunks of 256 bytes, and 2 KiB for each level that has
+// items. Owner: the thread that holds the shard.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 namespace cobnut {
 
@@ -69,6 +71,7 @@ class Wheel {
   static constexpr uint32_t kLevels = 4;
   static constexpr uint32_t kSlots = 256;
   struct Chunk;
+  using Level = std::array<Chunk*, kSlots>;
   // Where the next items are: a slot and the tick at which its time begins.
   struct Event {
     uint32_t level, slot;
@@ -91,7 +94,7 @@ class Wheel {
   int64_t origin_ms_;
   Tick now_ = 0;  // items of it and before lie in its slot of level 0; all ticks before it are done
   size_t items_ = 0;
-  size_t chunks_ = 0;
+  size_t bytes_ = 0;         // of chunks and levels
   Chunk* due_ = nullptr;     // out of their slot, of tick now_ or before
   Chunk* moving_ = nullptr;  // out of a slot of a higher level whose time began at now_
   uint32_t generation_ = 0;
@@ -100,7 +103,7 @@ class Wheel {
   // all of them, the others may hold items of before.
   uint32_t renewed_ = kLevels * kSlots;
   uint64_t occupied_[kLevels][kSlots / 64] = {};  // bit: the slot is not empty
-  Chunk* slots_[kLevels][kSlots] = {};
+  std::unique_ptr<Level> levels_[kLevels];        // nullptr: all its slots are empty
 };
 
 }  // namespace cobnut

@@ -165,7 +165,7 @@ TEST_CASE("take: batches of one tick, and bounded pieces of moving") {
   constexpr Tick kFar = 70'000;  // on level 2
   Wheel wheel(kOrigin);
   for (uint64_t i = 0; i < kItems; i++) wheel.add(kFar + i % 3, i);
-  CHECK(wheel.memory_bytes() < sizeof(Wheel) + kItems * 13 + 256);
+  CHECK(wheel.memory_bytes() < sizeof(Wheel) + kItems * 13 + 256 + 2048);
   const int64_t now = kOrigin + int64_t{kFar + 2} * kWheelTickMs;
   std::set<uint64_t> seen;
   size_t empty_calls = 0;
