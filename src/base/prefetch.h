@@ -14,4 +14,13 @@ namespace cobnut {
 #endif
 }
 
+// The same for a line that will be written: other cores give up their copies of it.
+[[gnu::always_inline]] inline void prefetch_for_writing(const void* address) {
+#if defined(__x86_64__)
+  asm volatile("prefetchw %0" ::"m"(*static_cast<const char*>(address)));
+#else
+  asm volatile("prfm pstl1keep, [%0]" ::"r"(address));
+#endif
+}
+
 }  // namespace cobnut

@@ -44,6 +44,19 @@ void Server::kill(ClientInfo& client) {
   if (kick) kick(client);
 }
 
+uint64_t Server::used_memory() const {
+  uint64_t bytes = budget.used();
+  for (const Shard* shard : shards) bytes += shard->unpublished_bytes.get();
+  return bytes;
+}
+
+// One loop shares the budget with nobody, so it needs no slack.
+void Server::follow_maxmemory() {
+  if (counters.size() == 1) return;
+  budget.share_slack(options.current().maxmemory, shards.size());
+  for (Shard* shard : shards) shard->publish_all_memory();
+}
+
 uint64_t Server::commands_run() const {
   uint64_t run = 0;
   for (const LoopStats& loop : stats) run += loop.calls(command_table().rows().size());

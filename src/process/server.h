@@ -120,6 +120,10 @@ struct Server {
   bool leads(int64_t now_ms) const;
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
+  // budget.used(), and what the shards have not published yet. It reads a counter of each shard.
+  uint64_t used_memory() const;
+  // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.
+  void follow_maxmemory();
   uint64_t commands_run() const;  // by all loops
   template <typename Field>
   uint64_t sum(Field LoopCounters::*field) const {

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "base/assert.h"
+#include "base/prefetch.h"
 #include "keyspace/compression/repacker.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/listeners/waits.h"
@@ -44,13 +46,24 @@ struct alignas(64) Shard {
   // their size this only reads (a line that is written goes from core to core); what tables and
   // wheel grew by meanwhile is published with the next change, or by the background slice.
   void publish_memory() {
-    if (keyspace.entry_bytes() != entry_bytes.get()) publish_all_memory();
+    if (keyspace.entry_bytes() != entry_bytes.get()) publish_memory_except(budget.slack());
   }
-  void publish_all_memory() {
+  void publish_all_memory() { publish_memory_except(0); }
+  // It holds back half of the slack, so that the shard may grow or shrink before the next time.
+  void publish_memory_except(int64_t slack) {
     const auto bytes = static_cast<int64_t>(keyspace.used_bytes() + outbox.bytes());
-    if (bytes != published_bytes) budget.publish(bytes - published_bytes);
-    published_bytes = bytes;
+    if (bytes < published_bytes || bytes > published_bytes + slack) {
+      const int64_t told = std::max<int64_t>(bytes - slack / 2, 0);
+      budget.publish(told - std::exchange(published_bytes, told));
+    }
+    unpublished_bytes.set(static_cast<uint64_t>(bytes - published_bytes));
     entry_bytes.set(keyspace.entry_bytes());
+  }
+  // Fetches the cache lines that every write changes: those of the lock word and of the counters.
+  // It has no other effect, so the shard need not be held.
+  void prefetch_for_writing() const {
+    cobnut::prefetch_for_writing(&lock);
+    cobnut::prefetch_for_writing(&keyspace);
   }
   void leave(LoopPort& me) {
     DEBUG_ASSERT(lock.held_by_this_thread());
@@ -62,13 +75,15 @@ struct alignas(64) Shard {
   ShardLock lock;
   Keyspace keyspace;
   WatchTable watches{keyspace};
-  MemoryBudget& budget;
+  // One cache line, for what a batch writes as it leaves.
+  alignas(64) MemoryBudget& budget;
   int64_t published_bytes = 0;
-  Counter entry_bytes;        // of the above, without tables: read by INFO from anywhere
-  WaitTable waits{keyspace};  // each batch looks whether it is empty, and reads the line before
+  Counter unpublished_bytes;   // the slack that it uses (memory/budget.h)
+  Counter entry_bytes;         // of these two, without tables: read by INFO from anywhere
+  AwaitedPositions log_needs;  // after the last change; only while replies wait
+  alignas(64) WaitTable waits{keyspace};  // each batch looks whether it is empty
   Fetches fetches{keyspace};
   Outbox outbox;
-  AwaitedPositions log_needs;  // after the last change; only while replies wait
   MapSorter sorter{keyspace};
   Repacker repacker{keyspace};
 };

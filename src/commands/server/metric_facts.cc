@@ -226,7 +226,7 @@ uint64_t resident_peak_bytes() {
 
 void gather_memory(Server& server, MetricFacts& facts) {
   const HeapStats heap = heap_stats();
-  facts.keyspace_bytes = server.budget.used();
+  facts.keyspace_bytes = server.used_memory();
   facts.compression = server.compression.facts();
   facts.compression_overhead = server.compression.overhead_bytes();
   facts.withheld_bytes = server.budget.withheld();

@@ -138,6 +138,7 @@ void cmd_config_set(Context& cx, Args args) {
     return changed;
   });
   if (!set.ok()) return cx.reply.error(set.error());
+  if (limit != limit_before) cx.server.follow_maxmemory();
   if (limit < limit_before) cx.server.budget.mark(limit_before);
   log::set_level(static_cast<log::Level>(cx.server.options.current().loglevel));
   log::hide_user_data(cx.server.options.current().hide_user_data_from_log);
