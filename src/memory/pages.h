@@ -110,13 +110,14 @@ class PagePool {
       nullptr;  // pages with resting spans, looked at longest ago first
   Page* resting_last_ GUARDED_BY(mutex_) = nullptr;
   size_t spans_resting_ GUARDED_BY(mutex_) = 0;
-  std::atomic<bool> has_surplus_{false};           // written with mutex_ held
   Page* candidates_ GUARDED_BY(mutex_) = nullptr;  // for huge pages: those that became full since
   uint64_t ticks_ GUARDED_BY(mutex_) = 0;          // calls of tend()
   int64_t rest_ticks_ GUARDED_BY(mutex_) = 0;      // in which no page is moved
   uint64_t pages_moved_ GUARDED_BY(mutex_) = 0;
   size_t pages_ GUARDED_BY(mutex_) = 0;
   size_t spans_free_ GUARDED_BY(mutex_) = 0;
+  // Written with mutex_ held. Every turn of a loop reads it, so it has a cache line of its own.
+  alignas(64) std::atomic<bool> has_surplus_{false};
 };
 
 }  // namespace cobnut

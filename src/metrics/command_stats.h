@@ -109,7 +109,7 @@ class ErrorStats {
 };
 
 // All of one loop.
-class LoopStats {
+class alignas(64) LoopStats {
  public:
   LoopStats() : commands_(std::make_unique<CommandStats[]>(kCommandsMax)) {}
 

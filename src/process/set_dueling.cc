@@ -31,7 +31,8 @@ void SetDueling::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
     for (uint64_t& count : misses_) count /= 2;
     since_ = 0;
   }
-  winner_.store(winner, std::memory_order_relaxed);
+  if (winner != winner_.load(std::memory_order_relaxed))
+    winner_.store(winner, std::memory_order_relaxed);
 }
 
 }  // namespace cobnut

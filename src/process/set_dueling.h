@@ -33,8 +33,8 @@ class SetDueling {
   static constexpr size_t kShardsLeast = 8;  // of fewer, two are too large a part
   static constexpr uint64_t kVictimsLeast = 1024;
 
-  std::atomic<Favour> winner_{Favour::kRecency};
-  Mutex mutex_;
+  std::atomic<Favour> winner_{Favour::kRecency};  // every eviction reads it
+  alignas(64) Mutex mutex_;
   uint64_t victims_[2] GUARDED_BY(mutex_) = {};  // by Favour, as the next two
   uint64_t misses_[2] GUARDED_BY(mutex_) = {};
   uint64_t misses_before_[2] GUARDED_BY(mutex_) = {};
