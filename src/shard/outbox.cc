@@ -32,6 +32,7 @@ TicketPointer Outbox::ticket(const Key& key) {
 std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
   if (const auto found = index_.find(key.bytes); found != index_.end())
     return {found->second, false};
+  expect_entry();
   const auto at = entries_.emplace(key.bytes, OutboxEntry{.position = key.position}).first;
   index_.emplace(at->first, at);
   return {at, true};
@@ -75,6 +76,7 @@ void Outbox::erase(Bytes key) {
   count(share_of(*at), {});
   index_.erase(found);
   entries_.erase(at);
+  if (empty()) may_have_entries_.store(false, std::memory_order_release);
 }
 
 void Outbox::clear() {
@@ -84,6 +86,7 @@ void Outbox::clear() {
   }
   index_.clear();
   entries_.clear();
+  may_have_entries_.store(false, std::memory_order_release);
   ASSERT_EQ(bytes_, size_t{0});  // O12: nothing of it is still counted
 }
 

@@ -93,6 +93,11 @@ class Outbox {
 
   void count_in(OutboxLoads& loads) { loads_ = &loads; }  // once, before the first entry
 
+  // To be called before a change takes its number. A thread that has seen the number then finds
+  // may_have_entries() true until the entry is gone. So it need not enter the other shards.
+  void expect_entry() { may_have_entries_.store(true, std::memory_order_relaxed); }
+  bool may_have_entries() const { return may_have_entries_.load(std::memory_order_acquire); }
+
   bool empty() const { return entries_.empty(); }
   size_t bytes() const { return bytes_; }
   const Entries& entries() const { return entries_; }
@@ -143,6 +148,7 @@ class Outbox {
   std::unordered_map<Bytes, Entries::iterator, KeyedHash> index_;
   size_t bytes_ = 0;
   OutboxLoads* loads_ = nullptr;
+  std::atomic<bool> may_have_entries_{false};
 };
 
 }  // namespace cobnut

@@ -103,6 +103,7 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
     swept_number_ = last_number;
   }
   for (size_t i = 0; i < server_.shards.size(); i++) {
+    if (!server_.shards[i]->outbox.may_have_entries()) continue;
     for (std::string from(prefix_of_map(store.name)); plan_slice(i, role, from);) continue;
   }
   sweep_.sort(failed_batches_ >= kFailedBatchesMax);

@@ -182,6 +182,7 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* 
     const bool is_through = words[kKindAt] == kThrough;
     std::shared_ptr<const RowChange> change = is_through ? nullptr : change_in(words);
     if (!is_through && change == nullptr) return false;
+    server.shards.of(key.position).outbox.expect_entry();
     server.stores.note_number(number);
     put_outbox_entry(server, key, number, std::move(change), is_through, effects);
     return true;

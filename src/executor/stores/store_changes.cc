@@ -129,6 +129,7 @@ void note_store_changes(Context& cx, Args args) {
     const RowChange* const unsent = outbox.unsent(name);
     std::optional<RowChange> change = change_of(cx, *store, key, changed, unsent);
     if (!change) continue;
+    outbox.expect_entry();
     const uint64_t number = cx.server.stores.next_number();
     DEBUG_ASSERT(outbox.find(name) == nullptr || outbox.find(name)->number < number);  // O4
     name_parts(*change, *store, cx, args, changed, number);
