@@ -239,7 +239,13 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   for (size_t i = 0; i < range.count; i++) positions.push_back(key_position(words[range.word(i)]));
   Args args(words);
   args.set_keys(positions.data(), range.count, range.first, range.step);
-  for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), kNothingDue});
+  const auto stop_time = [](Shard& shard) {
+    shard.keyspace.set_time({shard.keyspace.clock_ms(), kNothingDue});
+  };
+  for (const Position position : positions) stop_time(server_.shards.of(position));
+  if (spec->route != Route::kKeys) {
+    for (Shard* shard : shards_) stop_time(*shard);
+  }
   // A deadline that has passed is kept like any other: a later request may prolong it.
   const int64_t now_ms =
       stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : kNothingDue;

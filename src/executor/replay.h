@@ -48,7 +48,8 @@ class Replay {
 
   // A request that another server has written: it may name several keys, and runs when nothing is
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
-  // `effects`: of all shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
+  // `effects`: of the held shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
+  // All are held, or for Route::kKeys those of its keys.
   Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
   // The same for a request that gives its only key an expiry, which is the TTL of a map.
   Result<std::string> run_with_map_ttl(std::span<const Bytes> words, int db, Effects* effects);

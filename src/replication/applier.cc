@@ -61,16 +61,26 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
 // Scripts and commands over many keys stay on the loops. They may take long, and this thread must
 // answer its peers meanwhile.
 bool Applier::is_short() {
-  const auto is_plain = [this](const StreamPart::Request& request) {
+  ShardSet needed(server_.shards);
+  needed.add_shard(0);
+  const auto is_plain = [&](const StreamPart::Request& request) {
     const std::span<const Bytes> words = part_.words_of(request);
     const CommandSpec* const spec = replay_.row_of(words);
     if (spec == nullptr) return false;
-    if (spec->route == Route::kKeys)
-      return !(spec->flags & kRests) && routable(spec, words) && key_range(*spec, words).count == 1;
+    if (spec->route == Route::kKeys) {
+      if ((spec->flags & kRests) || !routable(spec, words)) return false;
+      const KeyRange range = key_range(*spec, words);
+      if (range.count == 1) needed.add(words[range.first]);
+      return range.count == 1;
+    }
     return spec->name == "select" || spec->name == "multi" || spec->name == "exec" ||
            spec->name == "ping" || spec->name == "replconf";
   };
-  return part_.bytes->size() <= kShortBytesMax && std::ranges::all_of(part_.requests, is_plain);
+  if (part_.bytes->size() > kShortBytesMax || !std::ranges::all_of(part_.requests, is_plain))
+    return false;
+  short_shards_.clear();
+  needed.each([this](Shard& shard) { short_shards_.push_back(&shard); });
+  return true;
 }
 
 void Applier::run_here() {
@@ -84,13 +94,13 @@ void Applier::run_here() {
 
 // False: a shard is busy, or has blocked clients, whom a loop is to serve.
 bool Applier::try_slice_here() {
-  const std::span<Shard* const> shards = server_.shards.all();
+  const std::span<Shard* const> shards = short_shards_;
   if (!try_enter_shards(server_, shards)) return false;
   const bool nobody_waits =
       std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
   if (nobody_waits) {
     const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
-    apply_slice();
+    apply_slice(shards);
   }
   leave_shards(server_, shards);
   return nobody_waits;
@@ -106,18 +116,17 @@ bool Applier::is_over() const {
 }
 
 void Applier::execute(LoopPort& me) {
-  apply_slice();
+  apply_slice(server_.shards.all());
   const auto loop =
       static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
   ASSERT_OP(loop, <, server_.loops.size());
   server_.counters[loop].errors.add(std::exchange(errors_, 0));
 }
 
-// ---- all shards are held
+// ---- the shards are held
 
-void Applier::apply_slice() {
+void Applier::apply_slice(std::span<Shard* const> shards) {
   if (is_over()) return;
-  const std::span<Shard* const> shards = server_.shards.all();
   advance_clocks(shards);
   Effects effects;
   effects.begin(server_.change_listeners, shards);
@@ -133,7 +142,8 @@ void Applier::apply_slice() {
 
 void Applier::run_slice(Effects* effects) {
   constexpr size_t kRequestsPerLook = 16;
-  const int64_t until_us = monotonic_clock_us() + kSliceUs;
+  const int64_t slice_us = kSliceUsPerShard * static_cast<int64_t>(server_.shards.size());
+  const int64_t until_us = monotonic_clock_us() + std::max(kSliceUs, slice_us);
   const uint64_t scale = tick_scale();
   uint64_t began = ticks();
   for (size_t ran = 1; next_ < part_.requests.size(); ran++) {

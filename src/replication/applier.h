@@ -2,8 +2,9 @@
 // and then lets clients have their turn. So a client sees each transaction of the master as a whole
 // or not at all.
 //
-// A few commands with one key each need no job if all shards are free. The replication thread runs
-// them by itself, which saves it and a loop a wake-up.
+// A few commands with one key each need no job if their shards are free. The replication thread
+// runs them by itself, which saves it and a loop a wake-up. It holds these shards and the first
+// one, so the offset never moves while another thread holds all shards.
 //
 // Each command is applied, or is known to change no data, or counts as a failure.
 //
@@ -18,6 +19,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -59,7 +61,8 @@ class Applier final : private MultiShardJob {
   const std::string& problem() const { return problem_; }
 
  private:
-  static constexpr int64_t kSliceUs = 200;
+  // A slice is longer if that keeps the cost of entering all shards below a quarter of it.
+  static constexpr int64_t kSliceUs = 200, kSliceUsPerShard = 1;
   static constexpr size_t kToldMax = 10;  // failures that the log names, of one part
 
   // Bytes of a part that needs no job: about 38 SETs of 64 bytes.
@@ -81,7 +84,7 @@ class Applier final : private MultiShardJob {
   void finished(LoopPort& me) override;
   bool is_over() const;
   void end_part();
-  void apply_slice();
+  void apply_slice(std::span<Shard* const> shards);
   void run_slice(Effects* effects);
   void take(std::span<const Bytes> words, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
@@ -95,8 +98,9 @@ class Applier final : private MultiShardJob {
   const Done done_;
   bool idle_ = true;  // replication thread
   ShortRun short_run_{*this};
+  std::vector<Shard*> short_shards_;  // that a short part needs
 
-  // who holds all shards
+  // who holds the shards
   Replay replay_;
   StreamPart part_;
   size_t next_ = 0;  // request of part_

@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "keyspace/scopes.h"
 #include "types/stream/stream.h"
 
 namespace cobnut {
@@ -54,6 +55,7 @@ std::optional<Requests> xadd_in_known_words(std::span<const Bytes> words) {
 const ConsumerGroup* find_group(const Server& server, int db, Bytes key_name, Bytes group) {
   const Key key(key_name);
   Keyspace& keyspace = server.shards.of(key.position).keyspace;
+  const NothingDue still(keyspace);
   const Found found = keyspace.peek(db, key);
   if (!found || found.entry->type() != Type::kStream) return nullptr;
   return static_cast<const StreamValue*>(found.entry->collection())->find_group(group);
