@@ -81,7 +81,7 @@ void Compression::publish_overhead() {
 // ---- the walk
 
 bool Compression::repack_slice(Shard& shard) {
-  constexpr size_t kTickUs = 1000, kSliceUsMin = 50;  // for all shards of a loop, and for one
+  constexpr size_t kTickUs = 1000, kSliceUsMin = 8;  // for all shards of a loop, and for one
   const size_t slice_us =
       std::clamp(kTickUs * server_.loops.size() / server_.shards.size(), kSliceUsMin, kTickUs);
   return shard.repacker.run(static_cast<int64_t>(slice_us),

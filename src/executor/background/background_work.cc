@@ -8,6 +8,7 @@
 #include "executor/admission/client_memory.h"
 #include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
+#include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 
@@ -15,12 +16,15 @@ namespace cobnut {
 namespace {
 
 constexpr int64_t kSliceUs = 500;
+// The shards of a loop share this time in a tick. Those that it does not reach come first in the
+// next one.
+constexpr int64_t kTickUs = 8 * kSliceUs, kSliceUsMin = 100;
+constexpr size_t kTurnMs = 1000;  // in which each shard is visited, though nothing asks for it
+constexpr size_t kInTurnMin = 8;  // shards that a tick visits so
 constexpr int64_t kSliceForWritersUs = 1500;  // of eviction, while clients wait for it
 
 NextSlice keep_up(const ShardSlice& slice) {
-  Upkeep& upkeep = slice.shard.keyspace.upkeep();
-  if (upkeep.run(slice.deadline_us - monotonic_clock_us())) return NextSlice::kOverdue;
-  return upkeep.next_expiry_ms() != INT64_MAX ? NextSlice::kSoon : NextSlice::kIdle;
+  return overdue_if(slice.shard.keyspace.upkeep().run(slice.deadline_us - monotonic_clock_us()));
 }
 
 NextSlice sort_into_maps(const ShardSlice& slice) {
@@ -35,6 +39,11 @@ NextSlice tidy_tables(const ShardSlice& slice) {
   slice.server.tracking.tend(slice.shard.lock.id());
   slice.shard.fetches.sweep(slice.shard.keyspace.clock_ms());
   return NextSlice::kIdle;
+}
+
+uint64_t changes_of(const Shard& shard) {
+  const KeyspaceStats& stats = shard.keyspace.stats();
+  return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
 }
 
 // A slice of what this loop's clients sent and were owed. True: more is left.
@@ -63,7 +72,7 @@ BackgroundWork::BackgroundWork(Server& server, size_t index, LoopPort& loop)
 
 NextSlice BackgroundWork::on_timer(int64_t now_ms) {
   const uint64_t begin = ticks();
-  const NextSlice next = run_tasks();
+  const NextSlice next = run_tasks(now_ms);
   bool is_overdue = free_discarded();
   const bool writers_wait = server_.holds.has(Hold::kEvictionBehind);
   is_overdue |= evict_in_background(server_, loop_, writers_wait ? kSliceForWritersUs : kSliceUs);
@@ -76,21 +85,69 @@ NextSlice BackgroundWork::on_timer(int64_t now_ms) {
   return is_overdue ? NextSlice::kOverdue : next;
 }
 
-NextSlice BackgroundWork::run_tasks() {
+void BackgroundWork::take_in_turn(int64_t passed_ms) {
+  const size_t share = shards_.size() * static_cast<size_t>(std::max<int64_t>(passed_ms, 0));
+  const size_t count = std::min(std::max(share / kTurnMs + 1, kInTurnMin), shards_.size());
+  for (size_t i = 0; i < count; i++) shards_[next_in_turn_++ % shards_.size()].is_wanted = true;
+}
+
+// Returns how many shards are overdue. While the timer is fast, it looks for changes, and takes
+// shards in turn, only as often as it would otherwise.
+size_t BackgroundWork::choose_shards(int64_t now_ms) {
+  if (shards_.empty()) {  // the loops did not exist yet when this object was made
+    for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size())
+      shards_.push_back({server_.shards[i]});
+  }
+  const bool looks = !was_overdue_ || now_ms - looked_ms_ >= static_cast<int>(NextSlice::kSoon);
+  if (looks) take_in_turn(now_ms - std::exchange(looked_ms_, now_ms));
+  const bool polls_all = server_.tracking.on() || server_.write_guards.has(WriteGuard::kStores);
+  const int64_t unix_ms = moment_at(now_ms).unix_ms;
+  size_t overdue = 0;
+  for (Tended& tended : shards_) {
+    overdue += tended.next == NextSlice::kOverdue;
+    tended.is_wanted |= tended.next != NextSlice::kIdle || tended.expiry_ms <= unix_ms;
+    if (!looks || tended.is_wanted) continue;
+    tended.is_wanted = polls_all || tended.is_polled ||
+                       changes_of(*tended.shard) != tended.changes ||
+                       tended.shard->keyspace.maps().is_sorting();
+  }
+  return overdue;
+}
+
+NextSlice BackgroundWork::run_tasks(int64_t now_ms) {
+  const auto overdue = static_cast<int64_t>(std::max<size_t>(choose_shards(now_ms), 1));
+  const int64_t slice_us = std::clamp(kTickUs / overdue, kSliceUsMin, kSliceUs);
+  const int64_t end_us = monotonic_clock_us() + kTickUs;
   NextSlice next = NextSlice::kIdle;
   defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
-  for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size()) {
-    HeldShards held(server_, server_.shards.all().subspan(i, 1), &loop_);
-    if (!held.entered()) {
-      next = std::min(next, NextSlice::kSoon);
-      continue;
+  for (size_t passed = 0; passed < shards_.size(); passed++, next_visit_++) {
+    Tended& tended = shards_[next_visit_ % shards_.size()];
+    if (tended.is_wanted && passed > 0 && monotonic_clock_us() >= end_us) {
+      next = NextSlice::kOverdue;
+      break;
     }
-    const ShardSlice slice{server_, *server_.shards[i], held.effects(),
-                           monotonic_clock_us() + kSliceUs};
-    for (const ShardTask& task : tasks_) next = std::min(next, task(slice));
+    if (tended.is_wanted) visit(tended, slice_us);
+    next = std::min(next, tended.next);
+    if (tended.is_wanted || tended.expiry_ms != INT64_MAX) next = std::min(next, NextSlice::kSoon);
   }
   defrag_.end();
+  was_overdue_ = next == NextSlice::kOverdue;
   return next;
+}
+
+// A busy shard stays wanted.
+void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
+  Shard& shard = *tended.shard;
+  HeldShards held(server_, {&tended.shard, 1}, &loop_);
+  tended.next = NextSlice::kIdle;
+  if (!held.entered()) return;
+  const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
+  // What the tasks change is news for the tasks before them.
+  tended.changes = changes_of(shard);
+  for (const ShardTask& task : tasks_) tended.next = std::min(tended.next, task(slice));
+  tended.expiry_ms = shard.keyspace.upkeep().next_expiry_ms();
+  tended.is_polled = shard.keyspace.compresses() || !shard.keyspace.upkeep().active_expire();
+  tended.is_wanted = false;
 }
 
 // One command may take far more than is left of maxmemory. What has to go for it goes before the

@@ -1,9 +1,15 @@
 // What one loop does between commands. With n loops, it runs the ShardTasks of every n-th shard.
 // It also evicts what commands had no time for, and frees what its clients have left behind.
 //
+// A tick enters only the shards that may have work: their keys have changed, one of them may have
+// expired, or a task has asked for another slice. It also enters some of the others in turn, so
+// each shard gets a slice within a second. That finds the work which nothing announces.
+//
 // Owner: the loop's thread, while it holds no shard.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "executor/background/defrag_pace.h"
@@ -25,7 +31,20 @@ class BackgroundWork {
   GapGuard gaps;
 
  private:
-  NextSlice run_tasks();
+  // What the loop knows of one of its shards from the last visit.
+  struct Tended {
+    Shard* shard;
+    uint64_t changes = 0;           // of its keys, until then
+    int64_t expiry_ms = INT64_MAX;  // Unix: no key expires before
+    NextSlice next = NextSlice::kIdle;
+    bool is_polled = false;  // it may get work although no key changes
+    bool is_wanted = true;   // it is to be visited
+  };
+
+  void take_in_turn(int64_t passed_ms);
+  size_t choose_shards(int64_t now_ms);
+  NextSlice run_tasks(int64_t now_ms);
+  void visit(Tended& tended, int64_t slice_us);
   void sample_rates(int64_t now_ms);
 
   Server& server_;
@@ -33,6 +52,11 @@ class BackgroundWork {
   LoopPort& loop_;
   DefragPace defrag_;
   std::vector<ShardTask> tasks_;
+  std::vector<Tended> shards_;
+  size_t next_visit_ = 0;    // of shards_: where a tick begins
+  size_t next_in_turn_ = 0;  // of shards_
+  int64_t looked_ms_ = 0;    // monotonic: when it last looked for changes
+  bool was_overdue_ = false;
   bool was_far_over_limit_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 #include "memory/large.h"
+#include "memory/pages.h"
 #include "memory/process_memory.h"
 
 namespace cobnut {
@@ -53,7 +54,7 @@ void GapGuard::look(int64_t now_ms) {
 void GapGuard::empty_spans(size_t gaps_kept, size_t slices) {
   const size_t count = server_.shards.size();
   const DefragLimits limits{.on = server_.options.current().activedefrag,
-                            .ignore_bytes = gaps_kept / count};
+                            .ignore_bytes = std::max(gaps_kept / count, kSpanBytes)};
   for (size_t passed = 0; passed < count && slices > 0;) {
     const HeldShards held(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
     if (held.entered() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {

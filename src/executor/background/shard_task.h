@@ -1,5 +1,6 @@
 // A job that the loops do for each shard between commands, such as expiry or a walk over all keys.
 // It works for a slice of time, and says when it wants the next one. BackgroundWork has the list.
+// A task that has nothing to do gets its next slice when a key changes, or within about a second.
 #pragma once
 
 #include <cstdint>
