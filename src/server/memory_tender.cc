@@ -5,6 +5,7 @@
 #include "executor/admission/eviction.h"
 #include "executor/background/background_eviction.h"
 #include "memory/large.h"
+#include "memory/pages.h"
 
 namespace cobnut {
 
@@ -42,7 +43,9 @@ size_t MemoryTender::wasted() const {
   size_t bytes = heap.resident - std::min(heap.resident, heap.allocated);
   for (const Shard* shard : server_.shards) {
     const KeyspaceStats& stats = shard->keyspace.stats();
-    bytes += stats.pool_held.get() - std::min(stats.pool_held.get(), stats.pool_used.get());
+    // On average half of a shard's newest span was never written, so it is not resident.
+    const size_t held = stats.pool_held.get();
+    bytes += held - std::min(held, stats.pool_used.get() + kSpanBytes / 2);
   }
   return bytes + server_.pages.resting_bytes();
 }

@@ -33,10 +33,8 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Server& serv
     most = keys;
     fullest = &shard;
   });
-  // A shard to which most requests go is not emptied for the others: it gives while it has half of
-  // its share.
-  const uint64_t share = server.budget.used() / server.shards.size();
-  if (fullest != nullptr && fullest->keyspace.used_bytes() >= share / 2) round.evict_from(*fullest);
+  if (fullest != nullptr && round.has_enough(fullest->keyspace.used_bytes()))
+    round.evict_from(*fullest);
   if (!round.done()) {
     round.visit_fullest_first([&](Shard& shard) {
       return evict_in_shard(shard, held, server, [&](Shard&) { round.evict_from(shard); });

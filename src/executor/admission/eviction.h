@@ -16,8 +16,9 @@
 // limit, all further commands that may need memory wait, and their loops go on evicting (holds.h).
 // So the data never exceed the limit by more than that 1 % and what the commands write that have
 // already begun: at most a batch of each loop, and one command of each client that waits for a
-// shard. After CONFIG SET has lowered maxmemory, clients may write while eviction catches up: only
-// what the data grow by counts.
+// shard. With several threads the slack of the shards adds 0.1 % (memory/budget.h). After CONFIG
+// SET has lowered maxmemory, clients may write while eviction catches up: only what the data grow
+// by counts.
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,7 @@
 #include "executor/admission/eviction_round.h"
 
-#include <utility>
-#include <vector>
-
 #include "base/clock.h"
+#include "executor/admission/fullest_first.h"
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
@@ -23,8 +21,7 @@ uint64_t EvictionRound::candidates_of(const Shard& shard) const {
                              : shard.keyspace.evictor().candidates(settings_);
 }
 
-bool EvictionRound::look_at_clock(uint64_t victims) {
-  if (victims % kVictimsPerLook != 0) return false;
+bool EvictionRound::look_at_clock() {
   const int64_t now_us = monotonic_clock_us();
   if (deadline_us_ == 0) deadline_us_ = now_us + budget_us_;
   time_is_up_ = now_us >= deadline_us_;
@@ -52,20 +49,25 @@ void EvictionRound::evict_from(Shard& shard) {
   if (keyspace.evictor().settings().order == EvictionOrder::kLru)
     keyspace.evictor().set_favour(server_.dueling.favour_of(index, count));
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
+  if (shard.unpublished_bytes.get() > 0) shard.publish_all_memory();  // it adds to the excess
   int64_t target = used() - excess();
   keyspace.upkeep().expire_due(budget_us_ / 4);
+  const uint64_t victims_most = count > kSampledShards ? candidates_of(shard) / 8 + 1 : UINT64_MAX;
   uint64_t victims = 0;
   auto evicted = Evicted::kYes;
-  while (used() > target) {
+  while (used() > target && victims < victims_most) {
     evicted = takes_limited_maps_ ? keyspace.evictor().evict_from_maps(
                                         keyspace.map_table().sets().evicted_last, spared_)
                                   : keyspace.evictor().evict(spared_);
-    if (evicted != Evicted::kYes || look_at_clock(++victims)) break;
-    if (victims % kVictimsPerLook != 0) continue;
+    if (evicted != Evicted::kYes) break;
+    victims++;
+    if (++victims_ % kVictimsPerLook != 0) continue;
+    if (look_at_clock()) break;
     shard.publish_all_memory();  // others evict for the same excess
     target = used() - excess();
   }
-  may_free_more_ |= evicted == Evicted::kYes || evicted == Evicted::kNotYet;
+  has_more_ = victims == victims_most && used() > target;
+  may_free_more_ |= has_more_ ? candidates_of(shard) > 0 : evicted != Evicted::kNone;
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.upkeep().free_piece();) pieces++;
   shard.publish_all_memory();
@@ -81,13 +83,17 @@ void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit
 }
 
 void EvictionRound::visit_once(const std::function<bool(Shard&)>& visit) {
-  std::vector<std::pair<uint64_t, Shard*>> by_keys;
-  by_keys.reserve(server_.shards.size());
-  for (Shard* shard : server_.shards) by_keys.emplace_back(candidates_of(*shard), shard);
-  std::ranges::sort(by_keys, std::greater());
-  for (const auto& [keys, shard] : by_keys) {
-    if (done() || keys == 0) break;
-    if (!visit(*shard)) may_free_more_ = true;
+  const auto weigh = [this](const Shard& shard) { return candidates_of(shard); };
+  if (server_.shards.size() > kSampledShards) {
+    Shard& shard = fullest_of_sample(server_.shards, weigh);
+    if (weigh(shard) > 0 && has_enough(shard.entry_bytes.get())) visit(shard);
+  }
+  if (done()) return;
+  for (FullestFirst shards(server_.shards, weigh); !done() && !shards.empty();) {
+    Shard& shard = *shards.take().second;
+    has_more_ = false;
+    if (!visit(shard)) may_free_more_ = true;
+    if (has_more_) shards.put_back(shard, weigh(shard));
   }
 }
 

@@ -54,10 +54,17 @@ class EvictionRound {
 
   // How many keys of the shard may go; at most, since some may stay. Any thread.
   uint64_t candidates_of(const Shard& shard) const;
-  void evict_from(Shard& shard);  // REQUIRES: it is held
+  // Whether the shard has half of its share of the memory. One that has less gives last, so that a
+  // shard to which most requests go is not emptied for the others.
+  bool has_enough(uint64_t shard_bytes) const {
+    return shard_bytes >= server_.budget.used() / server_.shards.size() / 2;
+  }
+  // Of many shards each gives at most an eighth of its keys at a time, so that a large excess takes
+  // the hot keys of none. REQUIRES: it is held.
+  void evict_from(Shard& shard);
   // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
   // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a
-  // second pass.
+  // second pass. Of many shards the fullest of a sample comes first, and is often enough.
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);
 
  private:
@@ -65,7 +72,7 @@ class EvictionRound {
   static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
 
   void visit_once(const std::function<bool(Shard&)>& visit);
-  bool look_at_clock(uint64_t victims);
+  bool look_at_clock();
   void count_for_dueling(size_t index, uint64_t victims);
 
   Server& server_;
@@ -74,9 +81,11 @@ class EvictionRound {
   const int64_t budget_us_;
   const EvictionSettings settings_;
   bool takes_limited_maps_ = false;
+  uint64_t victims_ = 0;
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
   bool may_free_more_ = false;
+  bool has_more_ = false;  // the last shard has stopped only because it had given its eighth
 };
 
 // Shows to LATENCY how long its scope took, if that was long.

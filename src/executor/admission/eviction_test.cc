@@ -17,14 +17,14 @@ namespace {
 constexpr size_t kValueBytes = 1000;
 const std::string kRefused = "-" + std::string(err::kOutOfMemory) + "\r\n";
 
-// A cache that is full of keys of one shard.
+// A cache that is full of keys of one shard, or of all if it has more than four.
 struct Full : Harness {
-  Full() {
+  explicit Full(size_t shards = 4) : Harness(shards) {
     session->info().loop = &port;
     session->info().home = &executor.home();
     for (int i = 0; keys < 4000; i++) {
       const std::string name = "key:" + std::to_string(i);
-      if (&shard_of(name) != &shard_of("a")) continue;
+      if (shards == 4 && &shard_of(name) != &shard_of("a")) continue;
       put(name, kValueBytes);
       keys++;
     }
@@ -135,6 +135,55 @@ TEST_CASE("after maxmemory was lowered clients go on writing while eviction catc
   full.evict();
   CHECK(full.used() <= full.maxmemory());
   CHECK(full.used() > full.maxmemory() * 9 / 10);
+}
+
+TEST_CASE("of many shards none is emptied for a lower maxmemory") {
+  Full full(64);
+  full.limit(full.used() * 3 / 4);
+  while (evict_in_background(full.server, full.port, 60'000'000)) {
+  }
+  CHECK(full.used() <= full.maxmemory());
+  for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62
+}
+
+TEST_CASE("a shard with slack seldom publishes, and never more than it uses") {
+  Full full;
+  full.limit(0);
+  full.server.budget.share_slack(0, full.server.shards.size());
+  const auto slack = static_cast<size_t>(full.server.budget.slack());
+  int publications = 0;
+  for (int i = 0; i < 400; i++) {
+    const size_t before = full.used();
+    const std::string name = "{a}" + std::to_string(i % 200);
+    i < 200 ? full.put(name, 200) : full.run(*full.session, "drop " + name + "\r\n");
+    publications += full.used() != before;
+    size_t used = 0;
+    for (const Shard* shard : full.server.shards) used += shard->keyspace.used_bytes();
+    REQUIRE(full.server.used_memory() == used);
+    REQUIRE((full.used() <= used && used <= full.used() + slack));
+  }
+  CHECK((publications > 0 && publications < 20));
+}
+
+TEST_CASE("a map with fewer keys than shards keeps the key that is read again and again") {
+  constexpr uint64_t kMapKeys = 8;
+  Full full(256);
+  REQUIRE(full.server.options
+              .update([&](Options& options) -> Status {
+                options.maps.push_back({.name = "m:*",
+                                        .max_size = {.amount = kMapKeys},
+                                        .eviction = MapEviction::kLru});
+                return Ok{};
+              })
+              .ok());
+  full.limit(0);
+  for (int i = 0; i < 300; i++) {
+    if (i == 50) full.put("m:hot", 10);
+    if (i >= 50) REQUIRE(full.run(*full.session, "get m:hot\r\n") == "$10\r\nvvvvvvvvvv\r\n");
+    REQUIRE(full.put("m:" + std::to_string(i), 10) == "+OK\r\n");
+  }
+  CHECK(full.run(*full.session, "count\r\n") ==
+        ":" + std::to_string(static_cast<uint64_t>(full.keys) + kMapKeys) + "\r\n");
 }
 
 }  // namespace cobnut

@@ -105,8 +105,8 @@ bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
   const auto evict = [&](Shard& shard) { round.evict_from(shard); };
   if (written != nullptr && round.has_its_share(*written))
     evict_in_shard(*written, held, q.server, evict);
-  return round.done() || round.visit_fullest_first([&](Shard& shard) {
-    return evict_in_shard(shard, held, q.server, evict);
+  return round.done() || round.run([&](Shard& shard, const auto& work) {
+    return evict_in_shard(shard, held, q.server, work);
   });
 }
 

@@ -1,11 +1,13 @@
 #include "executor/admission/map_round.h"
 
 #include <algorithm>
-#include <utility>
-#include <vector>
+#include <atomic>
+#include <optional>
 
 #include "base/clock.h"
+#include "executor/admission/fullest_first.h"
 #include "keyspace/eviction/evictor.h"
+#include "keyspace/maps/map_hand.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
 
@@ -40,7 +42,9 @@ bool MapRound::has_its_share(const Shard& shard) const {
   const MapStats& stats = stats_in(shard, map_);
   const uint64_t here = policy.max_bytes > 0 ? stats.bytes.get() : stats.keys.get();
   const uint64_t share = std::max(policy.max_bytes, policy.max_keys) / server_.shards.size();
-  return here > share - share / 8;
+  const bool has_choice =
+      server_.shards.size() <= kSampledShards || stats.candidates.get() >= MapHand::kSampleKeys;
+  return has_choice && here > share - share / 8;
 }
 
 // A command frees at least as much as it brings, so that a map above its limit cannot grow.
@@ -71,30 +75,90 @@ void MapRound::evict_from(Shard& shard) {
   shard.publish_memory();
 }
 
-bool MapRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
+// A shard that has its share gives at once, or it would never lose keys to the thinner ones.
+Shard* MapRound::coldest_at_hand(const Enter& enter, uint64_t& bytes_seen) {
+  std::atomic<size_t>& hand = table_.load(map_).hand;
+  const size_t first = hand.load(std::memory_order_relaxed), count = server_.shards.size();
+  Shard* coldest = nullptr;
+  int64_t coldness_most = 0;
+  size_t passed = 0;
+  for (uint64_t keys = 0; keys < MapHand::kSampleKeys && passed < count; passed++) {
+    Shard& shard = *server_.shards[(first + passed) % count];
+    const MapStats& stats = stats_in(shard, map_);
+    if (stats.candidates.get() == 0) continue;
+    keys += stats.candidates.get();
+    bytes_seen += stats.bytes.get();
+    if (has_its_share(shard)) {
+      coldest = &shard;
+      continue;
+    }
+    std::optional<int64_t> coldness;
+    enter(shard,
+          [&](Shard& held) { coldness = held.keyspace.evictor().coldness_in_map(map_, spared_); });
+    if (!coldness || (coldest != nullptr && *coldness <= coldness_most)) continue;
+    coldest = &shard;
+    coldness_most = *coldness;
+  }
+  hand.store(first + passed, std::memory_order_relaxed);
+  return coldest;
+}
+
+// The shard that gives next, if a look at a few tells. It does not if another shard alone might be
+// above the limit.
+Shard* MapRound::choose_among_few(const Enter& enter) {
+  if (server_.shards.size() <= kSampledShards) return nullptr;
+  uint64_t keys_seen = 0, bytes_seen = 0;
+  Shard* shard = &fullest_of_sample(server_.shards, [&](const Shard& sampled) {
+    const MapStats& stats = stats_in(sampled, map_);
+    keys_seen += stats.keys.get();
+    bytes_seen += stats.bytes.get();
+    return stats.candidates.get();
+  });
+  const uint64_t max_bytes = table_[map_].max_bytes;
+  if (!has_its_share(*shard)) {
+    const uint64_t max_keys =
+        max_bytes > 0 ? max_bytes / (bytes_seen + 1) * keys_seen : table_[map_].max_keys;
+    // The shards could have enough keys, so these are elsewhere.
+    if (max_keys / server_.shards.size() > 2 * MapHand::kSampleKeys) return nullptr;
+    bytes_seen = 0;
+    shard = coldest_at_hand(enter, bytes_seen);
+  }
+  const int64_t bytes = table_.load(map_).bytes.load(std::memory_order_relaxed);
+  return max_bytes > 0 && bytes > static_cast<int64_t>(max_bytes + bytes_seen) ? nullptr : shard;
+}
+
+// Evicts from one shard, the fullest that can give. False: no key may go.
+bool MapRound::evict_from_fullest(const Enter& enter) {
   constexpr uint64_t kAboveLimit = UINT64_MAX;  // in place of a shard's candidates
-  std::vector<std::pair<uint64_t, Shard*>> by_keys;
+  FullestFirst shards(server_.shards, [this](const Shard& shard) {
+    const MapStats& stats = stats_in(shard, map_);
+    // A shard that alone is above the limit must give anyway, and one large key may be enough.
+    const bool is_over = table_[map_].max_bytes > 0 && stats.bytes.get() > table_[map_].max_bytes;
+    const uint64_t keys = stats.candidates.get();
+    return is_over && keys > 0 ? kAboveLimit : keys;
+  });
+  const bool were_empty = shards.empty();
+  const uint64_t searches = searches_;
+  bool met_busy = false;
+  met_emptied_ = false;
+  while (searches_ == searches && !shards.empty()) {
+    const auto [keys, shard] = shards.take();
+    met_busy |= !enter(*shard, [this](Shard& held) { evict_from(held); });
+    if (met_busy && keys == kAboveLimit && demand_.bytes == 0) break;  // no request waits
+  }
+  // Other threads evict and write meanwhile, so a refusal needs figures that still hold.
+  return searches_ > searches || met_busy || is_paused_ || met_emptied_ || done() ||
+         (were_empty && has_candidates(server_, map_));
+}
+
+bool MapRound::run(const Enter& enter) {
   while (!done()) {
-    by_keys.clear();
-    for (Shard* shard : server_.shards) {
-      const MapStats& stats = stats_in(*shard, map_);
-      // A shard that alone is above the limit must give anyway, and one large key may be enough.
-      const bool is_over = table_[map_].max_bytes > 0 && stats.bytes.get() > table_[map_].max_bytes;
-      if (const uint64_t keys = stats.candidates.get(); keys > 0)
-        by_keys.emplace_back(is_over ? kAboveLimit : keys, shard);
-    }
-    std::ranges::sort(by_keys, std::greater());
     const uint64_t searches = searches_;
-    bool met_busy = false;
-    met_emptied_ = false;
-    for (const auto& [keys, shard] : by_keys) {
-      if (searches_ == searches) met_busy |= !visit(*shard);
-      if (met_busy && keys == kAboveLimit && demand_.bytes == 0) break;  // no request waits
-    }
+    if (Shard* const shard = choose_among_few(enter))
+      enter(*shard, [this](Shard& held) { evict_from(held); });
     if (searches_ > searches) continue;
-    // Other threads evict and write meanwhile, so a refusal needs figures that still hold.
-    return met_busy || is_paused_ || met_emptied_ || done() ||
-           (by_keys.empty() && has_candidates(server_, map_));
+    const bool may_free_more = evict_from_fullest(enter);
+    if (searches_ == searches) return may_free_more;
   }
   return true;
 }

@@ -1,5 +1,9 @@
 // One round of evictions in one map: until the map has room, or the time is up. A command makes one
 // before it runs (map_limits.h), and the loops make more in between (background_eviction.h).
+//
+// A shard chooses its victim among ten keys of the map (map_hand.h). If the shards have fewer, the
+// victim is the coldest of ten keys in several shards. These have their turns in order, so the
+// hands of all shards make their rounds at the same pace, and their keys can be compared.
 #pragma once
 
 #include <cstdint>
@@ -36,15 +40,20 @@ class MapRound {
         spared_(spared) {}
 
   bool done() const { return time_is_up_ || has_room(table_, map_, demand_); }
-  // Whether the shard has so much of the map that it can give without skewing the shares.
+  // Whether the shard has so much of the map that it can give without skewing the shares, and has
+  // enough keys to choose from.
   bool has_its_share(const Shard& shard) const;
   // Evicts at most an eighth of the shard's keys, so that all shards give. REQUIRES: it is held.
   void evict_from(Shard& shard);
-  // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
-  // and calls evict_from(), or returns false if it is busy. False: no key may go.
-  bool visit_fullest_first(const std::function<bool(Shard&)>& visit);
+  // Enters the shard and calls the function. False: the shard is busy.
+  using Enter = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
+  // Evicts from any shards until done(). False: no key may go.
+  bool run(const Enter& enter);
 
  private:
+  Shard* choose_among_few(const Enter& enter);
+  Shard* coldest_at_hand(const Enter& enter, uint64_t& bytes_seen);
+  bool evict_from_fullest(const Enter& enter);
   void look_at_clock();
 
   Server& server_;

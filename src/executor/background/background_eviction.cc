@@ -58,11 +58,11 @@ bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us) {
   for_maps(table->sets().evicted_last, [&](MapNumber map) {
     if (server.loops[map % server.loops.size()] != &me) return;  // two loops would evict too much
     MapRound round(server, *table, map, {}, budget_us);
-    const bool may_free_more = round.visit_fullest_first([&](Shard& shard) {
+    const bool may_free_more = round.run([&](Shard& shard, const auto& work) {
       Shard* const shards[] = {&shard};
       const HeldShards held(server, shards, &me);
       const bool is_current = held.entered() && &server.maps.in_force() == table.get();
-      if (is_current) round.evict_from(shard);
+      if (is_current) work(shard);
       return is_current;
     });
     more |= may_free_more && !has_room(*table, map, {});

@@ -1,6 +1,7 @@
 #include "keyspace/eviction/evictor.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "keyspace/keyspace_parts.h"
@@ -113,6 +114,18 @@ Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared)
     if (named == 0 || sorted > 0) return Evicted::kNotYet;
   } while (named < candidates);
   return Evicted::kNone;
+}
+
+std::optional<int64_t> Evictor::coldness_in_map(MapNumber map, std::span<const Position> spared) {
+  const uint64_t candidates = parts_.maps.stats(map).candidates.get();
+  MapHand::Sample sample;
+  for (const MapHand::Candidate& candidate : parts_.hands[map].search(
+           {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates}, sample)) {
+    const Found found = static_cast<Table*>(candidate.segment->owner)->found_at(candidate.spot);
+    if (!std::ranges::binary_search(spared, parts_.entries.position_of(*found.slot)))
+      return candidate.coldness;
+  }
+  return std::nullopt;
 }
 
 Evicted Evictor::evict_by_server_policy(std::span<const Position> spared) {

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -31,6 +32,9 @@ class Evictor {
   // The same for the largest of these maps that has a key to give. A large map gives up to three.
   // REQUIRES: each has a hand of its own (map_table.h).
   Evicted evict_from_maps(MapSet maps, std::span<const Position> spared = {});
+  // How cold the key is that the map would give next, to compare it with those of other shards.
+  // Nothing: the search has found none. REQUIRES: the same.
+  std::optional<int64_t> coldness_in_map(MapNumber map, std::span<const Position> spared);
   // At most so many keys may go by evict(). Any thread.
   uint64_t candidates(const EvictionSettings& of_server) const;
 

@@ -1,0 +1,61 @@
+// Chooses the shards that give keys when a limit is reached. They are not held meanwhile, so their
+// weights are hints.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "shard/shard_map.h"
+
+namespace cobnut {
+
+// With more shards than these, a look at all of them costs more than the eviction of a key.
+constexpr size_t kSampledShards = 8;
+
+// The heaviest of kSampledShards neighbours at a random place. `weigh` takes a const Shard&, and is
+// called once for each. REQUIRES: the map has more shards than that.
+template <typename Weigh>
+Shard& fullest_of_sample(const ShardMap& shards, Weigh weigh) {
+  const size_t first = fast_random();
+  std::pair<uint64_t, Shard*> fullest{0, shards[first % shards.size()]};
+  for (size_t i = 0; i < kSampledShards; i++) {
+    Shard* const shard = shards[(first + i) % shards.size()];
+    if (const uint64_t weight = weigh(*shard); weight > fullest.first) fullest = {weight, shard};
+  }
+  return *fullest.second;
+}
+
+// Shards by their weight. Those without weight are left out.
+class FullestFirst {
+ public:
+  template <typename Weigh>
+  FullestFirst(const ShardMap& shards, Weigh weigh) {
+    heap_.reserve(shards.size());
+    for (Shard* shard : shards) {
+      if (const uint64_t weight = weigh(*shard); weight > 0) heap_.emplace_back(weight, shard);
+    }
+    std::ranges::make_heap(heap_);
+  }
+
+  bool empty() const { return heap_.empty(); }
+  std::pair<uint64_t, Shard*> take() {  // REQUIRES: !empty()
+    std::ranges::pop_heap(heap_);
+    const std::pair<uint64_t, Shard*> fullest = heap_.back();
+    heap_.pop_back();
+    return fullest;
+  }
+  void put_back(Shard& shard, uint64_t weight) {
+    if (weight == 0) return;
+    heap_.emplace_back(weight, &shard);
+    std::ranges::push_heap(heap_);
+  }
+
+ private:
+  std::vector<std::pair<uint64_t, Shard*>> heap_;
+};
+
+}  // namespace cobnut
