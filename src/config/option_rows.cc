@@ -5,6 +5,7 @@
 #include "config/enum_field.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
+#include "config/shard_count.h"
 #include "memory/pages.h"
 #include "memory/size_classes.h"
 
@@ -13,7 +14,6 @@ namespace {
 
 constexpr int64_t kMegabyte = 1 << 20;        // bytes
 constexpr uint64_t kThreadsLimit = 256;       // loops
-constexpr uint64_t kShardsLimit = 4096;       // four slots each
 constexpr uint64_t kDatabasesLimit = 4096;    // an item of the expiry wheel has 12 bits for it
 constexpr uint64_t kKeepaliveMax = 32767;     // seconds; Linux's limit (tcp(7), TCP_KEEPIDLE)
 constexpr uint64_t kBusyPollMax = 1'000'000;  // microseconds
@@ -150,10 +150,11 @@ const Option kTable[] = {
     {.table = "threads",
      .name = "shards",
      .field = &Options::shards,
-     .max = kShardsLimit,
+     .max = kShardsMax,
      .ours = true,
-     .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 8 "
-            "per thread."},
+     .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
+            "per thread, but at most one per 4 MiB of maxmemory, and at least 8 per thread. A "
+            "single thread gets 8."},
     {.table = "threads",
      .name = "busy-poll-us",
      .field = &Options::busy_poll_us,

@@ -84,7 +84,7 @@ struct Options {
 
   // threads
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow
-  int64_t shards = 0;   // 0: 8 per thread, rounded to a power of two
+  int64_t shards = 0;   // 0: by the threads and maxmemory (shard_count.h)
   int64_t busy_poll_us = 0;
 
   // keyspace

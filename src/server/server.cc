@@ -22,7 +22,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <bit>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -41,6 +40,7 @@
 #include "config/config_command.h"
 #include "config/option_checks.h"
 #include "config/seeds.h"
+#include "config/shard_count.h"
 #include "executor/held_shards.h"
 #include "http/http_port.h"
 #include "keyspace/maps/shard_maps.h"
@@ -69,9 +69,6 @@
 
 namespace cobnut {
 namespace {
-
-constexpr size_t kShardsMax = 4096;
-constexpr size_t kShardsPerThread = 8;  // so that two threads seldom want the same one
 
 // What works beside the loops.
 struct Services {
@@ -154,12 +151,6 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
                     : config_set_failed("bind", "Failed to bind to specified addresses.");
 }
 
-size_t shard_count(const Options& options, size_t threads) {
-  const size_t wanted =
-      options.shards > 0 ? static_cast<size_t>(options.shards) : threads * kShardsPerThread;
-  return std::clamp<size_t>(std::bit_ceil(wanted), 1, kShardsMax);
-}
-
 // Before the first key is hashed. A log keeps its seed over restarts.
 void take_seed_of_log(const Options& options) {
   const std::optional<uint64_t> seed = data_log::seed_of_log(options.dir + "/log");
@@ -184,6 +175,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
                                                                        : AllocatorKind::kStandard),
       .budget = server.budget,
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
+  static_assert(kShardsMax <= ShardMap::kCountMax);
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
@@ -195,6 +187,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
   server.stores.save_tenure = [tenure] { tenure->follow(); };
   if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
   server.maps.follow(options);
+  server.follow_maxmemory();
   for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
   server.notifications.follow_options();
   server.tracking.prepare();
