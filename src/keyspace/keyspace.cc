@@ -416,8 +416,6 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
   } else if (written = insert(db, key, &found, content); written == Written::kOk) {
     emit(Mutation::Kind::kPut, event, db, key);
   }
-  map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
-  sets_expiry_ = false;
   return written;
 }
 
@@ -438,7 +436,10 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
   content.has_map_ttl |= final_ms != expiry_ms;
   TextBuffer compressed;
   if (compresses_) compress_content(db, found.entry, content, compressed);
-  return store(db, key, found, content, event);
+  const Written written = store(db, key, found, content, event);
+  map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
+  sets_expiry_ = false;
+  return written;
 }
 
 char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes) {

@@ -79,11 +79,11 @@ enum class Written : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed;
 
 // Counters of one shard, written with it held, read by INFO from anywhere.
 struct KeyspaceStats {
+  Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
+  Counter keys;   // there now, over all databases
   Counter hits, misses;  // of find(). Readers count theirs in ReaderCounters
   Counter expired;       // keys removed because they were due, lazily or by the wheel
   Counter evicted;       // keys removed by the Evictor
-  Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
-  Counter keys;   // there now, over all databases
   struct Database {
     Counter keys;      // Keyspace::size()
     Counter expiring;  // Keyspace::expiring_size()

@@ -52,7 +52,7 @@ struct TableParts {
 // An item of the wheel names its table in the bits of a position that place nothing.
 constexpr uint32_t kTablesMax = 1u << kUnplacedBits;
 
-class Table final : public SegmentOwner {
+class alignas(64) Table final : public SegmentOwner {
  public:
   // `id` is unique among the living tables of the shard.
   Table(const TableParts& parts, uint32_t id, int db);
