@@ -1,6 +1,10 @@
 #include "keyspace/table/segment_store.h"
 
+#include <sys/mman.h>
+
 #include <cstring>
+
+#include "memory/size_classes.h"
 
 namespace cobnut {
 namespace {
@@ -9,6 +13,15 @@ constexpr uint32_t per_span(SegmentClass segment_class) {
   return static_cast<uint32_t>(kSpanBytes / segment_bytes(segment_class));
 }
 static_assert(per_span(SegmentClass::kSmall) == 16 && per_span(SegmentClass::kBig) == 11);
+
+// With many shards the unused parts of their only spans add up. So when a class has shrunk to so
+// few segments, the memory after them goes back to the system.
+constexpr uint32_t kFewSegments = 4;
+
+void give_back_after(char* span, size_t used_bytes) {
+  const size_t kept = (used_bytes + kFrameBytes - 1) / kFrameBytes * kFrameBytes;
+  madvise(span + kept, kSpanBytes - kept, MADV_DONTNEED);  // if it fails, the memory stays
+}
 
 }  // namespace
 
@@ -54,11 +67,12 @@ void SegmentStore::release(Segment* segment) {
     segment->owner->segment_moved(segment);
   }
   // Half a span is kept against going back and forth.
-  const uint32_t keep = per_span(segment_class) / 2;
+  const uint32_t keep = c.count == 0 ? 0 : per_span(segment_class) / 2;
   while (c.spans.size() * per_span(segment_class) >= c.count + keep + per_span(segment_class)) {
     pages_.release(c.spans.back(), 1);
     c.spans.pop_back();
   }
+  if (c.count == kFewSegments) give_back_after(c.spans[0], c.count * segment_bytes(segment_class));
 }
 
 uint64_t SegmentStore::lines() const {
