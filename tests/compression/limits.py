@@ -14,11 +14,11 @@ def fill(server: Server) -> tuple[int, bytes]:
     """Writes until keys are evicted. Returns the number of keys and their digest. From then on no key is evicted."""
     write(server, records(200, "first:"))
     await_compressed(server, 200)
-    write(server, records(20_000))
+    write(server, records(22_000))
     until("it is within its limit", lambda: used_memory(server) <= LIMIT)
     server.order("CONFIG", "SET", "maxmemory-policy", "noeviction")
     keys = server.ask("DBSIZE")
-    assert 2 * LIMIT // 800 < keys < 20_000, keys
+    assert 2 * LIMIT // 800 < keys < 22_000, keys
     return keys, digest(server)
 
 
