@@ -1,6 +1,8 @@
 #include "executor/background/background_work.h"
 
 #include <algorithm>
+#include <memory>
+#include <span>
 #include <utility>
 
 #include "base/clock.h"
@@ -8,6 +10,8 @@
 #include "executor/admission/client_memory.h"
 #include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
+#include "executor/key_serving.h"
+#include "executor/shard_entry.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
@@ -45,6 +49,32 @@ uint64_t changes_of(const Shard& shard) {
   const KeyspaceStats& stats = shard.keyspace.stats();
   return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
 }
+
+// A slice of expiry, by the thread that holds the shard. It keeps the order of held_shards.h.
+class QueuedExpiry final : public Job {
+ public:
+  QueuedExpiry(Server& server, Shard& shard, std::shared_ptr<int> witness)
+      : server_(server), shard_(&shard), witness_(std::move(witness)) {}
+  void run_held(ShardLock&, LoopPort&) override {
+    if (server_.lifecycle.phase() == Phase::kServing) expire({&shard_, 1});
+    delete this;
+  }
+
+ private:
+  void expire(std::span<Shard* const> held) {
+    advance_clocks(held);
+    Effects effects;
+    effects.begin(server_.change_listeners, held);
+    shard_->keyspace.upkeep().expire_due(kSliceUs);
+    serve_waiting(server_, held, effects.if_begun());
+    effects.finish();
+    shard_->publish_all_memory();
+  }
+
+  Server& server_;
+  Shard* const shard_;
+  const std::shared_ptr<int> witness_;
+};
 
 // A slice of what this loop's clients sent and were owed. True: more is left.
 bool free_discarded() {
@@ -140,7 +170,8 @@ void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
   Shard& shard = *tended.shard;
   HeldShards held(server_, {&tended.shard, 1}, &loop_);
   tended.next = NextSlice::kIdle;
-  if (!held.entered()) return;
+  if (!held.entered()) return expire_in_queue(tended);
+  tended.busy_since_ms = 0;
   const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
   // What the tasks change is news for the tasks before them.
   tended.changes = changes_of(shard);
@@ -148,6 +179,16 @@ void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
   tended.expiry_ms = shard.keyspace.upkeep().next_expiry_ms();
   tended.is_polled = shard.keyspace.compresses() || !shard.keyspace.upkeep().active_expire();
   tended.is_wanted = false;
+}
+
+// A shard whose queue never ends is never free. Its keys must expire all the same.
+void BackgroundWork::expire_in_queue(Tended& tended) {
+  constexpr int64_t kBusyMs = 100;
+  const int64_t now_ms = monotonic_clock_ms();
+  if (tended.busy_since_ms == 0) tended.busy_since_ms = now_ms;
+  if (now_ms - tended.busy_since_ms < kBusyMs || tended.queued.use_count() > 1) return;
+  tended.busy_since_ms = now_ms;
+  tended.shard->lock.push(new QueuedExpiry(server_, *tended.shard, tended.queued), loop_);
 }
 
 // One command may take far more than is left of maxmemory. What has to go for it goes before the

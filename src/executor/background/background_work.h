@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "executor/background/defrag_pace.h"
@@ -37,14 +38,18 @@ class BackgroundWork {
     uint64_t changes = 0;           // of its keys, until then
     int64_t expiry_ms = INT64_MAX;  // Unix: no key expires before
     NextSlice next = NextSlice::kIdle;
-    bool is_polled = false;  // it may get work although no key changes
-    bool is_wanted = true;   // it is to be visited
+    bool is_polled = false;     // it may get work although no key changes
+    bool is_wanted = true;      // it is to be visited
+    int64_t busy_since_ms = 0;  // monotonic; 0: the last visit has entered it
+    // A job of expire_in_queue() shares this while it waits, so that there is only one.
+    std::shared_ptr<int> queued = std::make_shared<int>();
   };
 
   void take_in_turn(int64_t passed_ms);
   size_t choose_shards(int64_t now_ms);
   NextSlice run_tasks(int64_t now_ms);
   void visit(Tended& tended, int64_t slice_us);
+  void expire_in_queue(Tended& tended);
   void sample_rates(int64_t now_ms);
 
   Server& server_;
