@@ -93,7 +93,7 @@ Outcome Call::perform_command() {
 
 // False: the request needs its shards alone. All that decides this is asked before it runs, so
 // there is nothing to take back.
-[[gnu::noinline]] bool Call::prepare_reading() {
+[[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
   DEBUG_ASSERT(request_.spec->flags & kShares);
   Reading& reading = *keys.reading();
   reading.begin_command(!client_.no_touch || (request_.spec->flags & kTouches));

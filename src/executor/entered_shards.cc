@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/prefetch.h"
 
 namespace cobnut {
 
@@ -26,7 +27,7 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& count
   have_waiters_ |= !shard.waits.empty();
 }
 
-[[gnu::noinline]] bool EnteredShards::enter(size_t index, LockMode mode) {
+[[gnu::noinline, gnu::flatten]] bool EnteredShards::enter(size_t index, LockMode mode) {
   if (has(index, mode)) return true;
   Shard& shard = *server_.shards[index];
   if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_enter(mode))
@@ -74,6 +75,8 @@ void EnteredShards::leave() {
     recording_ = nullptr;
   }
   reading_.end();
+  // Other readers have taken some of these lines. So they come back at the same time.
+  for (const uint32_t index : shared_) prefetch_for_writing(&server_.shards[index]->lock);
   for (const uint32_t index : shared_) {
     if (has(index)) continue;
     modes_[index] = LockMode::kNone;

@@ -31,6 +31,10 @@ class EnteredShards {
   // Whether clients wait for keys in one of those.
   bool have_waiters() const { return have_waiters_; }
 
+  // Fetches the cache lines that enter() and the command will use. It has no other effect.
+  void expect(size_t index, LockMode mode) const {
+    if (!has(index, mode)) server_.shards[index]->prefetch_fields(mode);
+  }
   // False: the shard is busy. Those that were entered before stay entered.
   bool enter(size_t index, LockMode mode = LockMode::kAlone);
   Shard* busy() const { return busy_; }  // at which enter() has failed last

@@ -136,6 +136,9 @@ void Executor::begin_hold() {
   home_.entered.stamp();
   if (server_.change_listeners.any()) [[unlikely]]
     record_effects();
+  EnteredShards& entered = home_.entered;
+  held_[0] = {entered.now_ms(), &entered.set(), entered.effects()};
+  held_[1] = {entered.now_ms(), nullptr, entered.effects(), &entered.reading()};
 }
 
 [[gnu::cold]] void Executor::record_effects() {
@@ -147,6 +150,7 @@ void Executor::begin_hold() {
 
 void Executor::run_gathered() {
   home_.counters.batches.add();
+  if (has_other_loops_) prefetcher_.fetch_roots({batch_, batch_size_});
   prefetcher_.warm({batch_, batch_size_}, batch_keys_, batch_shares_value_);
   begin_hold();
   home_.clock.begin_batch();

@@ -63,6 +63,8 @@ class Executor final : private LoopWaker {
   static constexpr size_t kBatchCommandsMax = 2 * kBatchCommands - 1;
   // The same limit for keys. So many are fetched into the cache at a time.
   static constexpr size_t kBatchKeys = Prefetcher::kEntriesAtOnce;
+  // Beside other loops, each key of a write to several keys counts so often against that limit.
+  static constexpr size_t kWrittenKeyWeight = 5;
   // A batch ends when so many sessions have found a shard busy.
   static constexpr size_t kBusyMax = 4;
   // Bytes received in a turn. Above it the turn's commands run early, so that the arena stays in
@@ -87,6 +89,7 @@ class Executor final : private LoopWaker {
     kAnswered,   // it needed no batch
     kNothing,    // nothing more to run now: incomplete, closing, or waiting
     kLater,      // in a following batch
+    kFull,       // the same, since it has had its share of this one
     kBusy,       // the same, since a shard is busy
     kAlone,      // next, when this batch is done
   };
@@ -102,8 +105,10 @@ class Executor final : private LoopWaker {
 
   // -- gathering (executor_gather.cc). `first`: the batch has nothing of this session yet.
   bool gather_session(Session& session);
+  Gathered gather_requests(Session& session);
   Gathered gather_one(Session& session, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
+  Gathered take_if_free(Session& session, Request& request, bool first, bool entered);
   Gathered take(Session& session, const Request& request);
   Gathered meet_busy_shard(Session& session, Request& request);
   Entering await_shards(const Request& request, LockMode mode);
@@ -117,8 +122,15 @@ class Executor final : private LoopWaker {
   bool repeats_key(const Request& request, size_t key_at) const;
   void fill_only_key(Request& request, size_t key_at);
   void fill_keys(Request& request);  // finds and hashes its keys
-  bool enter_key(int db, Position position, LockMode mode);
+  bool enter_key(int db, Position position);
   bool enter_keys(Request& request);
+  bool enter_known_keys(const Request& request);
+  Gathered gather_beside_loops(Session& session, Request& request);
+  void expect_shards(const Args& args, LockMode mode) const;
+  bool enter_until(size_t end);
+  bool has_targets(const Request& request) {
+    return !home_.entered.have_waiters() || enter_targets(request);
+  }
   bool enter_targets(const Request& request);
 
   // -- MULTI and what follows it are answered while the batch is gathered
@@ -132,11 +144,7 @@ class Executor final : private LoopWaker {
   // -- running
   void begin_hold();  // gives the entered shards their time, and begins to record changes
   void record_effects();
-  Call::Held held(const Request& request) {
-    EnteredShards& entered = home_.entered;
-    if (request.shares) return {entered.now_ms(), nullptr, entered.effects(), &entered.reading()};
-    return {entered.now_ms(), &entered.set(), entered.effects()};
-  }
+  const Call::Held& held(const Request& request) const { return held_[request.shares]; }
   void run_gathered();
   void run_one(const Request& request);
   template <bool kHasModes>
@@ -164,7 +172,7 @@ class Executor final : private LoopWaker {
   // fixed after construction
   Server& server_;
   Flusher& flusher_;
-  const uint64_t shares_ = server_.counters.size() > 1 ? uint64_t{kShares} : 0;  // one loop never
+  const bool has_other_loops_ = server_.counters.size() > 1;
 
   // this loop
   HomeLoop home_;
@@ -179,9 +187,15 @@ class Executor final : private LoopWaker {
   Position positions_[kBatchCommandsMax];  // of requests with one key
   size_t batch_size_ = 0;
   size_t batch_keys_ = 0;
+  Call::Held held_[2] = {};          // by Request::shares
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
-  uint64_t session_shares_ = 0;      // the flag of the commands that share, for this session
-  size_t busy_count_ = 0;
+  // For the session that is being gathered: kShares or 0, and whether requests are taken before
+  // their shards are entered.
+  uint64_t shared_flag_ = 0;
+  bool enters_later_ = false;
+  size_t entered_count_ = 0;  // requests that have their shards
+  size_t busy_count_ = 0;     // sessions that have found a shard busy
+  size_t first_passes_ = 0;   // batches in a row that have passed over their first session
   // Replies to MULTI and to what follows it, owed to the session that is being gathered.
   bool owes_ok_ = false;
   size_t owes_queued_ = 0;

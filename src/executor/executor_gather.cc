@@ -34,57 +34,59 @@ size_t long_request_bytes(const Session& session) {
 
 }  // namespace
 
-// Adds the next commands of a session to the batch. The limits count only these commands, so that
-// the commands of other sessions never cause a cut in a short pipeline. False: the batch ends here,
-// because the session has reached a limit or its next command must run alone.
+// Adds the next commands of a session to the batch. False: the batch ends here, because the session
+// has reached a limit or its next command must run alone.
 //
 // Inlined into run_turn(), it would grow too large for the compiler to inline the parser.
 [[gnu::noinline]] bool Executor::gather_session(Session& session) {
   if (server_.holds.any() && server_.holds.refuse_requests()) session.set_may_be_refused(true);
-  struct Guard {
-    ~Guard() { self.write_owed(session); }
-    Executor& self;
-    Session& session;
-  } const guard{*this, session};
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
-  const size_t keys_end = batch_keys_ + kBatchKeys;
-  // A reader may have to be read again, which a request with long words cannot.
-  session_shares_ = session.reads_alone || session.input.has_long_words() ? 0 : shares_;
-  for (size_t taken = 0;;) {
-    if (taken == kBatchCommands || batch_keys_ >= keys_end) {
+  // Both may have to read a request again, which is impossible with long words.
+  enters_later_ = has_other_loops_ && !session.input.has_long_words();
+  shared_flag_ = enters_later_ && !session.reads_alone ? uint64_t{kShares} : 0;
+  const size_t begin = entered_count_ = batch_size_;
+  Gathered end = gather_requests(session);
+  if (enters_later_ && !enter_until(batch_size_)) end = Gathered::kBusy;
+  write_owed(session);
+  if (batch_size_ > begin) {
+    session.reads_alone = false;
+    if (busy_count_ == 0) first_passes_ = 0;
+  }
+  switch (end) {
+    case Gathered::kNothing:
+      return true;
+    case Gathered::kFull:
       home_.sessions.ready(session);  // at the end: the others' turn
       return false;
-    }
-    switch (gather_one(session, taken == 0)) {
-      case Gathered::kTaken:
-        taken++;
-        session.reads_alone = false;
-        break;
-      case Gathered::kAnswered:
-        if (owes_queued_ < kBatchKeys) break;
-        later_.push_back(&session);
-        return true;
-      case Gathered::kNothing:
-        return true;
-      case Gathered::kTakenLast:
-      case Gathered::kLater:
-        later_.push_back(&session);
-        return true;
-      case Gathered::kBusy:
-        (taken == 0 ? passed_over_ : later_).push_back(&session);
-        return ++busy_count_ < kBusyMax;
-      case Gathered::kAlone:
-        home_.sessions.ready_first(session);
-        return false;
+    case Gathered::kBusy:
+      (batch_size_ == begin ? passed_over_ : later_).push_back(&session);
+      return ++busy_count_ < kBusyMax;
+    case Gathered::kAlone:
+      home_.sessions.ready_first(session);
+      return false;
+    default:
+      later_.push_back(&session);
+      return true;
+  }
+}
+
+// The limits count only the commands of this session, so that those of others never cause a cut in
+// a short pipeline.
+[[gnu::always_inline]] inline Executor::Gathered Executor::gather_requests(Session& session) {
+  const size_t keys_end = batch_keys_ + kBatchKeys;
+  for (size_t taken = 0; taken < kBatchCommands && batch_keys_ < keys_end;) {
+    const Gathered gathered = gather_one(session, taken == 0);
+    if (gathered == Gathered::kTaken) {
+      taken++;
+    } else if (gathered != Gathered::kAnswered || owes_queued_ >= kBatchKeys) {
+      return gathered;
     }
     // If this request is a successful AUTH, the next one is parsed by other limits. And while
     // replies are large, a session runs one request a batch, so that kOutputStall is checked after
     // each.
-    if (!session.client.authenticated || session.large_replies) {
-      later_.push_back(&session);
-      return true;
-    }
+    if (!session.client.authenticated || session.large_replies) return Gathered::kLater;
   }
+  return Gathered::kFull;
 }
 
 namespace {
@@ -177,18 +179,22 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   } else if (routable(request.spec, request.args.words())) {
     if (needs_solo(*request.spec) && !waits_never(request))
       return gather_apart(session, request, first);
-    bool entered = true;
-    if (request.spec->route == Route::kKeys) {
-      entered = enter_keys(request);
-      if (home_.entered.have_waiters() && entered) [[unlikely]]
-        entered = enter_targets(request);
-      batch_shares_value_ |= request.same_key && request.spec->member != 0;
-    }
-    if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
-      return hold_back(session, *reason, first);
-    if (!entered) return batch_size_ > 0 ? Gathered::kBusy : meet_busy_shard(session, request);
+    if (request.spec->route != Route::kKeys) return take_if_free(session, request, first, true);
+    if (enters_later_) return gather_beside_loops(session, request);
+    const bool entered = enter_keys(request);
+    batch_shares_value_ |= request.same_key && request.spec->member != 0;
+    return take_if_free(session, request, first, entered && has_targets(request));
   }
   return take(session, request);
+}
+
+// `entered`: the request has all its shards.
+[[gnu::always_inline]] inline Executor::Gathered Executor::take_if_free(Session& session,
+                                                                        Request& request,
+                                                                        bool first, bool entered) {
+  if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
+    return hold_back(session, *reason, first);
+  return entered ? take(session, request) : meet_busy_shard(session, request);
 }
 
 [[gnu::always_inline]] inline Executor::Gathered Executor::take(Session& session,
@@ -205,8 +211,15 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
   return Gathered::kNothing;
 }
 
-// The first request of a batch has found a shard busy.
+// Only an empty batch can wait. A single key is mostly free when other sessions have had a batch,
+// so the first session is passed over too, but only twice in a row.
 [[gnu::noinline]] Executor::Gathered Executor::meet_busy_shard(Session& session, Request& request) {
+  constexpr size_t kPassesMax = 2;
+  if (batch_size_ > 0) return Gathered::kBusy;
+  if (request.args.key_count() == 1 && !home_.sessions.empty() &&
+      (busy_count_ > 0 || ++first_passes_ <= kPassesMax))
+    return Gathered::kBusy;
+  first_passes_ = 0;
   const Entering entering = await_shards(request, mode_of(request));
   if (entering == Entering::kInterrupted) return Gathered::kAlone;
   if (entering == Entering::kImpatient) {
@@ -225,8 +238,7 @@ Entering Executor::await_shards(const Request& request, LockMode mode) {
   std::span<Shard* const> wanted = wanted_.of(request);
   for (std::vector<Shard*> more;; wanted = more) {
     const Entering entering = entered.await(wanted, mode);
-    if (entering != Entering::kEntered || !entered.have_waiters() || enter_targets(request))
-      return entering;
+    if (entering != Entering::kEntered || has_targets(request)) return entering;
     if (more.empty()) more.assign(wanted.begin(), wanted.end());
     more.push_back(entered.busy());
     std::ranges::sort(more, {}, [](const Shard* shard) { return shard->lock.id(); });
@@ -283,6 +295,8 @@ void Executor::queue_at_once(const Request& request) {
   note_answered(request);
   const Bytes error = queue_request(request, home_);
   if (error.empty()) {
+    if (has_other_loops_)
+      expect_shards(request.session->transaction->queued().back().args, LockMode::kAlone);
     owes_queued_++;
     return;
   }
@@ -323,7 +337,7 @@ bool Executor::join_batch(const Request& exec) {
   }
   session.consume_request();
   batch_size_++;
-  batch_keys_ += session.transaction->key_count();
+  batch_keys_ += session.transaction->key_count() * (has_other_loops_ ? kWrittenKeyWeight : 1);
   return true;
 }
 
@@ -375,10 +389,9 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Enters the shard of a key, and fetches the key's place in the root into the cache.
-[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position,
-                                                                     LockMode mode) {
+[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position) {
   const size_t index = server_.shards.index_of(position);
-  if (!home_.entered.has(index, mode) && !home_.entered.enter(index, mode)) return false;
+  if (!home_.entered.has(index) && !home_.entered.enter(index)) return false;  // seldom a call
   server_.shards[index]->keyspace.prefetch_root(db, position);
   return true;
 }
@@ -387,22 +400,73 @@ bool Executor::join_batch(const Request& exec) {
 // that were entered, and leaves them at its end.
 [[gnu::always_inline]] inline bool Executor::enter_keys(Request& request) {
   const int db = request.session->client.db;
-  request.shares = (request.spec->flags & session_shares_) != 0;
-  const LockMode mode = mode_of(request);
   if (is_key_first(*request.spec)) [[likely]] {
     fill_only_key(request, 1);
-    if (request.same_key && !request_before()->shares) return true;
-    return enter_key(db, positions_[batch_size_], mode);
+    return request.same_key || enter_key(db, positions_[batch_size_]);
   }
   fill_keys(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
-    if (!enter_key(db, request.args.key(i).position, mode)) return false;
+    if (!enter_key(db, request.args.key(i).position)) return false;
   }
   return true;
 }
 
+// ---- beside other loops
+
+[[gnu::always_inline]] inline bool Executor::enter_known_keys(const Request& request) {
+  const LockMode mode = mode_of(request);
+  for (size_t i = 0; i < request.args.key_count(); i++) {
+    const size_t index = server_.shards.index_of(request.args.key(i).position);
+    if (!home_.entered.has(index, mode) && !home_.entered.enter(index, mode)) return false;
+  }
+  return true;
+}
+
+// The lock of a shard may be in the cache of another core. So a request is taken before its shards
+// are entered, and their locks come while the next requests are parsed.
+[[gnu::noinline, gnu::flatten]] Executor::Gathered Executor::gather_beside_loops(Session& session,
+                                                                                 Request& request) {
+  constexpr size_t kAhead = 4;  // requests that take as long to parse as a lock takes to come
+  request.shares = (request.spec->flags & shared_flag_) != 0;
+  is_key_first(*request.spec) ? fill_only_key(request, 1) : fill_keys(request);
+  batch_shares_value_ |= request.same_key && request.spec->member != 0;
+  expect_shards(request.args, mode_of(request));
+  const size_t keys = request.args.key_count();
+  // A batch of such requests would soon hold most shards.
+  if (keys > 1 && !request.shares) batch_keys_ += (kWrittenKeyWeight - 1) * keys;
+  if (batch_size_ == 0)
+    return take_if_free(session, request, true, enter_known_keys(request) && has_targets(request));
+  take(session, request);
+  const size_t ahead = keys > 1 ? 0 : kAhead;
+  if (batch_size_ <= ahead || enter_until(batch_size_ - ahead)) return Gathered::kTaken;
+  if (keys > 1) busy_count_ += kBusyMax / 2;  // the next session would fare no better
+  return Gathered::kBusy;
+}
+
+void Executor::expect_shards(const Args& args, LockMode mode) const {
+  for (size_t i = 0; i < args.key_count(); i++)
+    home_.entered.expect(server_.shards.index_of(args.key(i).position), mode);
+}
+
+// Enters the shards of the requests before batch_[end]. False: one has found a shard busy, or has
+// to wait. It has left the batch then, with all after it.
+bool Executor::enter_until(size_t end) {
+  for (; entered_count_ < end; entered_count_++) {
+    const Request& request = batch_[entered_count_];
+    if (request.args.key_count() == 0) continue;
+    if (enter_known_keys(request) && has_targets(request) &&
+        !wait_reason(WaitWay::kBatch, request, server_, active_ms_))
+      continue;
+    take_back({batch_ + entered_count_, batch_ + batch_size_});
+    return false;
+  }
+  return true;
+}
+
+// ---- seldom
+
 // Enters the shards to which this command may move elements of waiting clients. False: one is busy.
-bool Executor::enter_targets(const Request& request) {
+[[gnu::noinline]] bool Executor::enter_targets(const Request& request) {
   EnteredShards& entered = home_.entered;
   for (;;) {
     const std::vector<uint32_t> missing = missing_shards(server_, request, entered.set());

@@ -16,6 +16,15 @@ bool names_member(const Request& request) {
 
 }  // namespace
 
+[[gnu::flatten]] void Prefetcher::fetch_roots(std::span<const Request> batch) const {
+  for (const Request& request : batch) {
+    for (size_t i = 0; !request.same_key && i < request.args.key_count(); i++) {
+      const Position position = request.args.key(i).position;
+      shards_.of(position).keyspace.prefetch_root(request.session->client.db, position);
+    }
+  }
+}
+
 // The steps are inlined, since a call of each for each key would take longer than they do.
 [[gnu::flatten]] void Prefetcher::warm(std::span<const Request> batch, size_t keys,
                                        bool shares_value) {

@@ -18,7 +18,10 @@ class Prefetcher {
  public:
   explicit Prefetcher(const ShardMap& shards) : shards_(shards) {}
 
-  // The roots of these requests' keys were fetched when their shards were entered. `keys`: how many
+  // With many shards, the way to a root misses the cache too. These misses overlap only if no shard
+  // is entered in between.
+  void fetch_roots(std::span<const Request> batch) const;
+  // The roots of these requests' keys were fetched before. `keys`: how many
   // they have. `shares_value`: two neighbours may name members of one value.
   void warm(std::span<const Request> batch, size_t keys, bool shares_value);
 

@@ -1,6 +1,7 @@
 #include "executor/script_line.h"
 
 #include "base/clock.h"
+#include "base/prefetch.h"
 #include "executor/home_loop.h"
 #include "shard/ordered_entry.h"
 
@@ -38,7 +39,7 @@ void ScriptLine::run_soon() {
 
 // Once for each wait: a slow script elsewhere must not slow down each turn of this loop.
 bool ScriptLine::run_after_spinning() {
-  constexpr int64_t kTurnOfScriptsUs = 100;
+  constexpr int64_t kTurnOfScriptsUs = 2 * Patience::kUsualUs;
   if (!has_asked_ || has_spun_) return false;
   for (Patience patience(kTurnOfScriptsUs); !sequencer().offers_token(*this);) {
     if (!home_.port.idle()) return false;
@@ -84,6 +85,7 @@ bool ScriptLine::start(LinedScript* script) {
 
 // As a reader, and before the token is taken: so it keeps nobody waiting for long.
 void ScriptLine::prefetch_keys() {
+  for (const LinedScript* script : added_) prefetch_for_writing(script->locks.front());
   for (const LinedScript* script : added_) {
     const Request request = script->request();
     const KeyRange range = key_range(*request.spec, request.args.words());

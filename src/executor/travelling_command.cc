@@ -307,10 +307,13 @@ void SequencedCommand::execute(LoopPort& me) {
 }
 
 void SequencedCommand::run_with_shards() {
-  std::optional<CommandShards> own;
-  CommandShards& shards = has_token ? *owner_->home_.token_shards : own.emplace(server_);
-  shards.begin(shards_);
-  completion_->run(server_, client_, shards);
+  const auto run = [this](CommandShards& shards) {
+    shards.begin(shards_);
+    completion_->run(server_, client_, shards);
+  };
+  if (has_token) return run(*owner_->home_.token_shards);
+  CommandShards own(server_);
+  run(own);
 }
 
 // Goes on with a command that rests, and whose shards are in no grant queue.

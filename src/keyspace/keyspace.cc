@@ -284,7 +284,8 @@ void Keyspace::prefetch_entry(Handle handle, bool write) const {
   const Pool& pool = parts_->entries.pool();
   const char* block = pool.at(handle);
   const size_t bytes = parts_->entries.prefetch_bytes();
-  for (size_t at = 0; at < bytes; at += sizeof(Line)) prefetch(block + at);
+  for (size_t at = 0; at < bytes; at += sizeof(Line))
+    write ? prefetch_for_writing(block + at) : prefetch(block + at);
   if (write) prefetch(pool.release_hint(handle));
 }
 

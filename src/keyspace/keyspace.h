@@ -27,6 +27,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "keyspace/key_reader.h"
 #include "keyspace/mutation.h"
 #include "keyspace/table/scan.h"
@@ -168,6 +169,10 @@ class Keyspace {
   // this order, since each needs what the one before has fetched. Call prefetch_line(), and each
   // one after it, for all keys of the batch in a row: a prefetch first waits for the translation of
   // its address, and these waits overlap only if the prefetches stand close together.
+  void prefetch_fields() const {  // any thread
+    prefetch(&clock_ms_);
+    prefetch(&tables_);
+  }
   void prefetch_root(int db, Position position) const;
   void prefetch_line(int db, Position position) const;
   // The entry that is probably the key's, found by its tag. kNoHandle: the key is new, or in the

@@ -15,7 +15,7 @@ namespace cobnut {
 
 static_assert(ReaderCounters::kMaps == kMapNumbers);
 
-Reading::Met Reading::prepare(const Keyspace& keyspace, int db, const Key& key) {
+[[gnu::flatten]] Reading::Met Reading::prepare(const Keyspace& keyspace, int db, const Key& key) {
   const Table* const table = keyspace.table(db);
   const Found found = table != nullptr ? table->peek(key) : Found();
   if (prepared_count_ < kPreparedMax) prepared_[prepared_count_++] = {key.bytes, found};
@@ -46,7 +46,7 @@ const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
   return take(keyspace, db, key).entry;
 }
 
-const Entry* Reading::read(Keyspace& keyspace, int db, const Key& key) {
+[[gnu::noinline]] const Entry* Reading::read(Keyspace& keyspace, int db, const Key& key) {
   const Found found = take(keyspace, db, key);
   if (!found) {
     count_miss(keyspace, db, key);
@@ -68,12 +68,15 @@ const Entry* Reading::read(Keyspace& keyspace, int db, const Key& key) {
 
 // The clock is read after the header, and raised before the header is written. So it is never
 // behind a use that the header shows.
+//
+// Only max-idle needs a time that never falls, and only a map has that. Other keys get a plain
+// store, which does not wait until the other cores have given up the cache line.
 [[gnu::noinline]] void Reading::note_use(Keyspace& keyspace, Found found) const {
   Entry before, after;
   do {
     after = before = found->header();
     keyspace.parts_->entries.touch_at(&after, keyspace.raise_reader_clock(clock_s_));
-  } while (!found.entry->change_header(before, after));
+  } while (!found.entry->change_header(before, after, before.map() != kNoMap));
   keyspace.note_hit(found, false);
 }
 

@@ -7,7 +7,7 @@
 //
 // A reader writes only these things in a shard, each by an atomic operation and only on a change:
 //
-//   the header of an entry     when or how often the key was used. A time only rises
+//   the header of an entry     when or how often the key was used. In a map, a time only rises
 //   the key's eviction byte    its age. One of two hits at the same time may be lost
 //   Keyspace::clock_ms()       rises to the reader's second, so that no use lies in its future
 //

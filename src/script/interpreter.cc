@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/errors.h"
 #include "base/log.h"
 #include "script/convert.h"
 #include "script/libraries.h"
@@ -163,9 +164,7 @@ void Interpreter::look(lua_State* lua) {
   }
   if (host_ == nullptr) return;
   if (host_->is_killed()) {
-    return stop_at_next_line(lua, running_function_
-                                      ? "ERR Script killed by user with FUNCTION KILL."
-                                      : "ERR Script killed by user with SCRIPT KILL.");
+    return stop_at_next_line(lua, running_function_ ? err::kFunctionKilled : err::kScriptKilled);
   }
   // An instruction may call a function that takes long.
   const int64_t now_ms = monotonic_clock_ms();

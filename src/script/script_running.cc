@@ -13,6 +13,7 @@
 #include "executor/admission/eviction.h"
 #include "executor/admission/map_limits.h"
 #include "executor/admission/request_keys.h"
+#include "executor/command_shards.h"
 #include "executor/home_loop.h"
 #include "process/cluster_errors.h"
 #include "script/script_host.h"
@@ -238,8 +239,6 @@ void script_shards(const Server&, Args args, ShardSet& wanted) {
     wanted.add(key);
 }
 
-void script_change_shards(const Server&, Args, ShardSet& wanted) { wanted.add_all(); }
-
 namespace {
 
 struct ScriptWords {
@@ -300,7 +299,10 @@ void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std
   if (const Bytes error = refusal_to_start(cx, args, flags, room, admission); !error.empty())
     return cx.reply.error(error);
   InterpreterInUse interpreter;
-  RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = monotonic_clock_ms()};
+  // Inside EXEC, other commands may have run since the shards got their time.
+  const CommandShards* const shards = cx.session->queueing() ? nullptr : shards_with_token(cx);
+  const int64_t now_ms = shards != nullptr ? shards->clock_ms() : monotonic_clock_ms();
+  RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = now_ms};
   running_scripts().begin(running);
   const bool reads_only = (cx.spec.flags & kReadonly) || flags.no_writes;
   const bool has_one_slot =

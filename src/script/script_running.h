@@ -121,6 +121,6 @@ constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at 
 void script_shards(const Server& server, Args args, ShardSet& wanted);
 // For commands that remove or replace scripts or libraries: all shards. So they have the first
 // (I20), and cannot run between two scripts of an EXEC (I36).
-void script_change_shards(const Server& server, Args args, ShardSet& wanted);
+constexpr Route kChangesScripts = Route::kAll;
 
 }  // namespace cobnut

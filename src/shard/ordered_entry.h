@@ -19,7 +19,7 @@ namespace cobnut {
 class Patience {
  public:
   // About as long as two batches take. It stays short, since a holder can lose its core.
-  static constexpr int64_t kUsualUs = 40;
+  static constexpr int64_t kUsualUs = 80;
 
   explicit Patience(int64_t most_us = kUsualUs) : most_us_(most_us) {}
   bool pause();  // false: the time is over

@@ -59,11 +59,15 @@ struct alignas(64) Shard {
     unpublished_bytes.set(static_cast<uint64_t>(bytes - published_bytes));
     entry_bytes.set(keyspace.entry_bytes());
   }
-  // Fetches the cache lines that every write changes: those of the lock word and of the counters.
-  // It has no other effect, so the shard need not be held.
-  void prefetch_for_writing() const {
-    cobnut::prefetch_for_writing(&lock);
-    cobnut::prefetch_for_writing(&keyspace);
+  // Fetches the cache lines that a batch uses. It has no other effect, so the shard need not be
+  // held.
+  void prefetch_fields(LockMode mode) const {
+    prefetch_for_writing(&lock);
+    keyspace.prefetch_fields();
+    if (mode == LockMode::kShared) return;
+    prefetch_for_writing(&keyspace);  // its counters
+    prefetch(&published_bytes);
+    prefetch(&waits);
   }
   void leave(LoopPort& me) {
     DEBUG_ASSERT(lock.held_by_this_thread());

@@ -138,13 +138,16 @@ class alignas(8) Entry {
     return std::bit_cast<Entry>(
         __atomic_load_n(reinterpret_cast<const uint64_t*>(this), __ATOMIC_ACQUIRE));
   }
-  // Compare-and-swap; it writes nothing if both are equal. False: the header is no longer `before`.
-  bool change_header(Entry before, Entry after) {
+  // It writes nothing if both are equal. `compares`: by a compare-and-swap, which fails if the
+  // header is no longer `before`.
+  bool change_header(Entry before, Entry after, bool compares) {
     auto expected = std::bit_cast<uint64_t>(before);
     const auto wanted = std::bit_cast<uint64_t>(after);
-    return wanted == expected ||
-           __atomic_compare_exchange_n(reinterpret_cast<uint64_t*>(this), &expected, wanted, false,
-                                       __ATOMIC_RELEASE, __ATOMIC_RELAXED);
+    auto* const word = reinterpret_cast<uint64_t*>(this);
+    if (wanted == expected) return true;
+    if (!compares) return __atomic_store_n(word, wanted, __ATOMIC_RELEASE), true;
+    return __atomic_compare_exchange_n(word, &expected, wanted, false, __ATOMIC_RELEASE,
+                                       __ATOMIC_RELAXED);
   }
 
  private:
