@@ -109,7 +109,9 @@ TEST_CASE("memory: what is left of many keys moves together, and the system gets
     CHECK(client.run(words).integer() == kPipeline / 10 * 9);
   }
   if (is_redis() || is_sanitized()) return;
-  const int64_t most = start + (full - start) / 4;
+  constexpr int64_t kGapsOfShard = 128 << 10;  // bytes: its last spans are not full
+  const int64_t shards = std::stoll(info_value(client, "server", "cobnut_shards"));
+  const int64_t most = start + (full - start) / 5 + shards * kGapsOfShard;
   CHECK_MESSAGE(eventually([&] { return server.rss_bytes() <= most; }),
                 "MiB at the start " << start / kMiB << ", full " << full / kMiB << ", now "
                                     << server.rss_bytes() / kMiB);

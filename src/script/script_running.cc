@@ -239,6 +239,8 @@ void script_shards(const Server&, Args args, ShardSet& wanted) {
     wanted.add(key);
 }
 
+void script_change_shards(const Server&, Args, ShardSet& wanted) { wanted.add_all(); }
+
 namespace {
 
 struct ScriptWords {

@@ -121,6 +121,7 @@ constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at 
 void script_shards(const Server& server, Args args, ShardSet& wanted);
 // For commands that remove or replace scripts or libraries: all shards. So they have the first
 // (I20), and cannot run between two scripts of an EXEC (I36).
-constexpr Route kChangesScripts = Route::kAll;
+// Route::kAll would not do: a start repeats such a command once for each group of shards.
+void script_change_shards(const Server& server, Args args, ShardSet& wanted);
 
 }  // namespace cobnut

@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client, Play, Runner, Scene, Server, maps, until
+from tests.harness import Client, Play, Runner, Scene, Server, maps, resp, until
 from tests.harness.compactions import SEEN, Compactor
 from tests.harness.runner import Counts
 from tools.differ import generators
@@ -73,14 +73,20 @@ class Player:
         self.connection = Client(port)
         self.asked = 0
 
-    def ask(self, requests: list[Words]) -> None:
-        """Waits for all replies, in whatever state the requests leave the connection."""
+    def send(self, requests: list[Words]) -> bytes:
+        """Returns the reply that comes after theirs."""
         self.asked += 1
         last = b"in step %d" % self.asked
+        self.connection.send_requests([*requests, [b"RESET"], [b"ECHO", last]])
+        return last
+
+    def ask(self, requests: list[Words]) -> None:
+        """Waits for all replies, in whatever state the requests leave the connection."""
         try:
-            self.connection.send_requests([*requests, [b"RESET"], [b"ECHO", last]])
-            while self.connection.read() != last:
-                pass
+            last = self.send(requests)
+            while (reply := self.connection.read()) != last:
+                if isinstance(reply, resp.Error) and reply.startswith("BUSY "):  # perhaps in place of the echo
+                    last = self.send([])
         except TimeoutError:
             raise AssertionError(f"no answer to {requests!r}") from None
         except ConnectionError:

@@ -57,7 +57,7 @@ bool lets_pass(Hold reason, const WayToWrite& write) {
   const bool is_script =
       (std::string(write.before) + write.request).find("EVAL") != std::string::npos;
   if (reason == Hold::kSubscribersBehind) return write.way != WaitWay::kAlone || is_script;
-  return write.way == WaitWay::kGranted && kSpareGranted.has(reason);
+  return write.way == WaitWay::kGranted && !is_script && kSpareGranted.has(reason);
 }
 
 // Returns what the client gets while the reason lasts.
