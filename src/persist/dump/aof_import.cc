@@ -195,6 +195,7 @@ class Importer {
       if (next == AofRequests::Next::kEnd) return Ok{};
       words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
+      if (!server_.shards[0]->keyspace.compresses()) continue;
       for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
     }
   }

@@ -69,6 +69,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   if (keeps_due) keyspace.hold_expiry(true);
   const NothingDue still(keyspace, keeps_due);
   const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
+  server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
     if (loaded.empty) tally->empties.note(file_key.name);
@@ -84,7 +85,6 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
   if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
   if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
-  server.shards.of(key.position).repacker.compress_loaded();
   return true;
 }
 

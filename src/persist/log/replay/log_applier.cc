@@ -210,6 +210,8 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   if (record.kind != Record::Kind::kPart) parts_.note(record);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_nothing_due((item.frame->header.flags & FrameHeader::kNothingDue) != 0);
+  // Before the value is there. The first walk of a shard would add it to the sample once more.
+  if (item.home != nullptr) all_shards_.of(item.key.position).repacker.compress_loaded();
   const bool is_usual = record.kind == Record::Kind::kWords || record.kind == Record::Kind::kValue;
   const Status applied = !is_usual ? apply_other(item, file.hash_seed)
                          : item.home == nullptr
@@ -219,7 +221,6 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
   if (item.place && applied.ok()) give_place(item);
-  if (item.home != nullptr) all_shards_.of(item.key.position).repacker.compress_loaded();
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
       record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);
