@@ -68,6 +68,8 @@ bool Executor::run_turn(int64_t clock_ms) {
     if (!first) home_.entered.set_clock(monotonic_clock_ms());
     run_batch();
   }
+  if (travelling_.scripts().has_some()) [[unlikely]]
+    travelling_.scripts().wake_next();
   worked |= !home_.sessions.touched().empty();
   end_of_turn();
   return worked;

@@ -1,5 +1,7 @@
 #include "executor/script_line.h"
 
+#include <utility>
+
 #include "base/clock.h"
 #include "base/prefetch.h"
 #include "executor/home_loop.h"
@@ -13,6 +15,7 @@ ScriptLine::ScriptLine(HomeLoop& home)
 }
 
 void ScriptLine::run() {
+  if (added_.empty() && waiting_.empty()) return wake_next();
   if (added_.size() > 1) prefetch_keys();
   for (LinedScript* script : added_) {
     if (script->has_token) {
@@ -37,14 +40,27 @@ void ScriptLine::run_soon() {
   });
 }
 
-// Once for each wait: a slow script elsewhere must not slow down each turn of this loop.
+void ScriptLine::wake_next() {
+  if (std::exchange(owes_wake_, false)) sequencer().wake_next();
+}
+
+// Once for each wait: a slow script elsewhere must not slow down each turn of this loop. If it was
+// in vain, the loop with the token may lack a core. Then the next waits do not spin.
 bool ScriptLine::run_after_spinning() {
   constexpr int64_t kTurnOfScriptsUs = 2 * Patience::kUsualUs;
+  constexpr size_t kWaitsAfterFailure = 16;
   if (!has_asked_ || has_spun_) return false;
+  if (waits_without_spin_ > 0) {
+    waits_without_spin_--;
+    has_spun_ = true;
+    return false;
+  }
   for (Patience patience(kTurnOfScriptsUs); !sequencer().offers_token(*this);) {
     if (!home_.port.idle()) return false;
-    has_spun_ = !patience.pause();
-    if (has_spun_) return false;
+    if (patience.pause()) continue;
+    waits_without_spin_ = kWaitsAfterFailure;
+    has_spun_ = true;
+    return false;
   }
   run();
   return true;
@@ -67,7 +83,8 @@ void ScriptLine::run_with_token() {
 
 void ScriptLine::take_token_back() {
   has_lent_token_ = false;
-  sequencer().give_token_back(home_.port);
+  owes_wake_ = true;
+  sequencer().give_token_back(home_.port, true);
   if (!waiting_.empty()) run_soon();
 }
 

@@ -38,11 +38,13 @@ class ScriptLine final : private TokenTaker {
 
   // The next run() starts it, if it can.
   void add(LinedScript* script) { added_.push_back(script); }
-  bool has_some() const { return !added_.empty() || !waiting_.empty(); }
+  bool has_some() const { return !added_.empty() || !waiting_.empty() || owes_wake_; }
   void run();       // REQUIRES: the thread holds no shard
   void run_soon();  // any thread: by a message
   // For a loop that has nothing else to do: spins for the token. True: scripts have run.
   bool run_after_spinning();
+  // The pipelines of this loop have no further script for now. A loop that sleeps gets the token.
+  void wake_next();
   // The script that has kept the token has left its shards.
   void take_token_back();
 
@@ -59,10 +61,12 @@ class ScriptLine final : private TokenTaker {
   Prefetcher prefetcher_;
   CommandShards token_shards_;
   std::vector<LinedScript*> added_;
-  std::deque<LinedScript*> waiting_;    // for the token
-  std::vector<Message*> replies_;       // of the scripts that have ended in this run()
-  bool has_asked_ = false;              // it stands in the token's list
-  bool has_spun_ = false;               // since it last had the token
+  std::deque<LinedScript*> waiting_;  // for the token
+  std::vector<Message*> replies_;     // of the scripts that have ended in this run()
+  bool has_asked_ = false;            // it stands in the token's list
+  bool has_spun_ = false;             // since it last had the token
+  bool owes_wake_ = false;
+  size_t waits_without_spin_ = 0;
   bool has_lent_token_ = false;         // to a script that rests or has queued
   std::atomic<bool> is_called_{false};  // the message of run_soon() is on its way
 };

@@ -72,18 +72,22 @@ bool Sequencer::take_token(TokenTaker& taker) {
     if (place == takers_.end()) takers_.push_back({&taker, monotonic_clock_us()});
     return false;
   }
-  if (place != takers_.end()) takers_.erase(place);
+  if (place != takers_.end()) {
+    if (place == takers_.begin() && takers_.size() > 1) takers_[1].since_us = monotonic_clock_us();
+    takers_.erase(place);
+  }
   users_.store(kScript, std::memory_order_relaxed);
   heir_.store(nullptr, std::memory_order_relaxed);
   return true;
 }
 
-void Sequencer::give_token_back(LoopPort& me) {
+void Sequencer::give_token_back(LoopPort& me, bool returns) {
   std::vector<ShardLock*> wanted;
   auto section = lock();
   ASSERT_EQ(users_.load(), kScript);
   turns_++;
-  TokenTaker* const next = jobs_.empty() ? pass_on() : nullptr;
+  TokenTaker* next = jobs_.empty() ? pass_on() : nullptr;
+  if (returns && heir_ == nullptr) next = nullptr;
   users_.store(0, std::memory_order_relaxed);
   for (MultiShardJob* job : jobs_) {
     wanted.insert(wanted.end(), job->locks.begin(), job->locks.end());
@@ -93,6 +97,13 @@ void Sequencer::give_token_back(LoopPort& me) {
   section.unlock();
   if (next != nullptr) next->token_is_free();
   for (ShardLock* shard : wanted) shard->attend(me);
+}
+
+void Sequencer::wake_next() {
+  auto section = lock();
+  TokenTaker* const next = users_ == 0 ? pass_on() : nullptr;
+  section.unlock();
+  if (next != nullptr) next->token_is_free();
 }
 
 // The token becomes free. Returns the loop that is to hear of that.

@@ -14,8 +14,7 @@
 //     order of submit().
 //   - While scripts and jobs both wait, they take turns.
 //   - A free token goes to the loop that asks first, since a sleeping one takes long to wake. A
-//   loop
-//     that has waited for kFairAfterUs gets it next.
+//     loop that has been first in the list for kFairAfterUs gets it next.
 //
 // Any thread. One mutex guards it all, and is held for no system call.
 #pragma once
@@ -43,8 +42,11 @@ class alignas(64) Sequencer {
 
   // False: the taker stands in the list now, and only a later call that succeeds takes it out.
   bool take_token(TokenTaker& taker);
-  // The waiting jobs are submitted, so commands of others may run in this call.
-  void give_token_back(LoopPort& me);
+  // The waiting jobs are submitted, so commands of others may run in this call. Loops that spin
+  // see the token at once. With `returns`, one that sleeps is woken only if its turn has come: the
+  // caller takes the token again soon, or calls wake_next().
+  void give_token_back(LoopPort& me, bool returns = false);
+  void wake_next();
   // Whether take_token() may succeed. It takes no mutex, so a loop can spin on it.
   bool offers_token(const TokenTaker& taker) const {
     const TokenTaker* const heir = heir_.load(std::memory_order_relaxed);
@@ -60,7 +62,7 @@ class alignas(64) Sequencer {
   friend class MultiShardJob;
   struct Waiting {
     TokenTaker* taker;
-    int64_t since_us;  // monotonic
+    int64_t since_us;  // monotonic: when it came, or became the first
   };
   static constexpr int kScript = -1;
 

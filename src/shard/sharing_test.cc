@@ -232,12 +232,13 @@ TEST_CASE("token: a loop that has waited for long gets it next") {
   CHECK(!sequencer().take_token(sleeper));
   const int64_t fair_us = monotonic_clock_us() + Sequencer::kFairAfterUs;
   yield_until([&] { return monotonic_clock_us() >= fair_us; });
-  sequencer().give_token_back(me);
+  sequencer().give_token_back(me, true);
   CHECK(sleeper.calls == 1);
   CHECK(!sequencer().take_token(awake));
   REQUIRE(sequencer().take_token(sleeper));
-  sequencer().give_token_back(me);
-  CHECK(awake.calls == 1);
+  sequencer().give_token_back(me, true);
+  sequencer().wake_next();
+  CHECK(awake.calls >= 1);
   REQUIRE(sequencer().take_token(awake));
   sequencer().give_token_back(me);
 }
