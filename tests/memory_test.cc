@@ -169,7 +169,7 @@ TEST_CASE("memory: small values, FLUSHALL, then large ones, and the reverse, sta
     int64_t count;
     size_t bytes;
   };
-  const Load small{scaled(2'000'000), 64}, large{scaled(3000), 100'000};
+  const Load small{scaled(2'400'000), 64}, large{scaled(3000), 100'000};
   for (const auto& order : {std::pair{small, large}, std::pair{large, small}}) {
     const Load first = order.first, second = order.second;
     CAPTURE(first.bytes);

@@ -48,14 +48,19 @@ TEST_CASE("script: what waits for a slow script is refused like what comes later
     REQUIRE(server.ok());
     Connection other = server.connect();
     other.run({"SET", "k", "v"});
-    other.run(
-        {"FUNCTION", "LOAD",
-         "#!lua name=lib\nredis.register_function('slow', function() while true do end end)"});
+    // DBSIZE enters all shards, and the function keeps them.
+    other.run({"FUNCTION", "LOAD",
+               "#!lua name=lib\nredis.register_function('slow', function() "
+               "redis.call('dbsize') redis.call('publish', 'holds', '') while true do end end)"});
+    RawSocket listener(server.port());
+    REQUIRE(listener.send("SUBSCRIBE holds\r\n"));
+    for (int line = 0; line < 6; line++) listener.read_line();
     RawSocket slow(server.port()), get(server.port()), several(server.port()), exec(server.port()),
         script(server.port());
     REQUIRE(slow.send("FCALL slow 0\r\n"));
     const std::vector<std::string> stats = {"FUNCTION", "STATS"};
     REQUIRE(eventually([&] { return contains(other.run(stats).line(), "name, slow"); }));
+    REQUIRE(listener.read_line() == "*3\r\n");
     REQUIRE(get.send("GET k\r\nPING\r\n"));
     REQUIRE(several.send("MSET k 1 l 1 m 1\r\n"));
     REQUIRE(exec.send("MULTI\r\nINCR k\r\nEXEC\r\n"));

@@ -152,10 +152,9 @@ const Option kTable[] = {
      .field = &Options::shards,
      .max = kShardsMax,
      .ours = true,
-     .doc =
-         "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
-         "per thread, but at most one per 4 MiB of maxmemory, and at least 8 per thread. A "
-         "single thread gets 8."},
+     .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
+            "per thread, but at most one per 4 MiB of maxmemory, and at least 8 per thread. A "
+            "single thread gets 8."},
     {.table = "threads",
      .name = "busy-poll-us",
      .field = &Options::busy_poll_us,

@@ -368,7 +368,9 @@ bool StressLoop::enter_next(Script& script) {
 
 // True: the loop must not sleep.
 bool StressLoop::run_script() {
-  if (scripts_.empty() || !(has_token_ = has_token_ || sequencer().take_token(*this))) return false;
+  if (scripts_.empty()) return false;
+  has_token_ = has_token_ || sequencer().take_token(*this);
+  if (!has_token_) return false;
   Script& script = scripts_.front();
   for (size_t i = 0; i < script.entered; i++) HeldCount::entered();
   while (script.entered < script.locks.size()) {

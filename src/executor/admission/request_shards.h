@@ -83,7 +83,7 @@ class ShardsOfRequest {
 // Calls evict(shard), and enters the shard for that if the request does not hold it. False: the
 // shard is busy.
 template <typename F>
-bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, F evict) {
+bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, const F& evict) {
   if (held.has(shard)) return evict(shard), true;
   Shard* const shards[] = {&shard};
   if (!try_enter_shards(server, shards)) return false;
