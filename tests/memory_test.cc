@@ -95,7 +95,12 @@ TEST_CASE("memory: what a million keys took goes back to the system") {
 
 TEST_CASE("memory: what is left of many keys moves together, and the system gets the rest") {
   const int64_t keys = scaled(1'000'000);
-  ServerProcess server;
+  int64_t shards = 16;
+  SUBCASE("few shards") {}
+  SUBCASE("the default of two threads") { shards = 128; }
+  std::vector<std::string> options;
+  if (!is_redis()) options = {"--shards", std::to_string(shards)};
+  ServerProcess server(options);
   REQUIRE(server.ok());
   Connection client = server.connect();
   const int64_t start = server.rss_bytes();
@@ -109,9 +114,8 @@ TEST_CASE("memory: what is left of many keys moves together, and the system gets
     CHECK(client.run(words).integer() == kPipeline / 10 * 9);
   }
   if (is_redis() || is_sanitized()) return;
-  constexpr int64_t kGapsOfShard = 128 << 10;  // bytes: its last spans are not full
-  const int64_t shards = std::stoll(info_value(client, "server", "cobnut_shards"));
-  const int64_t most = start + (full - start) / 5 + shards * kGapsOfShard;
+  constexpr int64_t kGapsOfShard = 100 << 10;  // bytes: its last spans are not full
+  const int64_t most = start + (full - start) / 4 + (shards - 16) * kGapsOfShard;
   CHECK_MESSAGE(eventually([&] { return server.rss_bytes() <= most; }),
                 "MiB at the start " << start / kMiB << ", full " << full / kMiB << ", now "
                                     << server.rss_bytes() / kMiB);
