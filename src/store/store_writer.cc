@@ -95,7 +95,7 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
                          (store.source.write == StoreWrite::kThrough || is_pressed ||
                           swept_ms_ == 0 || now_ms - swept_ms_ >= store.write_delay_ms.load());
   if (!takes_new && now_ms < sweep_.next_retry_ms()) return false;
-  sweep_.begin(takes_new, now_ms);
+  sweep_.begin(takes_new, last_number, now_ms);
   planned_ms_ = now_ms;
   retries_since_ms_ = 0;
   if (takes_new) {
@@ -297,7 +297,7 @@ void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
     return;
   }
   entry.since_ms = planned_ms_;
-  entry.order = entry.number;
+  entry.order = entry.since_number = entry.number;
   if (entry.change == nullptr || !entry.change->has_parts_up_to(sent.number)) return;
   RowChange rest = *entry.change;
   rest.forget_parts_up_to(sent.number);

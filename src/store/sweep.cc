@@ -7,10 +7,11 @@
 
 namespace cobnut::store {
 
-void Sweep::begin(bool takes_new, int64_t now_ms) {
+void Sweep::begin(bool takes_new, uint64_t last_number, int64_t now_ms) {
   steps_.clear();
   number_++;
   takes_new_ = takes_new;
+  last_number_ = last_number;
   now_ms_ = now_ms;
   next_retry_ms_ = oldest_ms_ = INT64_MAX;
 }
@@ -19,7 +20,7 @@ void Sweep::look_at(const std::string& key, const OutboxEntry& entry, size_t sha
   const int64_t retry_ms = entry.trouble.retry_ms;
   if (entry.set_aside.empty()) oldest_ms_ = std::min(oldest_ms_, entry.since_ms);
   if (retry_ms > now_ms_) return note_retry(retry_ms);
-  if (retry_ms != 0 || (takes_new_ && entry.set_aside.empty()))
+  if (retry_ms != 0 || (takes_new_ && entry.set_aside.empty() && entry.since_number <= last_number_))
     steps_.push_back({key, static_cast<uint32_t>(shard), entry.trouble.failures, entry.order});
 }
 

@@ -26,7 +26,9 @@ class Sweep {
 
   // -- planning
   // `takes_new`: write-delay has passed. Otherwise only retries are due.
-  void begin(bool takes_new, int64_t now_ms);
+  // Entries made after change `last_number` wait for the next sweep. They could otherwise overtake
+  // an earlier change in a shard that this sweep has already passed.
+  void begin(bool takes_new, uint64_t last_number, int64_t now_ms);
   void look_at(const std::string& key, const OutboxEntry& entry, size_t shard);
   // `newest_first`: the oldest ones keep failing, so another one is to show whether the store
   // works.
@@ -48,6 +50,7 @@ class Sweep {
   std::deque<Step> steps_;
   uint64_t number_ = 0;
   bool takes_new_ = false;
+  uint64_t last_number_ = 0;
   int64_t now_ms_ = 0;
   int64_t next_retry_ms_ = INT64_MAX, oldest_ms_ = INT64_MAX;
 };

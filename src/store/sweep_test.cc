@@ -21,7 +21,7 @@ std::string batches_of(Sweep& sweep, size_t keys_max) {
 
 TEST_CASE("O11: keys go in the order of their changes, and those that have failed last and alone") {
   Sweep sweep;
-  sweep.begin(true, 100);
+  sweep.begin(true, 5, 100);
   sweep.look_at("x", {.order = 1, .trouble = {.failures = 1, .retry_ms = 100}}, 0);
   sweep.look_at("y", {.order = 2, .trouble = {.failures = 1, .retry_ms = 100}}, 0);
   sweep.look_at("c", {.order = 5}, 0);
@@ -37,10 +37,21 @@ TEST_CASE("O11: keys go in the order of their changes, and those that have faile
   }
 }
 
+TEST_CASE("a change that comes during a sweep overtakes none in a shard that was passed") {
+  Sweep sweep;
+  sweep.begin(true, 2, 100);
+  sweep.look_at("a", {.order = 1, .since_number = 1}, 0);
+  // Now change 3 goes into shard 0, change 4 makes "d", and change 5 deletes "b".
+  sweep.look_at("d", {.order = 4, .since_number = 4}, 1);
+  sweep.look_at("b", {.order = 5, .since_number = 2}, 1);
+  sweep.sort(false);
+  CHECK(batches_of(sweep, 10) == "ab ");
+}
+
 TEST_CASE("a sweep leaves out what is set aside or not due") {
   Sweep sweep;
   for (const bool takes_new : {false, true}) {
-    sweep.begin(takes_new, 100);
+    sweep.begin(takes_new, 0, 100);
     sweep.look_at("new", {.since_ms = 50}, 0);
     sweep.look_at("aside", {.set_aside = "too long", .since_ms = 10}, 0);
     sweep.look_at("later", {.since_ms = 20, .trouble = {.failures = 1, .retry_ms = 101}}, 0);

@@ -113,8 +113,11 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
   shard.fetches.cancel(key.bytes);  // O3, also for a key that is not in memory
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     const bool is_first = entry.number == 0 || !entry.set_aside.empty();
-    if (is_first) entry.since_ms = shard.keyspace.clock_ms();
-    if (is_first) entry.trouble = {};
+    if (is_first) {
+      entry.since_ms = shard.keyspace.clock_ms();
+      entry.since_number = number;
+      entry.trouble = {};
+    }
     if (is_first || (change != nullptr && change->kind == RowChange::Kind::kDelete))
       entry.order = number;
     entry.trouble.retry_ms = 0;
