@@ -6,7 +6,6 @@
 #include <cstring>
 
 #include "base/numbers.h"
-#include "base/quoting.h"
 #include "base/text.h"
 
 namespace cobnut::store_program {
@@ -14,31 +13,6 @@ namespace {
 
 constexpr size_t kPasswordBytesMax = 16 * 1024;  // leaves room for a long token
 constexpr int kTimeoutMsMax = 3'600'000;
-
-// Splits `a, "b,c"` into its names. In double quotes, two of them stand for one. A star without
-// quotes becomes an empty name. nullopt: the text is malformed.
-std::optional<std::vector<std::string>> split_names(Bytes text, char separator) {
-  std::vector<std::string> names;
-  for (size_t at = 0; at <= text.size(); at++) {
-    std::string name;
-    while (at < text.size() && is_space(text[at])) at++;
-    const bool is_quoted = text.substr(at).starts_with('"');
-    while (text.substr(at).starts_with('"')) {
-      const size_t end = text.find('"', at + 1);
-      if (end == Bytes::npos) return std::nullopt;
-      name += text.substr(at + 1, end - at - 1);
-      at = end + 1;
-      if (text.substr(at).starts_with('"')) name += '"';
-    }
-    Bytes rest = text.substr(at, text.find(separator, at) - at);
-    at += rest.size();
-    while (!rest.empty() && is_space(rest.back())) rest.remove_suffix(1);
-    name += rest;
-    if (name.empty() || (is_quoted && !rest.empty())) return std::nullopt;
-    names.push_back(!is_quoted && name == "*" ? "" : name);
-  }
-  return names;
-}
 
 Status set_table(Settings& settings, Bytes text) {
   const auto names = split_names(text, '.');
@@ -50,18 +24,9 @@ Status set_table(Settings& settings, Bytes text) {
 }
 
 Status set_columns(Settings& settings, Bytes text) {
-  auto names = split_names(text, ',').value_or(std::vector<std::string>{});
-  if (names.size() < 2 || names.size() > 3 || names[0].empty() ||
-      (names.size() == 3 && names[2].empty())) {
-    return Error{"columns must be 'KEY, VALUE' or 'KEY, *', and may end with ', EXPIRY'"};
-  }
-  names.resize(3);
-  if (names[0] == names[1] || names[0] == names[2] || (names[1] == names[2] && !names[1].empty())) {
-    return Error{"columns names one column twice"};
-  }
-  settings.key_column = names[0];
-  settings.value_column = names[1];
-  settings.expiry_column = names[2];
+  Result<ColumnNames> names = parse_column_names(text);
+  if (!names) return Error{names.error()};
+  settings.columns = std::move(*names);
   return Ok{};
 }
 
@@ -75,6 +40,18 @@ Status set_headers(Settings& settings, Bytes text) {
 Status set_read_only(Settings& settings, Bytes text) {
   if (text != "yes" && text != "no") return Error{"read-only must be yes or no"};
   settings.is_read_only = text == "yes";
+  return Ok{};
+}
+
+Status set_follow(Settings& settings, Bytes text) {
+  if (text != "yes" && text != "no") return Error{"follow must be yes or no"};
+  settings.follows = text == "yes";
+  return Ok{};
+}
+
+Status set_load(Settings& settings, Bytes text) {
+  settings.loads = text != "none";
+  settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
 }
 
@@ -97,9 +74,11 @@ constexpr Setting kSettings[] = {
     {"headers", "http", set_headers},
     {"table", "postgres sqlite", set_table},
     {"columns", "postgres sqlite", set_columns},
-    {"load", "postgres sqlite", set_text<&Settings::load_sql>},
+    {"load", "postgres sqlite", set_load},
     {"save", "postgres sqlite", set_text<&Settings::save_sql>},
     {"delete", "postgres sqlite", set_text<&Settings::delete_sql>},
+    {"follow", "postgres sqlite", set_follow},
+    {"follow-tables", "postgres", set_text<&Settings::follow_tables>},
     {"key-prefix", "postgres sqlite http", set_text<&Settings::key_prefix>},
     {"timeout-ms", "postgres sqlite http", set_timeout},
     {"read-only", "postgres sqlite http", set_read_only},
@@ -114,7 +93,9 @@ Result<Settings> if_complete(const Settings& settings) {
     return Error{"password-file sets the header Authorization, so headers must not have it"};
   }
   if (settings.kind == Kind::kHttp) return settings;
-  if (settings.key_column.empty()) return Error{"the setting columns is missing"};
+  if (!settings.loads) return settings;
+  if (settings.columns.key.empty()) return Error{"the setting columns is missing"};
+  if (settings.columns.has_only_key) return Error{std::string(kColumnNamesAllowed)};
   const int own_writes = !settings.save_sql.empty() + !settings.delete_sql.empty();
   if (settings.is_read_only && own_writes > 0) {
     return Error{"a read-only store has no use for save and delete"};

@@ -9,10 +9,14 @@
 #include "base/bytes.h"
 #include "base/header_lines.h"
 #include "base/result.h"
+#include "base/sql_names.h"
 
 namespace cobnut::store_program {
 
 enum class Kind : uint8_t { kPostgres, kSqlite, kHttp };
+
+// A key of several columns has this between its parts. Only the last part may contain it.
+constexpr char kKeySeparator = ':';
 
 struct Settings {
   Kind kind = Kind::kPostgres;
@@ -21,18 +25,19 @@ struct Settings {
   std::string ca_file;
   std::vector<HeaderLine> headers;  // of each HTTP request
   std::vector<std::string> table;   // its name, perhaps after that of its schema; or nothing
-  std::string key_column;
-  std::string value_column;   // empty if rows are hashes
-  std::string expiry_column;  // may be empty
+  ColumnNames columns;
   std::string load_sql;
   std::string save_sql;
   std::string delete_sql;
+  std::string follow_tables;
   std::string key_prefix;  // with which all keys begin; only --check uses it
   int timeout_ms = 10'000;
   bool is_read_only = false;
+  bool follows = false;   // --check also checks what a stream of changes needs
+  bool loads = true;      // false: `load` is "none", so the store only reports changes
   bool is_check = false;  // the program runs with --check
 
-  bool has_hashes() const { return kind != Kind::kHttp && value_column.empty(); }
+  bool has_hashes() const { return kind != Kind::kHttp && columns.value.empty(); }
 };
 
 // `words` are names and values in turn. An empty value counts as not given.

@@ -58,7 +58,7 @@ cobnut_result echo_get(void* state, cobnut_bytes key, cobnut_bytes* value, int64
 }
 
 std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_size) {
-  Settings settings{.value_column = has_hashes ? "" : "body"};
+  Settings settings{.columns = {.value = has_hashes ? "" : "body"}};
   EchoDriver driver;
   std::string replies;
   Outage outage([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
@@ -177,7 +177,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const char* name : {"table", "columns", "timeout-ms"}) {
     const std::string words[] = {"address", "a", "table", "t", "columns", "k,v", name, text};
     Result<Settings> settings = parse_settings("sqlite", words);
-    ASSERT(!settings || (!settings->key_column.empty() && !settings->table.back().empty()));
+    ASSERT(!settings || (!settings->columns.key.empty() && !settings->table.back().empty()));
   }
   check_http_texts(text);
   ASSERT(from_hex(to_hex(text)) == text && from_hex(text).value_or("").size() <= text.size());

@@ -227,7 +227,7 @@ class SqlDriver final : public Driver {
       const int64_t time = expiry_of(row[0]).value_or(0);
       const bool is_seconds = time >= kSecondsMin && time < kSecondsMax;
       if (!is_seconds && (time < kJulianDaysMin || time >= kJulianDaysMax)) continue;
-      return misconfigured("the expiry column " + in_quotes(settings_.expiry_column) + " has " +
+      return misconfigured("the expiry column " + in_quotes(settings_.columns.expiry) + " has " +
                            to_text(time) + ", which looks like " +
                            (is_seconds ? "Unix seconds" : "Julian days") +
                            " and not like Unix milliseconds; convert it in load and save of your"

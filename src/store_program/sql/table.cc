@@ -95,7 +95,7 @@ void add_pages(const Settings& settings, Table& table) {
         "scan", page + " AND " + key + " > $2" + order, {Column::kInteger, table.key.type}};
   };
   add(Table::kFirstKeys, Table::kNextKeys, select_key(table.key) + ", NULL" + from);
-  if (!settings.has_hashes()) from += " AND " + sql_name(settings.value_column) + " IS NOT NULL";
+  if (!settings.has_hashes()) from += " AND " + sql_name(settings.columns.value) + " IS NOT NULL";
   add(Table::kFirstPage, Table::kNextPage,
       select_key(table.key) + ", " + expiry_in_ms(settings, table) + from);
 }
@@ -193,17 +193,17 @@ Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>&
   std::string all_names;
   for (const Column& column : columns) {
     all_names.append(all_names.empty() ? "" : ", ").append(column.name);
-    if (column.name == settings.key_column) {
+    if (column.name == settings.columns.key[0]) {
       table.key = column;
-    } else if (column.name == settings.expiry_column) {
+    } else if (column.name == settings.columns.expiry) {
       table.expiry = column;
     } else if (settings.has_hashes() ? !column.is_generated || settings.is_read_only
-                                     : column.name == settings.value_column) {
+                                     : column.name == settings.columns.value) {
       table.values.push_back(column);
     }
   }
   for (const std::string& name :
-       {settings.key_column, settings.value_column, settings.expiry_column}) {
+       {settings.columns.key[0], settings.columns.value, settings.columns.expiry}) {
     if (!name.empty() && std::ranges::count(columns, name, &Column::name) == 0) {
       return Error{"there is no column " + in_quotes(name) + " among " + all_names};
     }

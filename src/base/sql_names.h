@@ -1,0 +1,40 @@
+// The names of tables and columns as an operator writes them in the fields of a map. A name with a
+// separator, a star or a leading parenthesis stands in double quotes. There, two quotes mean one.
+// The server and cobnut-store both read these fields. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut {
+
+// Splits `a, "b,c"` into its names. A star without quotes becomes an empty name. nullopt: the text
+// is malformed.
+std::optional<std::vector<std::string>> split_names(Bytes text, char separator);
+
+// Splits at each comma outside of quotes and parentheses, and trims the parts. A parenthesis opens
+// a list only where a name could begin.
+std::vector<Bytes> split_items(Bytes text);
+
+// Reads `a` or `(a, b)`. nullopt: the text is malformed, or has a star.
+std::optional<std::vector<std::string>> parse_name_list(Bytes item);
+
+// The field `columns`: KEY, VALUE and perhaps EXPIRY. KEY is a name or a list. VALUE is a name, a
+// list or a star. A map that loads nothing needs only KEY.
+struct ColumnNames {
+  std::vector<std::string> key;
+  bool has_only_key = false;
+  std::string value;                // empty: rows are hashes
+  std::vector<std::string> fields;  // of a hash; empty: all other columns
+  std::string expiry;               // may be empty
+};
+constexpr Bytes kColumnNamesAllowed =
+    "columns must be 'KEY, VALUE' or 'KEY, *', and may end with ', EXPIRY'; KEY and VALUE may be "
+    "lists, such as (tenant, id)";
+Result<ColumnNames> parse_column_names(Bytes text);
+
+}  // namespace cobnut
