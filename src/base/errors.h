@@ -427,6 +427,10 @@ constexpr Bytes kStoreOnReplica = "STORE only the master can ask the store of th
 constexpr Bytes kStoreUndeclaredKey =
     "STORE this key is not in memory, and only the KEYS of a script are loaded from the store";
 constexpr Bytes kStoreTakesOver = "STORE this node is still taking the map over: try again";
+constexpr Bytes kStoreTooStale =
+    "STORE this map may be older than max-stale, and is not served until its keys are dropped";
+constexpr Bytes kNotFollowed = "ERR no map of this name follows its store";
+constexpr Bytes kStoreLoadsNothing = "ERR this map loads nothing, since its field load is none";
 constexpr Bytes kStoreDrains =
     "STORE the store has to catch up before a slot migration or a shutdown: try again";
 constexpr Bytes kStoreQueueFull = "STORE too many writes are waiting for the store: see MAP.STORE";

@@ -24,6 +24,9 @@ inline uint32_t key_slot(Bytes key);
 
 // Keyed 64-bit hash (XXH3 of libxxhash), so that nobody outside can choose colliding keys.
 uint64_t keyed_hash(Bytes data);
+struct KeyedHash {  // for the standard containers
+  size_t operator()(Bytes key) const { return keyed_hash(key); }
+};
 // Random by default; a fixed value makes tests and restarts with a log repeatable. Before the first
 // key only.
 void set_hash_seed(uint64_t seed);

@@ -18,7 +18,12 @@ void Session::push(Bytes bytes) {
   if (!keeps_pushes_) return append(bytes);
   if (info_->kept_pushes == nullptr) info_->kept_pushes = std::make_unique<std::string>();
   info_->kept_pushes->append(bytes);
-  if (info_->kept_pushes->size() > kKeptMax) push_kept();
+  if (info_->kept_pushes->size() <= kKeptMax) return;
+  push_kept();
+  // An invalidation may have overtaken the reply that shows its key. So one of all keys follows.
+  if (client.resp == 2 || info_->redirect.load(std::memory_order_relaxed) != 0) return;
+  keep_pushes();
+  push(">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }
 
 void Session::push_kept() {

@@ -172,6 +172,11 @@ void Tracking::tell_all(Session& session) {
   tell(session.client.id, {}, false);
 }
 
+void Tracking::invalidate_all() {
+  const MutexLock guard(mutex_);
+  for (const auto& [id, tracked] : tracked_) tell(id, {}, false);
+}
+
 size_t Tracking::prefixes() {
   const MutexLock guard(mutex_);
   return prefixes_.size();

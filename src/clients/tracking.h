@@ -77,6 +77,7 @@ class Tracking final : public ChangeListener {
   void tend(size_t shard);
 
   // -- any thread
+  void invalidate_all();  // tells each client that all keys may have changed
   bool on() const { return clients() > 0; }
   size_t clients() const { return clients_.load(std::memory_order_relaxed); }
   size_t keys() const { return on() ? keys_.load(std::memory_order_relaxed) : 0; }

@@ -23,9 +23,11 @@ constexpr size_t kKeptBytesMax = 1 << 20;
 
 // Changes that no command asked for, though it may come across them. Their records do not wait for
 // its end.
-bool is_expired_or_evicted(Event event) {
+// No client has asked for such a change, and it may happen between two commands.
+bool is_by_server(Event event) {
   return event == Event::kExpired || event == Event::kEvicted || event == Event::kHexpired ||
-         event == Event::kSexpired || event == Event::kZexpired;
+         event == Event::kSexpired || event == Event::kZexpired || event == Event::kInvalidated ||
+         event == Event::kOutdated;
 }
 
 // What removes a key that nobody has asked to delete, as Valkey 8 writes it. It means the same as
@@ -137,7 +139,7 @@ Key Effects::keep(const Key& key) {
 }
 
 void Effects::on_mutation(const Mutation& mutation) {
-  const uint64_t by = is_expired_or_evicted(mutation.event) ? 0 : client_;
+  const uint64_t by = is_by_server(mutation.event) ? 0 : client_;
   changes_.push_back({.kind = mutation.kind,
                       .event = mutation.event,
                       .made = mutation.made,
@@ -149,7 +151,7 @@ void Effects::on_mutation(const Mutation& mutation) {
   has_map_ttl_ |= mutation.map_ttl != Mutation::MapTtl::kNone;
   if (!with_records_) return;
   if (mutation.made) made_ = mutation.key.position;
-  if (is_expired_or_evicted(mutation.event) && mutation.kind != Mutation::Kind::kNotice)
+  if (is_by_server(mutation.event) && mutation.kind != Mutation::Kind::kNotice)
     write_expired(mutation);
 }
 
@@ -181,6 +183,7 @@ void Effects::reloaded() {
 }
 
 void Effects::write_expired(const Mutation& mutation) {
+  if (mutation.event == Event::kOutdated) return;
   const bool joins = joins_;
   if (mutation.members.empty()) {
     write_gone(mutation.db, mutation.key, kUnlink);
@@ -198,7 +201,7 @@ void Effects::write_expired(const Mutation& mutation) {
 void Effects::write_removed() {
   if (!with_records_) return;
   for (const Change& change : changes_of_command()) {
-    if (is_expired_or_evicted(change.event)) continue;
+    if (is_by_server(change.event)) continue;
     ASSERT(change.kind == Mutation::Kind::kRemoved && !change.is_whole());
     write_gone(change.db, change.key, kUnlink);
     joins_ = transactions_ > 0;
@@ -226,8 +229,7 @@ bool Effects::collect_changed() {
   changed_.clear();
   for (const Change& change : changes_of_command()) {
     whole |= change.is_whole();
-    if (change.is_whole() || change.kind == Mutation::Kind::kNotice ||
-        is_expired_or_evicted(change.event))
+    if (change.is_whole() || change.kind == Mutation::Kind::kNotice || is_by_server(change.event))
       continue;
     changed_.push_back(change);
   }

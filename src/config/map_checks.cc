@@ -17,26 +17,48 @@ int strength_of(AppendFsync policy) {
   return policy == AppendFsync::kAlways ? 2 : policy == AppendFsync::kEverysec ? 1 : 0;
 }
 
+std::string follow_problem(const StoreSource& store) {
+  if (!store.follows) {
+    if (!store.follow_tables.empty()) return "follow-tables needs follow = true";
+    return store.loads() ? "" : "load = \"none\" needs follow = true";
+  }
+  if (store.kind == "http" || store.kind == "mysql")
+    return "only postgres, sqlite and stores on a unix socket can be followed: give the map a ttl";
+  if (store.kind != "postgres" && !store.follow_tables.empty())
+    return "follow-tables is only for postgres";
+  if (!store.loads() && store.write != StoreWrite::kNone)
+    return "a map with load = \"none\" cannot write to its store";
+  if (store.kind != "postgres" || !store.follow_tables.empty()) return {};
+  if (store.loads() && !store.load_sql.empty())
+    return "a load of your own needs follow-tables, such as \"users.id, addresses.user_id\"";
+  if (store.table.empty() || store.columns.empty())
+    return "follow needs a table and its columns, or follow-tables";
+  return {};
+}
+
 std::string store_problem(const MapDefinition& map) {
   const StoreSource& store = map.store;
   if (store.kind.empty()) return {};
   if (database_of_map(map.name)) return "the map of a database cannot have a store";
-  const bool is_sql = store.kind == "postgres" || store.kind == "sqlite";
+  const bool is_sql = store.is_sql();
   const bool is_socket = !store.socket_path().empty();
   if (is_socket != store.address.empty())
     return is_socket ? "a store on a unix socket takes no store-address"
                      : "its store needs a store-address";
-  if (is_sql && (store.columns.empty() || (store.table.empty() && store.load_sql.empty())))
+  if (is_sql && store.loads() &&
+      (store.columns.empty() || (store.table.empty() && store.load_sql.empty())))
     return "its store needs a table and its columns, such as columns = \"id, body\"";
-  if (!is_sql && !(store.table + store.load_sql + store.save_sql + store.delete_sql).empty())
-    return "table, load, save and delete are only for postgres and sqlite";
+  const std::string load_sql = store.loads() ? store.load_sql : "";
+  if (!is_sql && !(store.table + load_sql + store.save_sql + store.delete_sql).empty())
+    return "table, load, save and delete are only for postgres, mysql and sqlite";
   if (store.kind == "http" && !store.columns.empty()) return "an HTTP store has no columns";
-  if (store.kind != "http" && !store.ca_file.empty()) return "store-ca-file is only for http";
+  if (store.kind != "http" && store.kind != "mysql" && !store.ca_file.empty())
+    return "store-ca-file is only for http and mysql";
   if (store.kind != "http" && !store.headers.empty()) return "store-headers is only for http";
   if (!store.password_file.empty() && has_authorization(parse_header_lines(store.headers).value()))
     return "store-password-file sets the header Authorization, so store-headers must not have it";
   if (store.kind == "sqlite" && !store.password_file.empty()) return "SQLite takes no password";
-  return {};
+  return follow_problem(store);
 }
 
 std::string map_problem(const MapDefinition& map, const Options& options) {
@@ -84,6 +106,9 @@ void add_doubts(const MapDefinition& map, const Options& options,
     doubt("its replies wait for as many backups as the server's: only backup-count 0 waits less");
   if (map.store.kind.empty() && (map.store != StoreSource{} || map.store_tuning != StoreTuning{}))
     doubt("the fields of a store have no effect, since it has no store");
+  if (!map.store.kind.empty() && !map.store.follows &&
+      map.store_tuning.max_stale_ms != StoreTuning{}.max_stale_ms)
+    doubt("max-stale has no effect without follow = true");
   if (!map.store.kind.empty() && map.store.write == StoreWrite::kBehind && !options.appendonly &&
       options.backup_count == 0)
     doubt(

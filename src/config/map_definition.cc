@@ -1,28 +1,18 @@
 #include "config/map_definition.h"
 
-#include <algorithm>
+#include <vector>
+
+#include "base/sql_names.h"
 
 namespace cobnut {
-namespace {
 
-// The list of columns without the names in double quotes, which may hold commas and stars.
-std::string unquoted_part(Bytes columns) {
-  std::string rest;
-  bool is_quoted = false;
-  for (const char c : columns) {
-    is_quoted ^= c == '"';
-    if (!is_quoted) rest += c;
-  }
-  return rest;
+// A store on a socket is never told the names, so any text with a star will do for it.
+bool StoreSource::has_hashes() const {
+  Result<ColumnNames> names = parse_column_names(columns);
+  if (names && !names->has_only_key) return names->value.empty();
+  return columns.find('*') != Bytes::npos;
 }
 
-}  // namespace
-
-bool StoreSource::has_hashes() const { return unquoted_part(columns).find('*') != Bytes::npos; }
-
-bool StoreSource::has_expiry() const {
-  return kind == "http" || !socket_path().empty() ||
-         std::ranges::count(unquoted_part(columns), ',') > 1;
-}
+bool StoreSource::has_expiry() const { return !is_sql() || split_items(columns).size() > 2; }
 
 }  // namespace cobnut

@@ -29,15 +29,20 @@ enum class StoreOnError : uint8_t { kError, kMiss };
 
 // Where the rows of a map are (docs/STORES.md). Another source is another store.
 struct StoreSource {
-  std::string kind;  // "postgres", "sqlite", "http" or "unix:PATH"; empty: the map has no store
+  std::string kind;  // "postgres", "mysql", "sqlite", "http" or "unix:PATH"; empty: no store
   std::string address, password_file, ca_file, headers;
   std::string table, columns;
   std::string load_sql, save_sql, delete_sql;
   std::string writer;  // the name under which a server outside of a cluster fences
   bool strips_prefix = false;
   StoreWrite write = StoreWrite::kNone;
+  bool follows = false;  // the store reports its changes (docs/FOLLOW.md)
+  std::string follow_tables;
 
+  bool is_sql() const { return kind == "postgres" || kind == "mysql" || kind == "sqlite"; }
+  bool loads() const { return Bytes(load_sql) != "none"; }  // else the application fills the map
   Bytes socket_path() const { return kind.starts_with("unix:") ? Bytes(kind).substr(5) : Bytes(); }
+  // These two parse `columns`, so a Store keeps their answers.
   bool has_hashes() const;  // else its rows are strings
   bool has_expiry() const;  // whether a row may have one
   bool operator==(const StoreSource&) const = default;
@@ -49,6 +54,7 @@ struct StoreTuning {
   int64_t absent_ttl_ms = 1000;
   int64_t queue_keys = 100'000;
   StoreOnError on_error = StoreOnError::kError;
+  int64_t max_stale_ms = 10'000;
   bool operator==(const StoreTuning&) const = default;
 };
 

@@ -157,7 +157,8 @@ bool read_store_kind(Map& map, Bytes text) {
   constexpr size_t kSocketBytesMax = 5 + 107;  // sockaddr_un
   const bool is_socket =
       text.starts_with("unix:/") && text.size() <= kSocketBytesMax && is_store_text(text);
-  if (!is_socket && text != "none" && text != "postgres" && text != "sqlite" && text != "http")
+  if (!is_socket && text != "none" && text != "http" &&
+      !StoreSource{.kind = std::string(text)}.is_sql())
     return false;
   map.store.kind = text == "none" ? "" : text;
   return true;
@@ -173,6 +174,12 @@ bool read_store_queue(Map& map, Bytes text) {
   const int64_t keys = parse_int(text).value_or(0);
   if (keys > 0) map.store_tuning.queue_keys = keys;
   return keys > 0;
+}
+
+bool read_max_stale(Map& map, Bytes text) {
+  const int64_t ms = parse_duration_ms(text, kDayMs).value_or(0);
+  if (ms >= 1000) map.store_tuning.max_stale_ms = ms;
+  return ms >= 1000;
 }
 
 template <std::string StoreSource::*kField>
@@ -263,15 +270,16 @@ constexpr MapField kMapFields[] = {
     {.name = "store",
      .read = read_store_kind,
      .text = [](const Map& map) { return map.store.kind.empty() ? "none" : map.store.kind; },
-     .allowed = "postgres, sqlite, http, unix:/path/of/a/socket or none",
+     .allowed = "postgres, mysql, sqlite, http, unix:/path/of/a/socket or none",
      .doc = "The database or service from which absent keys are loaded.",
      .guarded = true},
     store_text<&StoreSource::address>(
-        "store-address", "A connection string, a SQLite file, or a URL with {key}.", true),
+        "store-address", "A connection string, a mysql:// URL, a SQLite file, or a URL with {key}.",
+        true),
     store_text<&StoreSource::password_file>("store-password-file",
                                             "A file with the password of the store."),
-    store_text<&StoreSource::ca_file>("store-ca-file",
-                                      "The authorities that an HTTP store must be certified by."),
+    store_text<&StoreSource::ca_file>(
+        "store-ca-file", "The authorities that an HTTP or MySQL store must be certified by."),
     {.name = "store-headers",
      .read = read_store_headers,
      .text = [](const Map& map) { return map.store.headers; },
@@ -282,14 +290,16 @@ constexpr MapField kMapFields[] = {
     store_text<&StoreSource::table>("table", "The table that holds the rows."),
     store_text<&StoreSource::columns>(
         "columns",
-        "The columns of key, value and, if any, expiry. With * as the value, a row is a hash."),
+        "The columns of key, value and, if any, expiry. With * or (a, b) as the value, a row "
+        "is a hash."),
     {.name = "strip-prefix",
      .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.strips_prefix); },
      .text = [](const Map& map) { return std::string(map.store.strips_prefix ? "yes" : "no"); },
      .allowed = "yes or no",
      .doc = "Whether the store sees keys without the prefix of the map.",
      .guarded = true},
-    store_text<&StoreSource::load_sql>("load", "SQL of your own that reads rows."),
+    store_text<&StoreSource::load_sql>(
+        "load", "SQL of your own that reads rows. With none, the application fills the map."),
     store_text<&StoreSource::save_sql>("save", "SQL of your own that writes a row."),
     store_text<&StoreSource::delete_sql>("delete", "SQL of your own that deletes a row."),
     {.name = "write",
@@ -327,6 +337,20 @@ constexpr MapField kMapFields[] = {
      .text = [](const Map& map) { return to_text(map.store_tuning.queue_keys); },
      .allowed = "a whole number from 1 on",
      .doc = "So many keys may wait for the store before writers have to wait too."},
+    {.name = "follow",
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.follows); },
+     .text = [](const Map& map) { return std::string(map.store.follows ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether a key is dropped when anybody changes its row in the store.",
+     .guarded = true},
+    store_text<&StoreSource::follow_tables>(
+        "follow-tables", "The tables that a value is made from, each with its column of keys."),
+    {.name = "max-stale",
+     .read = read_max_stale,
+     .text = [](const Map& map) { return duration_text(map.store_tuning.max_stale_ms); },
+     .allowed = "a duration from 1s to 1d",
+     .doc = "With follow, a read shows each commit that is older than this, or gets an error.",
+     .is_short_time = true},
 };
 
 }  // namespace

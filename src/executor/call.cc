@@ -105,7 +105,7 @@ Outcome Call::perform_command() {
     if (met == Reading::Met::kDue) return false;
     const bool is_there = met == Reading::Met::kThere;
     if (!is_there && server_.notifications.tells_misses()) return false;
-    if (has_stores && read_needs_store(server_, keys.db(), key, is_there)) return false;
+    if (has_stores && read_needs_store(server_, keys.db(), key, is_there, reading)) return false;
   }
   return true;
 }
@@ -153,7 +153,10 @@ Outcome Call::serve(const KeyTaker& taker, size_t key) {
   if (!error.empty()) {
     refuse(Way::kServe, error);
   } else {
+    OwnWrites own_writes(server_, keys);
+    if (server_.stores.follow_some()) own_writes.begin_command(request_);
     perform_recorded([&](Context& cx) { taker.take(cx, request_.args, key); });
+    own_writes.end_command(request_, false);
   }
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());
   return outcome_ = Outcome::kRan;

@@ -161,7 +161,7 @@ std::optional<Bytes> SlicedCommand::call(const CommandSpec& spec, std::span<cons
   waits_for_store_ = running.run(Way::kRun, nullptr, &store_wait_) == Outcome::kWaits;
   scratch_.close();
   if (waits_for_store_) return std::nullopt;
-  store_wait_.began_ms = 0;
+  store_wait_.began_ms = store_wait_.shut_until_ms = 0;
   store_wait_.fetches.clear();  // the next slice may hold another shard
   if (held_.effects != nullptr) awaits_ |= held_.effects->take_awaits(one);
   const Bytes reply = scratch_.joined();

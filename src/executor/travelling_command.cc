@@ -182,8 +182,10 @@ void Completion::try_again() {
 
 bool Completion::awaits_store() {
   Signal* const signal = store_wait_.next_signal(monotonic_clock_ms());
-  if (signal != nullptr) home_.signals.hold(*signal, store_wait_.until_ms, [this] { try_again(); });
-  return signal != nullptr;
+  if (signal == nullptr) return false;
+  session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
+  home_.signals.hold(*signal, store_wait_.until_ms, [this] { try_again(); });
+  return true;
 }
 
 // If the store refuses a write, or is too slow, its error replaces the reply.

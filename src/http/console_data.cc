@@ -86,6 +86,9 @@ Json map_json(const MapFacts& map) {
     if (const std::optional<uint64_t> value = figure.get(map))
       members.emplace_back(figure.name, *value);
   }
+  // The store's own errors may name hosts and users, so only MAP.STORE shows them.
+  if (map.store && map.store->follow)
+    members.emplace_back("last_reset", map.store->follow->reset_cause);
   return Json::object(members);
 }
 

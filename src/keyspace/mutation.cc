@@ -91,6 +91,7 @@ constexpr EventRow kEvents[] = {
     {Event::kXclaim, "xclaim", 't'},
     {Event::kXautoclaim, "xautoclaim", 't'},
     {Event::kXreadgroup, "xreadgroup", 't'},
+    {Event::kInvalidated, "evicted", 'e'},
     {Event::kLoaded, "", '-'},
     {Event::kOutdated, "", '-'},
 };

@@ -94,9 +94,10 @@ enum class Event : uint8_t {
   kXclaim,
   kXautoclaim,
   kXreadgroup,
+  kInvalidated,  // its row may have changed in its store. It is announced as an eviction
   // These two are not announced.
   kLoaded,    // from a store
-  kOutdated,  // the row of an absent key may have changed in its store
+  kOutdated,  // the same as kInvalidated, for an absent key. It gets no record
   kCount,
 };
 const char* event_name(Event event);

@@ -38,6 +38,7 @@ class Reading {
     clock_s_ = static_cast<uint32_t>(now.clock_ms / 1000);
   }
   void end() { prepared_count_ = next_ = 0; }  // before the shards are left (I14)
+  int64_t clock_ms() const { return now_.clock_ms; }
 
   // -- for Call. It forgets the keys of the command before, since the batch may have changed them.
   // `touches`: whether read() counts as a use of the key (CLIENT NO-TOUCH).

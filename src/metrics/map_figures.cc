@@ -15,6 +15,12 @@ std::optional<uint64_t> of_store(const MapFacts& map) {
   return map.store ? std::optional<uint64_t>((*map.store).*kField) : std::nullopt;
 }
 
+template <auto kField>
+std::optional<uint64_t> of_follower(const MapFacts& map) {
+  if (!map.store || !map.store->follow) return std::nullopt;
+  return (*map.store->follow).*kField;
+}
+
 template <auto kMember>
 std::optional<uint64_t> of_compression(const MapFacts& map) {
   return map.compression ? std::optional(std::invoke(kMember, *map.compression)) : std::nullopt;
@@ -68,6 +74,14 @@ constexpr MapFigure kMapFigures[] = {
      "those of them that wait for MAP.STORE RETRY or DROP"},
     {"outbox_oldest_ms", kGauge, of_store<&StoreFacts::oldest_ms>,
      "how long the oldest of the others has waited"},
+    {"store_following", kGauge, of_follower<&FollowFacts::has_stream>,
+     "1: the store reports its changes to this node"},
+    {"store_stale_ms", kGauge, of_follower<&FollowFacts::stale_ms>,
+     "memory shows each commit that is older than this"},
+    {"store_invalidations", kCounter, of_follower<&FollowFacts::invalidations>,
+     "changed keys that the store has reported"},
+    {"store_resets", kCounter, of_follower<&FollowFacts::resets>,
+     "how often all keys were dropped because any row may have changed"},
 };
 
 }  // namespace

@@ -2,9 +2,17 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace cobnut {
+
+struct FollowFacts {
+  bool has_stream = false;
+  uint64_t stale_ms = 0;  // memory shows each commit that is older
+  uint64_t invalidations = 0, resets = 0;
+  std::string reset_cause, stream_error;  // the last of each
+};
 
 struct StoreFacts {
   bool is_up = true;        // its last question or batch has worked
@@ -15,6 +23,7 @@ struct StoreFacts {
   uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0;
   uint64_t oldest_ms = 0;  // how long the store has lacked its oldest change that is not set aside
   uint64_t questions = 0, questions_us = 0, batches = 0, batches_us = 0;
+  std::optional<FollowFacts> follow;
 };
 
 }  // namespace cobnut

@@ -19,6 +19,11 @@ bool is_expiry(const Effects::Change& change, const MapTable& maps) {
          change.event == Event::kZexpired;
 }
 
+// A successor would load the same row, and drops all keys of a followed map (F3).
+bool comes_from_store(Event event) {
+  return event == Event::kLoaded || event == Event::kInvalidated || event == Event::kOutdated;
+}
+
 }  // namespace
 
 void ChangeFeed::add_reader(StreamReader& reader, Follower* follower) {
@@ -91,9 +96,7 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
       effects.keyless_format() != 0 || (effects.changes().empty() && !effects.has_outbox_records());
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
-    // A successor would load the same row, so nobody waits for that either.
-    if (!change.is_whole() && change.event != Event::kLoaded && change.event != Event::kOutdated &&
-        !is_expiry(change, effects.maps()))
+    if (!change.is_whole() && !comes_from_store(change.event) && !is_expiry(change, effects.maps()))
       raise(change.db, change.key);
   }
   for (const Key& key : effects.outbox_puts()) raise(0, key);

@@ -26,6 +26,10 @@ bool Server::leads(int64_t now_ms) const {
   if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load() ||
       cluster.cluster->may_be_replaced())
     return false;
+  return has_slots();
+}
+
+bool Server::has_slots() const {
   for (uint32_t slot = 0; slot < kSlots; slot++) {
     if (cluster.slots.state(slot) != SlotState::kElsewhere) return true;
   }

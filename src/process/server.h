@@ -118,6 +118,7 @@ struct Server {
   // Whether this node may change its group's data by itself: it is a master that serves. In a
   // cluster it has slots and a lease, so it does not just wait for an election.
   bool leads(int64_t now_ms) const;
+  bool has_slots() const;  // or imports one. REQUIRES: a cluster
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   // budget.used(), and what the shards have not published yet. It reads a counter of each shard.

@@ -23,6 +23,7 @@ void tune(Store& store, const StoreTuning& tuning, const Options& options) {
   store.queue_keys.store(tuning.queue_keys);
   store.queue_bytes.store(
       static_cast<int64_t>(options.maxmemory > 0 ? options.maxmemory / 10 : kQueueBytes));
+  store.freshness.max_stale_ms.store(tuning.max_stale_ms);
   store.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
 }
 
@@ -85,6 +86,8 @@ void Stores::follow(const Options& options) {
   }
   assign_entries();
   server_.write_guards.set(WriteGuard::kStores, !kept.empty());
+  follow_some_ =
+      std::ranges::any_of(kept, [](const StorePointer& each) { return each->source.follows; });
   // The outbox is made from the changes that Effects collects.
   const bool listens = std::ranges::any_of(kept, &Store::writes);
   if (std::exchange(listens_, listens) != listens)
@@ -112,6 +115,11 @@ void Stores::assign_entries() {
 
 Store* Stores::of_key(int db, Bytes key) const {
   return db == 0 ? of(server_.maps.in_force().match(0, key)) : nullptr;
+}
+
+bool Stores::is_followed(int db, Bytes key) const {
+  const Store* const store = follow_some_ ? of_key(db, key) : nullptr;
+  return store != nullptr && store->source.follows;
 }
 
 // ---- any thread

@@ -18,6 +18,7 @@
 #include "config/options.h"
 #include "keyspace/maps/map_table.h"
 #include "metrics/store_facts.h"
+#include "process/freshness.h"
 #include "shard/fetches.h"
 #include "shard/outbox.h"
 
@@ -35,11 +36,19 @@ class Store {
   const std::string name;
   const StoreSource source;
   bool writes() const { return source.write != StoreWrite::kNone; }
+  const bool has_hashes = source.has_hashes(), has_expiry = source.has_expiry();
+  const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
+  bool takes_over(uint64_t role) const { return writes() && taken_over.load() != role; }
+  // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).
+  bool is_open(uint64_t role, int64_t now_ms) const {
+    return !takes_over(role) && (!source.follows || freshness.holds(role, now_ms));
+  }
 
   // StoreTuning, which may change at any time
   std::atomic<int64_t> timeout_ms{0}, absent_ttl_ms{0}, write_delay_ms{0};
   std::atomic<int64_t> queue_keys{0}, queue_bytes{0};
   std::atomic<bool> misses_on_error{false};
+  Freshness freshness;
   // The ReplicationState::epoch for which rule O6 has been carried out. Until then the keys of a
   // store that writes may be older than its rows.
   std::atomic<uint64_t> taken_over{UINT64_MAX};
@@ -51,8 +60,8 @@ class Store {
   bool is_full(const OutboxLoad& load) const {
     return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
   }
-  // Fires when a reason to wait may have ended: the outbox has shrunk, a drain or a takeover has
-  // ended, or the columns are known.
+  // Fires when a reason to wait may have ended: the outbox has shrunk, a drain, a takeover or a
+  // reset has ended, or the columns are known.
   SignalPointer next_change();
   void note_change();
 
@@ -65,8 +74,12 @@ class Store {
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
   virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
   virtual bool has_answered_columns(uint64_t question) const = 0;  // or has failed to
-  virtual bool begin_fill() = 0;         // MAP.LOAD. False: it runs already
-  virtual void retry() = 0;              // at once, also after it was fenced
+  virtual bool begin_fill() = 0;  // MAP.LOAD. False: it runs already
+  virtual void retry() = 0;       // at once, also after it was fenced
+  // MAP.SYNC. It fires when memory shows all commits from before this call. REQUIRES: it follows.
+  virtual SignalPointer sync() = 0;
+  // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
+  virtual void note_filled(Bytes key) = 0;
   virtual StoreFacts facts() const = 0;  // except those of the outbox
   virtual void stop() = 0;
   virtual bool has_stopped() const = 0;
@@ -111,6 +124,8 @@ class Stores {
   // -- REQUIRES: a shard is held
   Store* of(MapNumber map) const { return in_force_[map].get(); }  // nullptr: it has none
   Store* of_key(int db, Bytes key) const;
+  bool follow_some() const { return follow_some_; }
+  bool is_followed(int db, Bytes key) const;
 
   // -- any thread
   StorePointer find(Bytes map_name) const;
@@ -153,7 +168,7 @@ class Stores {
   Server& server_;
   std::array<StorePointer, kMapNumbers> in_force_;
   std::vector<StorePointer> prepared_;
-  bool listens_ = false;
+  bool listens_ = false, follow_some_ = false;
   OutboxLoads outbox_loads_;
   alignas(64) std::atomic<uint64_t> last_number_{0};
   alignas(64) std::atomic<bool> has_filling_scripts_{false};

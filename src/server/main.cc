@@ -16,6 +16,7 @@
 #include "server/server.h"
 #include "server/start_obstacles.h"
 #include "server/try_cluster.h"
+#include "store/follow/change_stream.h"
 #include "store/store_program.h"
 
 namespace cobnut {
@@ -59,15 +60,16 @@ int check_configuration(CommandLine& line) {
     line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
   for (const MapDefinition& map : line.options.maps) {
     if (map.store.kind.empty()) continue;
-    const store::StoreCheck check = store::check_store(map);
+    store::StoreCheck check = store::check_store(map);
+    if (check.is == store::StoreCheck::Is::kGood && map.store.follows && !map.store.is_sql())
+      check = store::check_stream(map);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {
-      fprintf(stderr, "cobnut: %s cannot work: %s\n", about.c_str(),
-              printable(check.cause).c_str());
+      fprintf(stderr, "cobnut: %s cannot work: %s\n", about.c_str(), check.cause.c_str());
       return 1;
     }
     if (check.is == store::StoreCheck::Is::kAway)
-      line.notes.push_back(about + " is away, so it is not checked: " + printable(check.cause));
+      line.notes.push_back(about + " is away, so it is not checked: " + check.cause);
   }
   return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
                "the configuration is good\n");

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "keyspace/maps/map_table.h"
 
 namespace cobnut {
 
@@ -47,6 +50,14 @@ void Fetches::outdate(Bytes key) {
   outdated_.emplace(fetch->key, fetch);
 }
 
+void Fetches::outdate_map(MapNumber map) {
+  std::vector<FetchPointer> chosen;
+  for (const auto& [key, fetch] : current_) {
+    if (keyspace_.map_table().match(0, key) == map) chosen.push_back(fetch);
+  }
+  for (const FetchPointer& fetch : chosen) outdate(fetch->key);
+}
+
 void Fetches::cancel(Bytes key) {
   const FetchPointer current = take_out(key);
   if (outdated_.empty()) return;
@@ -77,13 +88,14 @@ void Fetches::sweep(int64_t now_ms) {
   keyspace_.remove_listener(this);
 }
 
-// Loading, expiry and eviction leave the row as it is.
+// Loading, expiry and eviction leave the row as it is. Who invalidates a key sees to its fetch.
 void Fetches::on_mutation(const Mutation& mutation) {
   const Event event = mutation.event;
   if (mutation.db != 0 || mutation.kind == Mutation::Kind::kNotice || event == Event::kLoaded ||
-      event == Event::kExpired || event == Event::kEvicted)
+      event == Event::kExpired || event == Event::kEvicted || event == Event::kInvalidated ||
+      event == Event::kOutdated)
     return;
-  event == Event::kOutdated ? outdate(mutation.key.bytes) : cancel(mutation.key.bytes);
+  cancel(mutation.key.bytes);
 }
 
 void Fetches::on_flush(int db) {

@@ -3,8 +3,9 @@
 // went into the keyspace at once, a small map could evict it first, again and again.
 //
 // A change of a key cancels its fetch, also one that has its answer (rule O3 of
-// src/store/README.md). Its requests then ask again. MAP.EVICT only outdates it: no later request
-// joins it, but its answer is still new enough for those that came before.
+// src/store/README.md). Its requests then ask again. MAP.EVICT and a change that the store reports
+// only outdate it: no later request joins it, but its answer is still new enough for those that
+// came before.
 //
 // Owner: the thread that holds the shard. The thread of the source writes the answer.
 #pragma once
@@ -60,6 +61,7 @@ class Fetches final : private MutationListener {
   void add(FetchPointer fetch);  // in place of the one that find() returns
   void note_use(const FetchPointer& fetch);
   void outdate(Bytes key);
+  void outdate_map(MapNumber map);
   void cancel(Bytes key);
   void cancel_all();
   // Forgets the answers that no request waits for and none may use. Call it now and then.

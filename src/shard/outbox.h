@@ -137,9 +137,6 @@ class Outbox {
     MapNumber map = kNoMap;
     int64_t keys = 0, bytes = 0, set_aside = 0;
   };
-  struct KeyedHash {
-    size_t operator()(Bytes key) const { return keyed_hash(key); }
-  };
   std::pair<Entries::iterator, bool> find_or_add(const Key& key);  // true: it is new
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);

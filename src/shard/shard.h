@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "base/assert.h"
@@ -88,6 +90,7 @@ struct alignas(64) Shard {
   alignas(64) WaitTable waits{keyspace};  // each batch looks whether it is empty
   Fetches fetches{keyspace};
   Outbox outbox;
+  std::set<std::string> written_rows;  // until a request ends (executor/stores/own_writes.h)
   MapSorter sorter{keyspace};
   Repacker repacker{keyspace};
 };

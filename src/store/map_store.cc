@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "store/follow/store_follower.h"
 #include "store/store_loader.h"
 #include "store/store_writer.h"
 
@@ -15,6 +16,7 @@ class MapStore final : public Store {
   MapStore(Server& server, Tenure& tenure, const MapDefinition& map)
       : Store(map.name, map.store), context_{server, *this, tenure} {
     timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
+    freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
   }
   ~MapStore() override {
     stop();
@@ -23,12 +25,18 @@ class MapStore final : public Store {
 
   Status start() {
     Status started = writes() ? add_thread("store-writer", [this] { writer_.run(); }) : Ok{};
-    for (size_t i = 0; i < StoreLoader::kThreads && started.ok(); i++)
+    if (source.follows && started.ok()) started = follower_.prepare();
+    if (source.follows && started.ok())
+      started = add_thread("store-follower", [this] { follower_.run(); });
+    for (size_t i = 0; i < StoreLoader::kThreads && source.loads() && started.ok(); i++)
       started = add_thread("store-loader", [this, i] { loader_.run(i); });
     return started;
   }
 
-  bool submit(FetchPointer fetch) override { return loader_.submit(std::move(fetch)); }
+  bool submit(FetchPointer fetch) override {
+    follower_.note_arrival(fetch->key);
+    return loader_.submit(std::move(fetch));
+  }
   void wake() override {
     loader_.wake();
     if (writes()) writer_.wake();
@@ -42,15 +50,19 @@ class MapStore final : public Store {
   }
   bool begin_fill() override { return loader_.begin_fill(); }
   void retry() override { writer_.retry(); }
+  SignalPointer sync() override { return follower_.sync(); }
+  void note_filled(Bytes key) override { follower_.note_arrival(key); }
   StoreFacts facts() const override {
     StoreFacts facts = context_.health.facts();
     facts.is_filling = loader_.is_filling();
     facts.oldest_ms = static_cast<uint64_t>(writer_.oldest_wait_ms());
+    if (source.follows) facts.follow = follower_.facts();
     return facts;
   }
   void stop() override {
     context_.stops.store(true);
     loader_.wake_all();
+    follower_.wake();
     writer_.wake();
   }
   bool has_stopped() const override { return running_.load() == 0; }
@@ -73,6 +85,7 @@ class MapStore final : public Store {
   StoreContext context_;
   StoreLoader loader_{context_};
   StoreWriter writer_{context_, [this] { loader_.wake(); }};
+  StoreFollower follower_{context_};
   std::atomic<int> running_{0};
   std::vector<Thread> threads_;
 };

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "base/bytes.h"
+
 namespace cobnut::store {
 
 struct StoreFailure {
@@ -24,5 +26,13 @@ struct StoreFailure {
   bool ends_session() const { return kind == Kind::kAway || kind == Kind::kFenced; }
 };
 using Failed = std::optional<StoreFailure>;  // nothing: it has worked
+
+StoreFailure failure_in(Bytes error);  // of an error reply
+
+// The causes that the server finds by itself.
+constexpr char kUnexpected[] = "the store has sent an unexpected reply";
+constexpr char kStoreHasClosed[] = "the store has closed the connection";
+constexpr char kStoreIsSilent[] = "the store does not answer";
+constexpr char kPasswordRefused[] = "the store has refused the password";
 
 }  // namespace cobnut::store

@@ -6,13 +6,11 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <set>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/numbers.h"
-#include "base/text.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut::store {
@@ -23,36 +21,7 @@ using Failure = StoreFailure::Kind;
 
 constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one question
 constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next question
-constexpr size_t kCauseShown = 300;                  // bytes
-constexpr int64_t kSlowDownMostMs = 600'000;
-constexpr int64_t kDriverLeastMs = 10'000;  // its timeout, however short that of the clients is
 constexpr int64_t kSilenceLeastMs = 15'000;
-constexpr char kUnexpected[] = "the store has sent an unexpected reply";
-
-// A Redis server may be the store. Its errors about its own state say nothing against a value.
-StoreFailure failure_in(Bytes error) {
-  constexpr Bytes kAwayCodes[] = {"TRYAGAIN", "LOADING", "BUSY",       "READONLY",    "OOM",
-                                  "NOAUTH",   "NOPERM",  "WRONGPASS",  "MISCONF",     "MASTERDOWN",
-                                  "MOVED",    "ASK",     "NOREPLICAS", "CLUSTERDOWN", "EXECABORT"};
-  const Bytes code = error.substr(0, error.find(' '));
-  StoreFailure failure{code == "FENCED"                           ? Failure::kFenced
-                       : code == "FAILED"                         ? Failure::kFailed
-                       : code == "LATER"                          ? Failure::kLater
-                       : code == "SLOWDOWN"                       ? Failure::kSlowDown
-                       : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kAway
-                                                                  : Failure::kRefused};
-  const auto skip = [&](Bytes word) {
-    error.remove_prefix(std::min(word.size() + 1, error.size()));
-  };
-  if (code == "ERR" || code == "TRYAGAIN" || failure.kind > Failure::kRefused) skip(code);
-  if (failure.kind == Failure::kSlowDown) {
-    const Bytes ms = error.substr(0, error.find(' '));
-    failure.wait_ms = std::clamp<int64_t>(parse_int(ms).value_or(0), 0, kSlowDownMostMs);
-    if (parse_int(ms)) skip(ms);
-  }
-  failure.cause = error.empty() ? "the store has named no cause" : printable(error, kCauseShown);
-  return failure;
-}
 
 Failed first_error(std::span<const StoreReply> replies) {
   for (const StoreReply& reply : replies) {
@@ -100,7 +69,7 @@ Failed StoreLink::ping() {
 }
 
 Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
-  const bool has_hashes = source_.has_hashes();
+  const bool has_hashes = store_.has_hashes;
   std::vector<Bytes> mget = {"MGET"};
   for (const Bytes key : keys)
     has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
@@ -150,8 +119,7 @@ Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
   for (const RowWrite& write : writes) {
     const RowChange& change = *write.change;
     std::optional<int64_t>& expiry_ms = expiries_ms->emplace_back(change.row.expiry_ms);
-    if (sends_parts(change) && !(source_.has_expiry() && change.changes_expiry()))
-      expiry_ms.reset();
+    if (sends_parts(change) && !(store_.has_expiry && change.changes_expiry())) expiry_ms.reset();
     if (!asks(change)) continue;
     const StoreReply& reply = replies_[next++];
     if (!reply.is(Reply::kInteger) || reply.integer < -2) return broken(kUnexpected);
@@ -166,7 +134,7 @@ Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
 
 // O8. Own SQL, own programs and the hashes of version 0.1.0 get the whole row.
 bool StoreLink::sends_parts(const RowChange& change) const {
-  return is_sql() && source_.save_sql.empty() && change.kind == RowChange::Kind::kPut &&
+  return source_.is_sql() && source_.save_sql.empty() && change.kind == RowChange::Kind::kPut &&
          (change.scope != RowChange::Scope::kWhole || change.row.kind == Row::Kind::kString);
 }
 
@@ -298,19 +266,15 @@ void StoreLink::close() {
   if (socket_ >= 0) ::close(std::exchange(socket_, -1));
 }
 
-// cobnut-store reads the password file itself. Another program gets AUTH.
 Failed StoreLink::open() {
   Result<int> connected = program_.connect();
   if (!connected.ok()) return broken(connected.error());
   socket_ = *connected;
-  if (source_.socket_path().empty() || source_.password_file.empty()) return std::nullopt;
-  std::string password;
-  if (std::ifstream file(source_.password_file); !std::getline(file, password))
-    return broken("cannot read a password from " + source_.password_file);
-  if (password.ends_with('\r')) password.pop_back();
-  const Bytes words[] = {"AUTH", password};
-  if (Failed failed = transfer(encode_request(words), 1)) return failed;
-  return replies_[0].is(Reply::kError) ? broken("the store has refused the password") : Failed();
+  Result<std::string> login = program_.login();
+  if (!login.ok()) return broken(login.error());
+  if (login->empty()) return std::nullopt;
+  if (Failed failed = transfer(*login, 1)) return failed;
+  return replies_[0].is(Reply::kError) ? broken(kPasswordRefused) : Failed();
 }
 
 Failed StoreLink::exchange() {
@@ -324,7 +288,7 @@ Failed StoreLink::talk() {
   // A store may have closed an idle connection, or have been restarted.
   pollfd idle{.fd = socket_, .events = POLLIN};
   if (socket_ >= 0 && poll(&idle, 1, 0) != 0) {
-    if (has_fenced_) return broken("the store has closed the connection");
+    if (has_fenced_) return broken(kStoreHasClosed);
     close();
   }
   if (socket_ < 0) {
@@ -357,13 +321,12 @@ Failed StoreLink::transfer(Bytes requests, size_t replies) {
     poll(&wanted, 1, kPollMs);
     char piece[kReadBytes];
     const ssize_t got = recv(socket_, piece, sizeof piece, 0);
-    if (got == 0 || (got < 0 && errno != EAGAIN))
-      return broken("the store has closed the connection");
+    if (got == 0 || (got < 0 && errno != EAGAIN)) return broken(kStoreHasClosed);
     if (got > 0 || sent > 0) heard_ms = monotonic_clock_ms();
     const int64_t silence_ms =
         std::max({kSilenceLeastMs, 2 * store_.timeout_ms.load(), timeout_ms_ * 3 / 2});
     if (stops_.load() || monotonic_clock_ms() - heard_ms > silence_ms)
-      return broken("the store does not answer");
+      return broken(kStoreIsSilent);
     if (got < 0) continue;
     in_.append(piece, static_cast<size_t>(got));
     Bytes rest = Bytes(in_).substr(parsed);

@@ -46,7 +46,7 @@ class StoreLink {
   Failed fence(Bytes name, Bytes owner);  // a store without FENCE passes
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };
-  bool knows_claims() const { return is_sql(); }
+  bool knows_claims() const { return source_.is_sql(); }
   Failed claim(Bytes name, Bytes owner, Claim* claim);             // REQUIRES: knows_claims()
   Failed columns(std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
   // Begins and ends with the cursor "0".
@@ -54,7 +54,6 @@ class StoreLink {
   void close();
 
  private:
-  bool is_sql() const { return source_.kind == "postgres" || source_.kind == "sqlite"; }
   bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
   void add(std::span<const Bytes> words);

@@ -44,6 +44,13 @@ bool StoreLoader::may_ask() const {
          context_.store.fenced_role.load() == context_.server.replication.epoch.load();
 }
 
+// Without a stream the rows would soon be dropped. During a reset no load may begin (F4).
+bool StoreLoader::may_fill() const {
+  const uint64_t role = context_.server.replication.epoch.load();
+  return !context_.store.source.follows ||
+         (context_.store.freshness.holds(role, monotonic_clock_ms()) && context_.has_stream.load());
+}
+
 bool StoreLoader::is_failing() const {
   return context_.health.is_failing(StoreHealth::kLoads) ||
          context_.health.is_failing(StoreHealth::kWrites);
@@ -68,7 +75,7 @@ void StoreLoader::run(size_t index) {
              : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
       probed_ms = monotonic_clock_ms();
       has_probed = true;
-    } else if (index + 1 == kThreads && is_filling_.load() && may_ask()) {
+    } else if (index + 1 == kThreads && is_filling_.load() && may_ask() && may_fill()) {
       if (fill_page(link, fill)) continue;
       fill = {};
       is_filling_.store(false);
@@ -209,7 +216,8 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
     context_.with_own_shard(
         server.shards.index_of(key.position), [&](Shard& shard, MapNumber map, Effects*) {
           if (server.maps.in_force().match(0, name) != map || shard.keyspace.peek(0, key) ||
-              shard.outbox.unsent(name) != nullptr || shard.fetches.find(name) != nullptr)
+              shard.outbox.unsent(name) != nullptr || shard.fetches.find(name) != nullptr ||
+              !may_fill())
             return;
           loads.push_back(std::make_shared<Fetch>(name, shard.keyspace.clock_ms(),
                                                   server.replication.epoch.load()));

@@ -32,6 +32,7 @@ class StoreLoader {
   static constexpr size_t kQueuedMax = 100'000;
 
   bool may_ask() const;
+  bool may_fill() const;
   bool is_failing() const;
   std::vector<FetchPointer> next_question();
   void ask(StoreLink& link, std::span<const FetchPointer> loads);

@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <utility>
 #include <vector>
 
@@ -26,7 +27,6 @@ namespace cobnut::store {
 namespace {
 
 constexpr int kListenFd = 3;
-constexpr int64_t kProgramTimeoutLeastMs = 10'000;  // a late answer still fills the cache
 constexpr size_t kToldLineBytesMax = 4096;
 
 Error system_error(const std::string& what, int error = errno) {
@@ -74,13 +74,15 @@ Result<int> listen_without_name(int socket) {
 
 std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix) {
   const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
-  const std::string timeout = to_text(std::max(timeout_ms, kProgramTimeoutLeastMs));
+  const Bytes follows = source.follows ? "yes" : "";
+  const std::string timeout = to_text(std::max(timeout_ms, kDriverLeastMs));
   const Bytes words[] = {"address",    source.address,    "password-file", source.password_file,
                          "ca-file",    source.ca_file,    "headers",       source.headers,
                          "table",      source.table,      "columns",       source.columns,
                          "load",       source.load_sql,   "save",          source.save_sql,
                          "delete",     source.delete_sql, "read-only",     read_only,
-                         "key-prefix", key_prefix,        "timeout-ms",    timeout};
+                         "key-prefix", key_prefix,        "timeout-ms",    timeout,
+                         "follow",     follows,           "follow-tables", source.follow_tables};
   return encode_request(words);
 }
 
@@ -108,7 +110,7 @@ Result<Child> spawn_program(const StoreSource& source, int64_t timeout_ms, int t
   arguments.push_back(nullptr);
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
-  // These are at most 10 texts of 4 KiB, so the pipe has room.
+  // These are at most 11 texts of 4 KiB, so the pipe has room.
   const std::string settings = settings_of(source, timeout_ms, key_prefix);
   int error = write(ends[1], settings.data(), settings.size()) < 0 ? errno : 0;
 
@@ -247,6 +249,16 @@ void StoreProgram::note_answer() {
   starts_ = 0;
 }
 
+Result<std::string> StoreProgram::login() const {
+  if (is_child() || source_.password_file.empty()) return std::string();
+  std::string password;
+  if (std::ifstream file(source_.password_file); !std::getline(file, password))
+    return Error{"cannot read a password from " + source_.password_file};
+  if (password.ends_with('\r')) password.pop_back();
+  const Bytes words[] = {"AUTH", password};
+  return encode_request(words);
+}
+
 Result<int> StoreProgram::connect() {
   const MutexLock lock(mutex_);
   std::string path(source_.socket_path());
@@ -271,7 +283,7 @@ StoreCheck check_store(const MapDefinition& map) {
   if (!map.store.socket_path().empty()) {
     Result<int> link = StoreProgram(map.store, map.name, timeout_ms).connect();
     if (link.ok()) close(*link);
-    return link.ok() ? StoreCheck{kGood} : StoreCheck{kAway, link.error()};
+    return link.ok() ? StoreCheck{kGood} : StoreCheck{kAway, printable(link.error())};
   }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
@@ -279,8 +291,9 @@ StoreCheck check_store(const MapDefinition& map) {
   Result<Child> child = spawn_program(map.store, timeout_ms.load(), ends[1], -1, key_prefix);
   close(ends[1]);
   std::string cause;
-  read_lines(ends[0],
-             [&](const std::string& line) { cause += (cause.empty() ? "" : "\n") + line; });
+  read_lines(ends[0], [&](const std::string& line) {
+    cause += (cause.empty() ? "" : "\n") + printable(line);
+  });
   if (!child.ok()) return {kWrong, child.error()};
   int status = 0;
   const bool has_ended = waitpid(child->pid, &status, 0) == child->pid;

@@ -19,6 +19,10 @@
 
 namespace cobnut::store {
 
+// The timeout of cobnut-store, however short that of the clients is: a late answer still fills the
+// cache.
+constexpr int64_t kDriverLeastMs = 10'000;
+
 // How long to wait after so many failures in a row: from 0.1 s to 30 s.
 int64_t back_off_ms(uint32_t failures);
 
@@ -32,6 +36,9 @@ class StoreProgram {
 
   Result<int> connect();  // a socket that does not block, which the caller closes
   void note_answer();     // the program works, so its next restart need not wait
+  bool is_child() const { return source_.socket_path().empty(); }  // it is cobnut-store
+  // The AUTH with which a connection begins; empty: none. cobnut-store reads the password itself.
+  Result<std::string> login() const;
 
  private:
   Status keep_running() NEEDS(mutex_);
@@ -54,7 +61,7 @@ class StoreProgram {
 // For --check-config: asks cobnut-store whether the address, the table and the columns are right.
 struct StoreCheck {
   enum class Is : uint8_t { kGood, kAway, kWrong } is;
-  std::string cause;
+  std::string cause;  // printable. It may have several lines, such as the SQL that is missing
 };
 StoreCheck check_store(const MapDefinition& map);
 

@@ -26,5 +26,8 @@ constexpr int kReplyDepthMax = 2;  // of arrays: SCAN
 enum class Parsed : uint8_t { kDone, kIncomplete, kMalformed };
 // kDone: the reply is taken off the front of `input`.
 Parsed parse_reply(Bytes* input, StoreReply* reply);
+// The same for its parts: a line that is not empty, and the body of a bulk string.
+Parsed take_line(Bytes* input, Bytes* line);
+Parsed take_text(Bytes* input, size_t size, Bytes* text);
 
 }  // namespace cobnut::store

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "executor/remove_key.h"
 #include "executor/stores/outbox_records.h"
 
 namespace cobnut::store {
@@ -272,8 +271,7 @@ void StoreWriter::settle(Batch& batch, uint64_t role) {
     if (shard.outbox.find(key.bytes) == nullptr) {
       // MAP.STORE DROP has taken it meanwhile, and a load may have read the older row.
       shard.fetches.cancel(key.bytes);
-      if (!server_.holds_writes(shard.keyspace.clock_ms()))
-        remove_key(server_, 0, key, effects, Notifies::kNo);
+      if (!server_.holds_writes(shard.keyspace.clock_ms())) context_.forget(shard, key, effects);
       return;
     }
     shard.outbox.edit(key, [&](OutboxEntry& entry) {
@@ -352,8 +350,9 @@ void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
     const bool is_reason = std::ranges::count(outdated::kAll, entry.refusal) > 0;
     return set_outbox_entry_aside(server_, key, entry.refusal + (is_reason ? "." : ""), effects);
   }
-  if (entry.answer != Answer::kStored || entry.lacks_defaults)
-    remove_key(server_, 0, key, effects, Notifies::kNo);
+  if (entry.answer != Answer::kStored || entry.lacks_defaults ||
+      context_.store.source.follows)  // F6
+    context_.forget(shard, key, effects);
   remove_outbox_entry(server_, key, effects);
 }
 

@@ -18,5 +18,7 @@ struct Takeover {
 
 // False: it could not finish, since the role has changed or writes are paused. Call it again.
 bool take_over(StoreContext& context, uint64_t role, const Takeover& how);
+// Its last step, which a reset of a followed map shares: all keys without an unsent change go.
+bool drop_all_rows(StoreContext& context, uint64_t role);
 
 }  // namespace cobnut::store

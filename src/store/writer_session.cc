@@ -182,7 +182,7 @@ Failed WriterSession::fence(StoreLink::Claim* claim) {
 void WriterSession::keep_alive(int64_t now_ms) {
   const bool is_asked = !context_.columns.has_answered(context_.columns.asked());
   if (!is_asked && now_ms - checked_ms_ < kCheckEveryMs) return;
-  if (context_.store.source.has_hashes()) {
+  if (context_.store.has_hashes) {
     look_at_columns();
   } else if (link_.knows_claims()) {
     const Failed failed = link_.ping();
@@ -195,7 +195,7 @@ void WriterSession::keep_alive(int64_t now_ms) {
 }
 
 bool WriterSession::look_at_columns() {
-  if (!context_.store.source.has_hashes() || !is_open_) return false;
+  if (!context_.store.has_hashes || !is_open_) return false;
   const uint64_t question = context_.columns.asked();
   std::optional<std::vector<std::string>> names;
   const Failed failed = link_.columns(&names);

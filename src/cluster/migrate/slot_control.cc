@@ -136,7 +136,7 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
 
 bool awaits_stores(const Server& server) {
   const auto takes_over = [role = server.replication.epoch.load()](const StorePointer& store) {
-    return store->writes() && store->taken_over.load() != role;
+    return store->takes_over(role);
   };
   return server.stores.awaits_fence() || std::ranges::any_of(server.stores.all(), takes_over);
 }

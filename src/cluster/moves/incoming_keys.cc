@@ -85,6 +85,8 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
 
 // The requests of the source leave the time of the shards at 0.
 Status IncomingKeys::in_slice(const std::function<Status()>& store) {
+  if (!maps_digest_.empty() && maps_digest_ != server_.maps.digest())
+    return Error{"The maps have changed after keys of a followed one were left out: try again"};
   if (host_.effects() != nullptr) host_.effects()->set_nothing_due();
   Status stored = store();
   advance_clocks(server_.shards.all());
@@ -141,11 +143,26 @@ Status IncomingKeys::run(std::span<const Bytes> words, bool gives_map_ttl) {
     if (!slots_[slot] || server_.cluster.slots.state(slot) != SlotState::kElsewhere)
       return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
   }
-  if (!may_run(*spec, words)) return Ok{};
+  if (leaves_out_followed(*spec) || !may_run(*spec, words)) return Ok{};
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, 0, host_.effects())
                                           : replay_.run_request(words, 0, host_.effects());
   if (!ran.ok()) return failure("cannot run here");
   return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
+}
+
+// A command that also names other keys makes these stale, unless it only removes them.
+bool IncomingKeys::leaves_out_followed(const CommandSpec& spec) {
+  const auto is_followed = [&](const Key& key) { return server_.stores.is_followed(0, key.bytes); };
+  if (spec.key_flags.has(KeyFlags::kReplacesRow) || std::ranges::none_of(keys_, is_followed))
+    return false;
+  if (maps_digest_.empty()) maps_digest_ = server_.maps.digest();
+  const MutexLock lock(mutex_);
+  for (const Key& key : keys_) {
+    if (is_followed(key)) continue;
+    gone_[key.position] = Gone::kExpired;
+    stale_.emplace(key.bytes);
+  }
+  return true;
 }
 
 bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words) {

@@ -5,6 +5,8 @@
 // stays away. An expired one is stale, until the source removes it or sends all of it. So are both
 // keys of a rename that is left out.
 //
+// The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
+//
 // Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.
 #pragma once
 
@@ -42,6 +44,7 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   void hear(const Effects& effects) override;
   bool wants_records() const override { return false; }
   Status run(std::span<const Bytes> words, bool gives_map_ttl = false);
+  bool leaves_out_followed(const CommandSpec& spec);
   bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
 
   const ServerHost& host_;
@@ -52,6 +55,7 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   bool gives_map_ttl_ = false;  // the next request does
   std::vector<Key> keys_;       // of the request that runs
   std::set<std::string, std::less<>> stale_;
+  std::string maps_digest_;  // of the time when the first followed key came; empty: none has
   // While the keys take far more than maxmemory: the least that they have taken, and when.
   size_t least_used_ = SIZE_MAX;
   int64_t shrank_ms_ = 0;

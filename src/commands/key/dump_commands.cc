@@ -60,6 +60,10 @@ void cmd_restore(Context& cx, Args args) {
   const Key key = args.key();
   RestoreOptions options;
   if (!restore_options(cx, args, &options)) return;
+  // F7: this node may already have passed the report that outdates the value.
+  if ((cx.spec.flags & kAsking) && !cx.client.replays &&
+      cx.server.stores.is_followed(cx.keys.db(), key.bytes))
+    return cx.reply.ok();
   if (!options.replace && cx.keys.edit(key)) return cx.reply.error(err::kBusyKey);
   const std::optional<int64_t> ttl = integer_argument(cx, args[2]);
   if (!ttl) return;

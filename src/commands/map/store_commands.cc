@@ -1,13 +1,15 @@
-// The store behind a map: MAP.STORE, MAP.LOAD and MAP.EVICT.
+// The store behind a map: MAP.STORE, MAP.LOAD, MAP.SYNC and MAP.EVICT.
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/errors.h"
 #include "base/text.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/home_loop.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "process/server.h"
@@ -27,6 +29,32 @@ void for_each_entry(Context& cx, MapNumber map, F f) {
   }
 }
 
+using Figure = std::pair<Bytes, uint64_t>;
+
+void reply_figures(Reply& reply, std::span<const Figure> figures) {
+  for (const auto& [name, value] : figures) {
+    reply.bulk(name);
+    reply.integer(static_cast<int64_t>(value));
+  }
+}
+
+void reply_cause(Reply& reply, Bytes name, Bytes cause) {
+  reply.bulk(name);
+  cause.empty() ? reply.null() : reply.bulk(cause);
+}
+
+constexpr size_t kFollowFields = 6;
+
+void reply_follow(Reply& reply, const FollowFacts& facts) {
+  const Figure figures[] = {{"following", facts.has_stream},
+                            {"stale-ms", facts.stale_ms},
+                            {"invalidations", facts.invalidations},
+                            {"resets", facts.resets}};
+  reply_figures(reply, figures);
+  reply_cause(reply, "last-reset", facts.reset_cause);
+  reply_cause(reply, "stream-error", facts.stream_error);
+}
+
 void reply_store(Context& cx, MapNumber map) {
   const std::string* oldest = nullptr;
   const int64_t now_ms = cx.keys.shards()[0]->keyspace.clock_ms();
@@ -41,26 +69,21 @@ void reply_store(Context& cx, MapNumber map) {
     }
   });
   const StoreFacts facts = cx.server.stores.facts(*cx.server.stores.of(map), map);
-  const std::pair<Bytes, uint64_t> figures[] = {
-      {"loads", facts.loads},
-      {"filling", facts.is_filling},
-      {"rows-written", facts.rows_written},
-      {"rows-refused", facts.rows_refused},
-      {"failures", facts.failures},
-      {"outbox-keys", facts.outbox_keys},
-      {"outbox-bytes", facts.outbox_bytes},
-      {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
-      {"set-aside", facts.set_aside}};
+  const Figure figures[] = {{"loads", facts.loads},
+                            {"filling", facts.is_filling},
+                            {"rows-written", facts.rows_written},
+                            {"rows-refused", facts.rows_refused},
+                            {"failures", facts.failures},
+                            {"outbox-keys", facts.outbox_keys},
+                            {"outbox-bytes", facts.outbox_bytes},
+                            {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
+                            {"set-aside", facts.set_aside}};
   Reply& reply = cx.reply;
-  reply.map(std::size(figures) + 4);
+  reply.map(std::size(figures) + 4 + (facts.follow ? kFollowFields : 0));
   reply.bulk("state");
   reply.bulk(facts.is_fenced ? "fenced" : facts.is_up ? "up" : "away");
-  reply.bulk("last-error");
-  facts.last_error.empty() ? reply.null() : reply.bulk(facts.last_error);
-  for (const auto& [name, value] : figures) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  }
+  reply_cause(reply, "last-error", facts.last_error);
+  reply_figures(reply, figures);
   reply.bulk("oldest-key");
   oldest == nullptr ? reply.null() : reply.bulk(*oldest);
   reply.bulk("set-aside-keys");
@@ -69,12 +92,11 @@ void reply_store(Context& cx, MapNumber map) {
     reply.bulk(key);
     reply.bulk(reason);
   }
+  if (facts.follow) reply_follow(reply, *facts.follow);
 }
 
-void drop_key(Context& cx, const Key& key) {
-  Keyspace& keyspace = cx.server.shards.of(key.position).keyspace;
-  const Found found = keyspace.peek(0, key);
-  found ? keyspace.remove(0, key, found, Event::kEvicted) : keyspace.tell_outdated(0, key);
+bool drop_key(Context& cx, const Key& key) {
+  return drop_row(cx.server.shards.of(key.position), key, Event::kEvicted);
 }
 
 // Memory may have the row of an outdated entry, which now stands for that row again.
@@ -117,13 +139,56 @@ void cmd_map_load(Context& cx, Args args) {
   const StorePointer store = cx.server.stores.find(args[1]);
   if (store == nullptr) return cx.reply.error(err::kNoSuchStore);
   if (store->source.kind == "http") return cx.reply.error(err::kStoreCannotScan);
+  if (!store->source.loads()) return cx.reply.error(err::kStoreLoadsNothing);
   if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
   store->begin_fill() ? cx.reply.ok() : cx.reply.error(err::kFillRuns);
 }
 
+// ---- MAP.SYNC
+
+void await_sync(Session& session, const StorePointer& store, const SignalPointer& synced,
+                int64_t until_ms) {
+  HomeLoop& home = *session.info().home;
+  if (!synced->has_fired() && !session.closing && monotonic_clock_ms() < until_ms) {
+    return home.signals.hold(*synced, until_ms, [&session, store, synced, until_ms] {
+      await_sync(session, store, synced, until_ms);
+    });
+  }
+  home.post_reply(session, [store, synced](Reply& reply) {
+    if (synced->has_fired()) return reply.ok();
+    const FollowFacts facts = store->facts().follow.value_or(FollowFacts{});
+    const bool has_cause = !facts.has_stream && !facts.stream_error.empty();
+    reply.error("STORE timeout" + (has_cause ? ": " + facts.stream_error : ""));
+  });
+}
+
+// A master without slots has no stream. It has no keys either, and gets none with a slot (F7).
+void cmd_map_sync(Context& cx, Args args) {
+  const StorePointer store = cx.server.stores.find(args[1]);
+  if (store == nullptr || !store->source.follows) return cx.reply.error(err::kNotFollowed);
+  if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
+  if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
+  if (cx.server.cluster.enabled() && !cx.server.has_slots()) return cx.reply.ok();
+  cx.session->await_letter();
+  await_sync(*cx.session, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
+}
+
+KeyPrefix prefix_to_sync(std::span<const Bytes> words) {
+  return {1, std::string(prefix_of_map(words[1])), "RO access"};
+}
+
+// ---- MAP.EVICT
+
+bool evict_key(Context& cx, const Key& key) {
+  if (cx.server.stores.of_key(cx.keys.db(), key.bytes) != nullptr) return drop_key(cx, key);
+  const Found found = cx.keys.peek(key);
+  if (found) cx.keys.remove(key, found, Event::kEvicted);
+  return static_cast<bool>(found);
+}
+
 void cmd_map_evict(Context& cx, Args args) {
   int64_t evicted = 0;
-  for (size_t i = 0; i < args.key_count(); i++) evicted += evict_row(cx, args.key(i));
+  for (size_t i = 0; i < args.key_count(); i++) evicted += evict_key(cx, args.key(i));
   cx.reply.integer(evicted);
 }
 
@@ -164,6 +229,18 @@ constexpr CommandSpec kStoreRows[] = {
      .summary = "Shows the state of a map's store, or deals with writes that it has refused.",
      .syntax = "name [action{RETRY | DROP key:string}]",
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
+    {.name = "map.sync",
+     .run = cmd_map_sync,
+     .arity = 2,
+     .flags = kNoscript | kNoMulti | kSolo,
+     .prefix = prefix_to_sync,
+     .acl = "@keyspace @read",
+     .group = "map",
+     .since = "7.2.0",
+     .complexity = "O(1). It waits for a round trip through the store's stream of changes",
+     .summary = "Waits until a followed map shows all commits from before this command.",
+     .syntax = "name",
+     .tips = "request_policy:all_shards response_policy:all_succeeded"},
 };
 static_assert(well_formed(kStoreRows));
 

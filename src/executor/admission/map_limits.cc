@@ -57,7 +57,9 @@ std::optional<Found> peek_if_held(Keys& keys, int db, const Key& key) {
 bool adds_nothing(const AdmissionRequest& q, const KeyAccess& access, int db) {
   const auto is_absent = [&](int its_db, const Key& key) {
     const std::optional<Found> found = peek_if_held(*q.keys, its_db, key);
-    return found && !*found && q.server.stores.of_key(its_db, key.bytes) == nullptr;
+    if (!found || *found) return false;
+    const Store* const store = q.server.stores.of_key(its_db, key.bytes);
+    return store == nullptr || !store->source.loads();
   };
   if (access.flags().has(KeyFlags::kIfExists)) return is_absent(db, access.key());
   if (q.request.spec->route == Route::kQueued || (access.spec.flags & kBlocking)) return false;

@@ -46,18 +46,10 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
   return true;
 }
 
-// Calls change(Context&), and records what it does.
-template <typename F>
-void change_as_command(Server& server, Keys& keys, F change) {
-  Effects* const effects = keys.effects();
-  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
-  Output nothing;
-  Reply reply(nothing, 2);
-  const Client client;
-  Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
-  if (effects != nullptr) effects->begin_command(0);
-  change(cx);
-  if (effects != nullptr) effects->end_command(cx, {});
+bool invalidate_as(Event event, Keyspace& keyspace, const Key& key) {
+  const Found found = keyspace.peek(0, key);
+  found ? keyspace.remove(0, key, found, event) : keyspace.tell_outdated(0, key);
+  return static_cast<bool>(found);
 }
 
 }  // namespace
@@ -76,27 +68,25 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
-  bool is_kept = false;
-  change_as_command(server, keys, [&](Context&) {
-    is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
-  });
+  Effects* const effects = keys.effects();
+  Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
+  Output nothing;
+  Reply reply(nothing, 2);
+  const Client client;
+  Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
+  if (effects != nullptr) effects->begin_command(0);
+  const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
+  if (effects != nullptr) effects->end_command(cx, {});
   return is_kept;
 }
 
-void drop_outdated_row(Server& server, Keys& keys, const Key& key) {
-  Keyspace& keyspace = keys.at(key);
-  if (server.holds_writes(keyspace.clock_ms()) && !keyspace.peek(0, key)) return;
-  change_as_command(server, keys, [&](Context& cx) { evict_row(cx, key); });
+void invalidate_key(Server& server, const Key& key) {
+  invalidate_as(Event::kInvalidated, server.shards.of(key.position).keyspace, key);
 }
 
-bool evict_row(Context& cx, const Key& key) {
-  const Found found = cx.keys.peek(key);
-  if (found) cx.keys.remove(key, found, Event::kEvicted);
-  if (cx.server.stores.of_key(cx.keys.db(), key.bytes) == nullptr) return static_cast<bool>(found);
-  // The eviction has told the clients already.
-  found ? cx.server.shards.of(key.position).fetches.outdate(key.bytes)
-        : cx.keys.at(key).tell_outdated(0, key);
-  return static_cast<bool>(found);
+bool drop_row(Shard& shard, const Key& key, Event event) {
+  shard.fetches.outdate(key.bytes);
+  return invalidate_as(event, shard.keyspace, key);
 }
 
 bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {

@@ -1,5 +1,6 @@
-// Puts the answers of stores into the keyspace. A load is recorded as a change, so that replicas
-// can apply the changes that follow. REQUIRES (all): the shards of the keys are held.
+// Puts the answers of stores into the keyspace, and takes them out. A load is recorded as a change,
+// so that replicas can apply the changes that follow.
+// REQUIRES (all): the shards of the keys are held.
 #pragma once
 
 #include <span>
@@ -22,10 +23,10 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_
 bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
-// MAP.EVICT has outdated the answer that a request has just used. So the key leaves memory as if
-// that command came now, and the clients that track or watch it hear of that.
-void drop_outdated_row(Server& server, Keys& keys, const Key& key);
-// What MAP.EVICT does to one key, inside a command. False: it was not in memory.
-bool evict_row(Context& cx, const Key& key);
+// What a request has just seen of this key may not last. So the key leaves memory, and the clients
+// that track or watch it hear of that, also if it is absent (F2).
+void invalidate_key(Server& server, const Key& key);
+// The same because the row has changed, so its load is outdated too (F1). False: the key was absent.
+bool drop_row(Shard& shard, const Key& key, Event event = Event::kInvalidated);
 
 }  // namespace cobnut

@@ -70,10 +70,10 @@ std::optional<RowChange> removal_of(const Context& cx, const Store& store,
   if (cx.spec.key_flags.has(KeyFlags::kDeletes)) return RowChange{RowChange::Kind::kDelete};
   if (cx.spec.type == Type::kHash) {  // its last field has gone
     RowChange emptied{.row = {Row::Kind::kHash}};
-    if (store.source.has_expiry()) keep_expiry(emptied, unsent, kNoExpiry);
+    if (store.has_expiry) keep_expiry(emptied, unsent, kNoExpiry);
     return emptied;
   }
-  if ((cx.spec.flags & kEditsBits) || !store.source.has_expiry()) return std::nullopt;
+  if ((cx.spec.flags & kEditsBits) || !store.has_expiry) return std::nullopt;
   RowChange expired = unsent != nullptr ? *unsent : RowChange{RowChange::Kind::kExpire};
   expired.row.expiry_ms = cx.keys.now_ms() - 1;
   expired.keeps_expiry = false;
@@ -86,13 +86,12 @@ std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& k
   if (!found) return removal_of(cx, store, unsent);
   const bool gives_ttl =
       changed.expiry == ChangedKey::Expiry::kGiven && found->client_expiry_ms() != kNoExpiry;
-  if (gives_ttl && !store.source.has_expiry()) cx.server.maps.warn_of_unstored_ttl(key.bytes);
+  if (gives_ttl && !store.has_expiry) cx.server.maps.warn_of_unstored_ttl(key.bytes);
   // A key of another type was there before the store, and no write to it is admitted.
-  const Type type = store.source.has_hashes() ? Type::kHash : Type::kString;
-  if (found->type() != type || (!changed.value_changed && !store.source.has_expiry()))
-    return std::nullopt;
+  const Type type = store.has_hashes ? Type::kHash : Type::kString;
+  if (found->type() != type || (!changed.value_changed && !store.has_expiry)) return std::nullopt;
   RowChange change{.row = row_of(*found.entry, cx.keys.now_ms())};
-  if (!store.source.has_expiry() || !found->has_expiry()) return change;
+  if (!store.has_expiry || !found->has_expiry()) return change;
   if (gives_ttl) change.row.expiry_ms = found->expiry_ms();
   if (changed.expiry == ChangedKey::Expiry::kKept) keep_expiry(change, unsent, found->expiry_ms());
   return change;
@@ -107,8 +106,7 @@ void name_parts(RowChange& change, const Store& store, Context& cx, Args args,
   if (change.kind != RowChange::Kind::kPut) return;
   const bool has_expired = change.row.expiry_ms != kNoExpiry && !change.keeps_expiry &&
                            change.row.expiry_ms < cx.keys.now_ms();
-  const bool keeps_expiry =
-      store.source.has_expiry() && changed.expiry == ChangedKey::Expiry::kKept;
+  const bool keeps_expiry = store.has_expiry && changed.expiry == ChangedKey::Expiry::kKept;
   change.expiry_number = keeps_expiry && !has_expired ? 0 : number;
   if (change.row.kind == Row::Kind::kString && changed.value_changed && !has_expired)
     change.fields.emplace("", number);

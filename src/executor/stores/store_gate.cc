@@ -9,24 +9,26 @@
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
-#include "keyspace/maps/shard_maps.h"
+#include "keyspace/reading.h"
 
 namespace cobnut {
 namespace {
 
-constexpr int64_t kTakeoverMostMs = 10'000;
+constexpr int64_t kShutMostMs = 10'000;
 
 class StoreAsSource final : public ValueSource {
  public:
-  explicit StoreAsSource(Store& store) : store_(store) {}
+  StoreAsSource(Store& store, bool lends) : store_(store), lends_(lends) {}
   std::string submit(const FetchPointer& fetch) override {
     const std::string outage = store_.load_outage();
     return !outage.empty() || store_.submit(fetch) ? outage : "too many loads are waiting";
   }
   int64_t timeout_ms() const override { return store_.timeout_ms.load(); }
+  bool lends_outdated() const override { return lends_; }
 
  private:
   Store& store_;
+  const bool lends_;
 };
 
 // The key has expired, perhaps by the TTL of its map. Only the store knows whether the row has too.
@@ -37,14 +39,13 @@ bool lacks_expiry(const RowChange& change, int64_t now_ms) {
 }  // namespace
 
 // These are the cases of look_at().
-bool read_needs_store(const Server& server, int db, const Key& key, bool is_there) {
+bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
+                      const Reading& reading) {
   const Store* const store = server.stores.of_key(db, key.bytes);
   if (store == nullptr) return false;
-  if (!is_there) return true;
-  if (!store->writes() || server.replication.is_replica.load()) return false;
-  return store->taken_over.load() != server.replication.epoch.load() ||
-         (store->source.write == StoreWrite::kThrough &&
-          server.shards.of(key.position).outbox.unsent(key.bytes) != nullptr);
+  if (!is_there && store->source.loads()) return true;
+  if (!store->guards_hits || serves_hit(server, *store, key, reading.clock_ms())) return false;
+  return store->source.follows || !server.replication.is_replica.load();
 }
 
 StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
@@ -60,7 +61,7 @@ StoreGate::~StoreGate() {
     keys_.at(answer.key).maps().just_loaded.erase(answer.key.position);
   for (const std::string& name : lent_) take_row_back(keys_, Key(name));
   for (const FetchPointer& fetch : absent_) fetch->absent_for--;
-  for (const std::string& name : outdated_) drop_outdated_row(server_, keys_, Key(name));
+  for (const std::string& name : outdated_) invalidate_key(server_, Key(name));
 }
 
 StoreGate::Verdict StoreGate::open() {
@@ -73,11 +74,13 @@ StoreGate::Verdict StoreGate::open() {
   if (fetches_.waits() || must_travel_) return Verdict::kWaits;
   if (!insert_answers()) return Verdict::kRefused;
   take_tickets();
+  if (server_.stores.follow_some()) own_writes_.begin_command(q_.request);
   return Verdict::kRuns;
 }
 
 void StoreGate::close() {
   writes_.note_run();
+  if (server_.stores.follow_some()) own_writes_.end_command(q_.request, is_inner_);
   if (wait_ == nullptr || keys_.effects() == nullptr) return;
   const Effects::Tickets tickets = keys_.effects()->take_tickets();
   wait_->tickets.insert(wait_->tickets.end(), tickets.all.begin(), tickets.all.end());
@@ -114,9 +117,8 @@ void StoreGate::look_at(const KeyAccess& access) {
   now_ms_ = keyspace.clock_ms();
   named_.push_back(key);
   const bool is_replica = server_.replication.is_replica.load();
-  if (store->writes() && !is_replica &&
-      store->taken_over.load() != server_.replication.epoch.load())
-    return wait_for_takeover(*store);
+  if (is_replica && store->source.follows) return refuse_on_replica(key);
+  if (!is_replica && is_shut(*store, key)) return wait_until_open(*store);
   if (store->writes() && access.writes()) {
     refuse(is_replica ? std::string(err::kStoreOnReplica) : writes_.check(*store, access, now_ms_));
   }
@@ -126,28 +128,47 @@ void StoreGate::look_at(const KeyAccess& access) {
     if (is_shown) shown_.push_back(key);
     must_travel_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;
   }
-  if (!error_.empty() || !access.needs_old() || keyspace.peek(0, key)) return;
+  if (!error_.empty() || !access.needs_old() || keyspace.peek(0, key) || !store->source.loads())
+    return;
   if (is_inner_) {
     look_at_absent_inside(*store, key);
   } else if (is_replica) {
-    refuse(server_.cluster.enabled() ? redirect_to_owner(q_, slot_of(key.position))
-                                     : std::string(err::kStoreOnReplica));
+    refuse_on_replica(key);
   } else {
     look_at_absent(*store, key);
   }
 }
 
-// It needs no database, so the timeout of the store begins after it.
-void StoreGate::wait_for_takeover(Store& store) {
-  int64_t until_ms = now_ms_ + kTakeoverMostMs;
+void StoreGate::refuse_on_replica(const Key& key) {
+  refuse(server_.cluster.enabled() && !is_inner_ ? redirect_to_owner(q_, slot_of(key.position))
+                                                 : std::string(err::kStoreOnReplica));
+}
+
+// F4 is judged once for the keys that EXEC or a script has named (I36).
+bool StoreGate::is_shut(const Store& store, const Key& key) const {
+  const uint64_t role = server_.replication.epoch.load();
+  if (store.is_open(role, now_ms_)) return false;
+  return !is_inner_ || store.takes_over(role) || is_undeclared(key);
+}
+
+bool StoreGate::is_undeclared(const Key& key) const {
+  return q_.script != nullptr && std::ranges::count(q_.script->keys, key.bytes) == 0;
+}
+
+// A takeover and a reset need no database, so the timeout of the store begins after them.
+void StoreGate::wait_until_open(Store& store) {
+  const uint64_t role = server_.replication.epoch.load();
+  int64_t until_ms = now_ms_ + kShutMostMs;
   if (wait_ != nullptr) {
-    if (wait_->takeover_until_ms == 0) wait_->takeover_until_ms = until_ms;
-    until_ms = wait_->takeover_until_ms;
+    if (wait_->shut_until_ms == 0) wait_->shut_until_ms = until_ms;
+    until_ms = wait_->shut_until_ms;
   }
-  if (is_inner_ || now_ms_ >= until_ms) return refuse(std::string(err::kStoreTakesOver));
+  if (is_inner_ || now_ms_ >= until_ms) {
+    const bool is_stale = store.source.follows && !store.takes_over(role);
+    return refuse(std::string(is_stale ? err::kStoreTooStale : err::kStoreTakesOver));
+  }
   SignalPointer change = store.next_change();
-  const bool has_ended = store.taken_over.load() == server_.replication.epoch.load();
-  fetches_.wait_until(std::move(change), has_ended ? now_ms_ : until_ms);
+  fetches_.wait_until(std::move(change), store.is_open(role, now_ms_) ? now_ms_ : until_ms);
 }
 
 void StoreGate::refuse_load(const Store& store, const std::string& cause) {
@@ -162,7 +183,10 @@ void StoreGate::look_at_absent(Store& store, const Key& key) {
       answers_.push_back({key, &unsent->row, unsent->row.expiry_ms, nullptr});
     return;
   }
-  StoreAsSource source(store);
+  // F8: a write or WATCH would build on a row that is known to have changed.
+  const CommandSpec& spec = *q_.request.spec;
+  const bool shows_rows = (spec.flags & (kReadonly | kRests)) || spec.route == Route::kQueued;
+  StoreAsSource source(store, !store.source.follows || (shows_rows && only_reads()));
   FetchGate::Asked asked = fetches_.ask(source, shard.fetches, key.bytes, now_ms_);
   if (!asked.error.empty()) return refuse_load(store, asked.error);
   if (asked.answer != nullptr)
@@ -190,8 +214,7 @@ void StoreGate::look_at_absent_inside(const Store& store, const Key& key) {
   if (unsent != nullptr && !unsent->row.makes_key(keys_.now_ms()) &&
       !lacks_expiry(*unsent, keys_.now_ms()))
     return;
-  if (q_.script != nullptr && std::ranges::count(q_.script->keys, key.bytes) == 0)
-    return refuse(std::string(err::kStoreUndeclaredKey));
+  if (is_undeclared(key)) return refuse(std::string(err::kStoreUndeclaredKey));
   if (store.writes())
     refuse_load(store, "this key is not in memory, and a transaction or script cannot load it now");
 }

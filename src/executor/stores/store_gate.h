@@ -14,10 +14,19 @@
 
 #include "command/key_access.h"
 #include "executor/admission/admission_request.h"
+#include "executor/stores/own_writes.h"
 #include "executor/stores/store_wait.h"
 #include "executor/stores/write_checks.h"
+#include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
+
+// Whether a read may simply take this key from memory. REQUIRES: store.guards_hits.
+inline bool serves_hit(const Server& server, const Store& store, const Key& key, int64_t now_ms) {
+  return store.is_open(server.replication.epoch.load(), now_ms) &&
+         (store.source.write != StoreWrite::kThrough ||
+          server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
+}
 
 // The usual case, in a few instructions: a read of one key that is in memory.
 inline bool needs_no_store(const Request& request, Keys& keys, const Server& server) {
@@ -28,15 +37,14 @@ inline bool needs_no_store(const Request& request, Keys& keys, const Server& ser
   const Found found = keys.peek(key);
   if (!found) return false;
   const Store* const store = server.stores.of(found->map());
-  if (store == nullptr || !store->writes()) return true;
-  return store->taken_over.load(std::memory_order_relaxed) == server.replication.epoch.load() &&
-         (store->source.write != StoreWrite::kThrough ||
-          server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
+  if (store == nullptr) return !server.stores.follow_some() || !keys.at(key).maps().is_sorting();
+  return !store->guards_hits || serves_hit(server, *store, key, keys.at(key).clock_ms());
 }
 
 // Whether the gate may act on a command that only reads this key. It writes nothing, so a reader
 // may ask (keyspace/reading.h).
-bool read_needs_store(const Server& server, int db, const Key& key, bool is_there);
+bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
+                      const Reading& reading);
 
 class StoreGate {
  public:
@@ -63,7 +71,10 @@ class StoreGate {
   };
 
   void look_at(const KeyAccess& access);
-  void wait_for_takeover(Store& store);
+  bool is_shut(const Store& store, const Key& key) const;
+  bool is_undeclared(const Key& key) const;
+  void wait_until_open(Store& store);
+  void refuse_on_replica(const Key& key);
   void look_at_absent(Store& store, const Key& key);
   void look_at_absent_inside(const Store& store, const Key& key);
   void take_answer(const Key& key, FetchPointer fetch, const Row* unsent);
@@ -81,6 +92,7 @@ class StoreGate {
   int64_t now_ms_ = 0;   // monotonic
   FetchGate fetches_;
   WriteChecks writes_{q_, wait_, fetches_};
+  OwnWrites own_writes_{server_, keys_};
 
   std::vector<Key> named_;  // the keys of stores
   std::vector<Key> shown_;  // those with a write-through that the store lacks

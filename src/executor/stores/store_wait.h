@@ -13,7 +13,7 @@
 namespace cobnut {
 
 struct StoreWait : FetchWait {
-  int64_t takeover_until_ms = 0;
+  int64_t shut_until_ms = 0;  // when it gives up on a map that is taken over or reset
   // The Store::ask_columns() after which the request refuses a field that is no column.
   uint64_t columns_question = 0;
 

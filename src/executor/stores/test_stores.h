@@ -21,6 +21,8 @@ struct FakeStore final : Store {
   bool has_answered_columns(uint64_t) const override { return true; }
   bool begin_fill() override { return false; }
   void retry() override {}
+  SignalPointer sync() override { return std::make_shared<Signal>(); }
+  void note_filled(Bytes) override {}
   StoreFacts facts() const override { return {}; }
   void stop() override {}
   bool has_stopped() const override { return true; }

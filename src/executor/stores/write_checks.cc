@@ -19,7 +19,7 @@ bool brings_string(const Stores& stores, const KeyAccess& access, Keys& keys) {
     return args[3].empty() || static_cast<rdb::ValueType>(args[3][0]) == rdb::ValueType::kString;
   if (const Found source = keys.peek(Key(args[1]))) return source->type() == Type::kString;
   const Store* const of_source = stores.of_key(keys.db(), args[1]);
-  return of_source == nullptr || !of_source->source.has_hashes();
+  return of_source == nullptr || !of_source->has_hashes;
 }
 
 // Why the store cannot follow this write; empty: it can.
@@ -30,7 +30,7 @@ std::string refusal_by_store(const Stores& stores, const Store& store, const Key
   if (spec.flags & kMovesKey)
     return "ERR " + to_upper(spec.name) +
            " is not allowed for a key of a map that writes to a store";
-  const bool has_hashes = store.source.has_hashes();
+  const bool has_hashes = store.has_hashes;
   bool fits = spec.type == (has_hashes ? Type::kHash : Type::kString);
   if (spec.flags & (kCopiesKey | kTakesPayload)) {
     fits = !has_hashes && brings_string(stores, access, keys);
@@ -72,7 +72,7 @@ std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t no
 
 // The table may have got the column since the store was last asked.
 std::string WriteChecks::check_fields(Store& store, const KeyAccess& access, int64_t now_ms) {
-  if (!store.source.has_hashes() || access.of_row.has(KeyFlags::kDelete)) return {};
+  if (!store.has_hashes || access.of_row.has(KeyFlags::kDelete)) return {};
   const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.words());
   size_t known = 0;
   while (known < fields.count && !store.lacks_column(access.args[fields.word(known)])) known++;

@@ -31,7 +31,8 @@ std::vector<FetchPointer> FetchGate::outdated_answers(Bytes key) const {
 // An outdated answer is new enough, but it cannot stay in memory. So the request asks once more,
 // and takes such an answer only if that does not help.
 FetchGate::Asked FetchGate::ask(ValueSource& source, Fetches& fetches, Bytes key, int64_t now_ms) {
-  const std::vector<FetchPointer> outdated = outdated_answers(key);
+  const std::vector<FetchPointer> outdated =
+      source.lends_outdated() ? outdated_answers(key) : std::vector<FetchPointer>();
   fetches_.insert(fetches_.end(), outdated.begin(), outdated.end());
   const auto fail = [&](std::string error) {
     return outdated.empty() ? Asked{nullptr, std::move(error)} : Asked{outdated.back(), {}};

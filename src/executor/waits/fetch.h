@@ -18,7 +18,8 @@ class ValueSource {
  public:
   // Queues the fetch, and fires it some time on any thread. Returns why it cannot; empty: it will.
   virtual std::string submit(const FetchPointer& fetch) = 0;
-  virtual int64_t timeout_ms() const = 0;  // how long a request waits
+  virtual int64_t timeout_ms() const = 0;               // how long a request waits
+  virtual bool lends_outdated() const { return true; }  // else a request asks until its timeout
 
  protected:
   ~ValueSource() = default;

@@ -6,6 +6,7 @@ import * as format from "./format.js";
 const DIFFER = "The maps of this replica differ from its master's, so a failover would change how keys behave. " +
                "Compare MAP.LIST and MAP.GET on both.";
 const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are set aside.";
+const NO_STREAM = "A map has no stream of changes, so its keys last at most max-stale. MAP.STORE shows the cause.";
 
 // The size in the unit of the limit.
 function sizeOf({keys, bytes, max_keys, max_bytes}) {
@@ -63,6 +64,25 @@ function storesOf(maps) {
   return [element("div", "stores", table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : [])];
 }
 
+const streamOf = ({store_following}) => store_following ? "up" : element("span", "bad", "none");
+
+const FOLLOW_COLUMNS = [
+  {title: "changes of", classes: "text", cell: ({name}) => name},
+  {title: "stream", classes: "number", cell: streamOf},
+  {title: "stale", classes: "number", cell: ({store_stale_ms}) => `≤ ${format.count(store_stale_ms)} ms`},
+  {title: "invalidations", classes: "number extra", cell: (map) => format.short(map.store_invalidations)},
+  {title: "resets", classes: "number", cell: ({store_resets}) => format.short(store_resets)},
+  {title: "last reset", classes: "faint extra", cell: ({last_reset}) => last_reset},
+];
+
+// Only a master follows.
+function followersOf(maps, {role}) {
+  const rows = maps.filter((map) => "store_following" in map);
+  if (rows.length === 0 || role !== "master") return [];
+  const warning = rows.every((map) => map.store_following) ? [] : [element("p", "notice", NO_STREAM)];
+  return [element("div", "followers", ...warning, table(FOLLOW_COLUMNS, rows))];
+}
+
 const COMPRESSION_COLUMNS = [
   {title: "compression of", classes: "text", cell: ({name}) => name},
   {title: "values", classes: "number extra", cell: ({compressed_values}) => format.short(compressed_values)},
@@ -81,10 +101,11 @@ function compressionOf(maps, all) {
 }
 
 // A replica without maps shows the panel too, if its master has some.
-export function showMaps(section, {maps, mapsDiffer, compression}) {
+export function showMaps(section, {maps, mapsDiffer, compression, server}) {
   const compressed = compressionOf(maps, compression);
   section.hidden = maps.length === 0 && !mapsDiffer && compressed.length === 0;
   subtitle(section, maps.length > 0 ? subtitleOf(maps[0]) : "");
   fill(section, ...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
-       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...compressed, ...storesOf(maps));
+       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...compressed, ...storesOf(maps),
+       ...followersOf(maps, server));
 }

@@ -1,5 +1,7 @@
 #include "keyspace/listeners/watches.h"
 
+#include "keyspace/maps/map_table.h"
+
 namespace cobnut {
 
 // Calls f(watch) for each watch of the key, until it returns false.
@@ -34,6 +36,12 @@ void WatchTable::remove(int db, const Key& key, const WatchMark& mark) {
     count_.set(watches_.size());
     if (watches_.empty()) keyspace_.remove_listener(this);
     return;
+  }
+}
+
+void WatchTable::mark_map(MapNumber map) {
+  for (const auto& [position, watch] : watches_) {
+    if (watch.db == 0 && keyspace_.map_table().match(0, watch.key) == map) watch.mark->store(true);
   }
 }
 

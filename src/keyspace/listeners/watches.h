@@ -28,6 +28,7 @@ class WatchTable final : public MutationListener {
   // Before EXEC relies on the mark: a key may have expired without anybody noticing.
   void look(int db, const Key& key);
   void remove(int db, const Key& key, const WatchMark& mark);
+  void mark_map(MapNumber map);  // as if all its keys in database 0 had changed, also absent ones
   size_t size() const { return count_.get(); }  // any thread: for INFO
 
   void on_mutation(const Mutation& mutation) override;

@@ -1,0 +1,51 @@
+#include "executor/stores/own_writes.h"
+
+#include <string>
+
+#include "command/key_access.h"
+#include "executor/stores/loaded_rows.h"
+
+namespace cobnut {
+namespace {
+
+bool calls_commands(const CommandSpec& spec) {
+  return spec.route == Route::kQueued || (spec.flags & kRests);
+}
+
+}  // namespace
+
+void OwnWrites::begin_command(const Request& request) {
+  if (calls_commands(*request.spec) || !speaks_for_client(*request.spec)) return;
+  for_each_access(*request.spec, request.args, keys_.db(), [&](const KeyAccess& access) {
+    if (!access.writes() || !server_.stores.is_followed(access.db, access.name())) return;
+    const Key key = access.key();
+    if (keys_.held() == nullptr || keys_.holds(keys_.shard_index(key.position)))
+      targets_.push_back({key, keys_.at(key).stats().dirty.get()});
+  });
+}
+
+void OwnWrites::end_command(const Request& request, bool is_inner) {
+  for (const auto& [key, changes_before] : targets_) {
+    Shard& shard = server_.shards.of(key.position);
+    if (shard.keyspace.stats().dirty.get() == changes_before) continue;
+    Store& store = *server_.stores.of_key(0, key.bytes);
+    if (!store.source.loads()) {
+      store.note_filled(key.bytes);
+    } else if (shard.outbox.unsent(key.bytes) == nullptr) {
+      shard.written_rows.emplace(key.bytes);
+    }
+  }
+  if (is_inner) return;
+  for (const Target& target : targets_) drop_written(server_.shards.of(target.key.position));
+  if (!calls_commands(*request.spec)) return;
+  if (keys_.held() != nullptr)
+    return keys_.held()->each([&](Shard& shard) { drop_written(shard); });
+  for (Shard* shard : server_.shards) drop_written(*shard);
+}
+
+void OwnWrites::drop_written(Shard& shard) {
+  for (const std::string& name : shard.written_rows) invalidate_key(server_, Key(name));
+  shard.written_rows.clear();
+}
+
+}  // namespace cobnut

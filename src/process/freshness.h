@@ -1,0 +1,35 @@
+// Whether the keys of a followed map are fresh enough to be served (rule F4 of src/store/FOLLOW.md).
+// The follower extends the time, and each request compares it with its own clock. So the gate shuts
+// by itself when the follower, the store or the whole process stalls.
+//
+// One thread writes, and any reads. Times are monotonic. A role is a ReplicationState::epoch.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace cobnut {
+
+class Freshness {
+ public:
+  // REQUIRES: the clock was read after the request came.
+  bool holds(uint64_t role, int64_t now_ms) const {
+    return role_.load() == role && now_ms < as_of_ms_.load() + max_stale_ms.load();
+  }
+  // Memory shows each commit from before this time. REQUIRES: in a new role, shut() came first.
+  void extend(uint64_t role, int64_t as_of_ms) {
+    role_.store(role);
+    as_of_ms_.store(as_of_ms);
+  }
+  void shut() { as_of_ms_.store(kNever); }
+
+  std::atomic<int64_t> max_stale_ms{0};  // MAP.SET may change it
+
+ private:
+  static constexpr int64_t kNever = INT64_MIN;
+
+  std::atomic<uint64_t> role_{0};
+  std::atomic<int64_t> as_of_ms_{kNever};
+};
+
+}  // namespace cobnut

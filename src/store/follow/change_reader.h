@@ -1,0 +1,45 @@
+// Reads what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's client
+// tracking. It yields a push key by key, since Redis may put millions into one. Pure.
+#pragma once
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "store/store_reply.h"
+
+namespace cobnut::store {
+
+struct StreamItem {
+  enum class Kind : uint8_t {
+    kKey,      // this row has changed
+    kAllKeys,  // any row may have changed
+    kReply,    // with its text if it is a simple string
+    kError,
+    kIncomplete,
+    kMalformed,
+  };
+  Kind kind;
+  Bytes text;  // a view of the input
+};
+
+class ChangeReader {
+ public:
+  static constexpr size_t kTextBytesMax = 1 << 20;
+  static constexpr uint64_t kElementsMax = uint64_t{1} << 32;
+
+  // Takes what it has understood off the front of `input`, also before kIncomplete.
+  StreamItem next(Bytes* input);
+
+ private:
+  enum class Expects : uint8_t { kMessage, kPushName, kKeyList, kKey, kSkipped };
+  struct Token;
+
+  static Parsed take_token(Bytes* input, Token* token);
+  StreamItem step(const Token& token);
+  void expect(Expects what, uint64_t count);
+
+  Expects expects_ = Expects::kMessage;
+  uint64_t left_ = 0;  // elements of the current message
+};
+
+}  // namespace cobnut::store

@@ -1,0 +1,56 @@
+// The connection on which a store reports its changes (src/store_program/follow/README.md). No call
+// waits for the store, so the follower can drop keys on time while a stream begins or hangs.
+// Owner: one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "store/follow/change_reader.h"
+#include "store/store_program.h"
+
+namespace cobnut::store {
+
+class ChangeStream {
+ public:
+  explicit ChangeStream(StoreProgram& program) : program_(program) {}
+  ~ChangeStream() { close(); }
+  ChangeStream(const ChangeStream&) = delete;
+  ChangeStream& operator=(const ChangeStream&) = delete;
+
+  // After an error of any call, the caller closes the stream.
+  Status open(int64_t timeout_ms);  // asks the store to begin. REQUIRES: !is_open()
+  void close();
+  int socket() const { return socket_; }  // to poll; -1: it is closed
+  bool is_open() const { return socket_ >= 0; }
+  bool has_begun() const { return is_open() && greetings_ == 0; }
+
+  Status ping();  // REQUIRES: has_begun() and !awaits_pong()
+  bool awaits_pong() const { return awaits_pong_; }
+
+  struct News {
+    bool has_begun = false, has_all_keys = false, has_pong = false;
+  };
+  // Reads at most kReadBytes, and calls `changed` for each reported key.
+  Status read(const std::function<void(Bytes key)>& changed, News* news);
+
+ private:
+  static constexpr size_t kReadBytes = 64 << 10;
+
+  Status send_all(Bytes requests);
+  Status take_reply(const StreamItem& reply, News* news);
+
+  StoreProgram& program_;
+  int socket_ = -1;
+  int greetings_ = 0;         // the replies that are still to come before the stream begins
+  int64_t begins_by_ms_ = 0;  // monotonic
+  bool awaits_login_ = false, awaits_pong_ = false;
+  ChangeReader reader_;
+  std::string unread_;
+};
+
+// For --check-config: whether a store on a unix socket begins a stream.
+StoreCheck check_stream(const MapDefinition& map);
+
+}  // namespace cobnut::store

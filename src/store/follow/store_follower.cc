@@ -1,0 +1,283 @@
+#include "store/follow/store_follower.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "store/takeover.h"
+
+namespace cobnut::store {
+namespace {
+
+constexpr int64_t kOpenEveryMs = 1000;
+constexpr int64_t kPingEveryMs = 1000, kPingsPerBound = 4;
+constexpr int64_t kFollowerSleepMs = 50;
+constexpr int64_t kStalledSleepMs = 10;  // while it may not change keys
+constexpr size_t kScheduledPerRound = 4096;
+
+// F5: a key goes a tenth early, so that the gate need not wait for its drop.
+int64_t life_ms(int64_t max_stale_ms) { return max_stale_ms - max_stale_ms / 10; }
+
+}  // namespace
+
+StoreFollower::~StoreFollower() {
+  if (bell_ >= 0) close(bell_);
+}
+
+Status StoreFollower::prepare() {
+  bell_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (bell_ < 0) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
+  return Ok{};
+}
+
+// ---- any thread
+
+void StoreFollower::wake() const {
+  if (bell_ >= 0) eventfd_write(bell_, 1);
+}
+
+SignalPointer StoreFollower::sync() {
+  MutexLock lock(mutex_);
+  if (next_sync_ != nullptr) return next_sync_;
+  SignalPointer synced = next_sync_ = std::make_shared<Signal>();
+  lock.unlock();
+  wake();
+  return synced;
+}
+
+// The clock is read under the mutex, so no key is older than a freshness that was given without it.
+void StoreFollower::note_arrival(Bytes key) {
+  if (!expires_keys_.load()) return;
+  const MutexLock lock(mutex_);
+  const int64_t now_ms = monotonic_clock_ms();
+  schedule_.add_once(key, {now_ms + life_ms(store_.freshness.max_stale_ms.load()), now_ms});
+}
+
+FollowFacts StoreFollower::facts() const {
+  const int64_t stale_ms = monotonic_clock_ms() - shown_as_of_ms_.load();
+  const MutexLock lock(mutex_);
+  return {.has_stream = context_.has_stream.load(),
+          .stale_ms = static_cast<uint64_t>(std::max<int64_t>(stale_ms, 0)),
+          .invalidations = invalidations_.get(),
+          .resets = resets_.get(),
+          .reset_cause = last_reset_,
+          .stream_error = stream_error_};
+}
+
+// ---- rounds
+
+void StoreFollower::run() {
+  while (!context_.stops.load()) sleep(!round());
+  stream_.close();
+}
+
+// False: it may not change keys now. It then leaves the stream unread, so nothing piles up here.
+bool StoreFollower::round() {
+  if (const uint64_t role = server_.replication.epoch.load(); std::exchange(role_, role) != role) {
+    stream_.close();
+    context_.has_stream.store(false);
+    shown_as_of_ms_.store(kNone);
+    next_open_ms_ = 0;
+    want_reset("this node has begun to serve the map");
+  }
+  const int64_t max_stale_ms = store_.freshness.max_stale_ms.load();
+  if (std::exchange(max_stale_ms_, max_stale_ms) != max_stale_ms)
+    want_reset("max-stale has changed");
+
+  const bool leads = server_.leads(monotonic_clock_ms());
+  if (leads && reset_cause_.empty() && drops_.empty()) read_stream();
+  if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
+  look_for_reset();
+  const bool may_have_clients = leads || resets_.get() > 0;
+  if (!reset_cause_.empty() && !(may_have_clients && warn_clients() && leads && reset())) {
+    if (!stream_.has_begun()) stream_.close();  // it would begin unseen, and never be ended
+    return false;
+  }
+  if (!leads || !drops_.empty()) return false;
+  tend_stream();
+  return true;
+}
+
+void StoreFollower::sleep(bool is_stalled) {
+  const int64_t now_ms = monotonic_clock_ms();
+  int64_t until_ms = now_ms + (is_stalled ? kStalledSleepMs : kFollowerSleepMs);
+  if (!is_stalled) {
+    if (stream_.has_begun() && !stream_.awaits_pong()) until_ms = std::min(until_ms, next_ping_ms_);
+    const MutexLock lock(mutex_);
+    until_ms = std::min({until_ms, as_of_ms_ + max_stale_ms_, schedule_.next_due_ms()});
+  }
+  pollfd wanted[] = {{.fd = bell_, .events = POLLIN},
+                     {.fd = is_stalled ? -1 : stream_.socket(), .events = POLLIN}};
+  poll(wanted, std::size(wanted), static_cast<int>(std::max<int64_t>(until_ms - now_ms, 0)));
+  if (eventfd_t rings = 0; wanted[0].revents != 0) eventfd_read(bell_, &rings);
+}
+
+// ---- the stream
+
+void StoreFollower::tend_stream() {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (stream_.has_begun() && !stream_.awaits_pong()) return send_ping(now_ms);
+  if (stream_.is_open() || now_ms < next_open_ms_) return;
+  next_open_ms_ = now_ms + kOpenEveryMs;
+  if (Status opened = stream_.open(store_.timeout_ms.load()); !opened.ok())
+    end_stream(opened.error());
+}
+
+// Those who have waited for the PONG of a stream that has ended wait for this one.
+void StoreFollower::send_ping(int64_t now_ms) {
+  ASSERT(!has_pong_);
+  std::erase_if(syncs_, [](const SignalPointer& synced) { return synced.use_count() == 1; });
+  MutexLock lock(mutex_);
+  if (next_sync_ != nullptr) syncs_.push_back(std::exchange(next_sync_, nullptr));
+  lock.unlock();
+  if (syncs_.empty() && now_ms < next_ping_ms_) return;
+  pinged_ms_ = now_ms;
+  next_ping_ms_ = now_ms + std::min(kPingEveryMs, max_stale_ms_ / kPingsPerBound);
+  if (Status sent = stream_.ping(); !sent.ok()) end_stream(sent.error());
+}
+
+void StoreFollower::read_stream() {
+  if (!stream_.is_open()) return;
+  const int64_t now_ms = monotonic_clock_ms();
+  ChangeStream::News news;
+  const Status read = stream_.read([&](Bytes key) { note_change(key, now_ms); }, &news);
+  has_pong_ |= news.has_pong;
+  if (news.has_begun) {
+    log::info("store", "map '%s' follows its store", printable(store_.name).c_str());
+    want_reset("a new stream has begun");  // F3
+    confirmed_ms_ = next_ping_ms_ = now_ms;
+  }
+  if (news.has_all_keys) want_reset("the store has reported that any row may have changed");
+  if (!read.ok()) end_stream(read.error());
+}
+
+void StoreFollower::note_change(Bytes row_key, int64_t now_ms) {
+  const Bytes key = store_.source.strips_prefix ? name_.assign(prefix_).append(row_key) : row_key;
+  if (!key.starts_with(prefix_)) return;
+  invalidations_.add();
+  drops_.add(key);
+  if (store_.source.loads() || expires_keys_.load()) return;
+  const MutexLock lock(mutex_);
+  schedule_.add(key, {now_ms + max_stale_ms_, confirmed_ms_ + max_stale_ms_});  // F9
+}
+
+// The keys stay until max-stale has passed, or a new stream begins.
+void StoreFollower::end_stream(const std::string& cause) {
+  const bool had_begun = stream_.has_begun();
+  stream_.close();
+  MutexLock lock(mutex_);
+  context_.has_stream.store(false);
+  const bool is_news = std::exchange(stream_error_, cause) != cause || had_begun;
+  lock.unlock();
+  if (!is_news || context_.stops.load()) return;
+  log::warning("store", "map '%s' does not follow its store, so keys last at most max-stale: %s",
+               printable(store_.name).c_str(), cause.c_str());
+}
+
+// ---- drops
+
+// False: some have to wait.
+bool StoreFollower::drop_keys() {
+  const int64_t now_ms = monotonic_clock_ms();
+  const size_t keys_max = drops_.size() + kScheduledPerRound;
+  MutexLock lock(mutex_);
+  for (std::optional<std::string> key;
+       drops_.size() < keys_max && (key = schedule_.take_due(now_ms));)
+    drops_.add(*key);
+  lock.unlock();
+  drops_.carry_out(context_, role_, [this] { warn_near_caches_if_late(); });
+  return drops_.empty();
+}
+
+// F4
+void StoreFollower::extend_freshness() {
+  ASSERT(drops_.empty() && reset_cause_.empty());
+  if (has_pong_) confirmed_ms_ = std::max(confirmed_ms_, pinged_ms_);
+  if (expires_keys_.load()) confirmed_ms_ = monotonic_clock_ms();
+  MutexLock lock(mutex_);
+  const int64_t of_keys_ms = std::min(confirmed_ms_, schedule_.as_of_ms());
+  lock.unlock();
+  shown_as_of_ms_.store(of_keys_ms);
+  as_of_ms_ = std::min(of_keys_ms, repeated_reset_ms_);
+  has_warned_ = has_warned_near_caches_ = false;
+  store_.freshness.extend(role_, as_of_ms_);
+  store_.note_change();
+  if (!std::exchange(has_pong_, false)) return;
+  for (const SignalPointer& synced : std::exchange(syncs_, {})) synced->fire();
+}
+
+// ---- resets
+
+void StoreFollower::look_for_reset() {
+  const int64_t bound_ms = monotonic_clock_ms() - max_stale_ms_;
+  if (confirmed_ms_ <= bound_ms) {
+    if (stream_.has_begun()) end_stream("the stream has fallen behind by more than max-stale");
+    want_reset("nothing was confirmed for max-stale");
+  } else if (repeated_reset_ms_ <= bound_ms) {
+    want_reset("a reset is repeated for values that the application has set late", false);
+  } else if (as_of_ms_ <= bound_ms) {
+    want_reset("some keys could not be dropped in time");
+  }
+  MutexLock lock(mutex_);
+  const bool has_overflowed = schedule_.has_overflowed();
+  lock.unlock();
+  if (has_overflowed) want_reset("too many keys were waiting to be dropped");
+}
+
+void StoreFollower::want_reset(Bytes cause, bool is_repeated) {
+  store_.freshness.shut();
+  if (reset_cause_.empty()) reset_cause_ = cause;
+  repeats_reset_ |= is_repeated;
+}
+
+// It changes no key, so it need not wait while writes are paused. Each request that has passed the
+// gate has left its shards before near caches are told, so no reply comes after that message.
+bool StoreFollower::warn_clients() {
+  if (has_warned_) return true;
+  const auto warn = [](Shard& shard, MapNumber map, Effects*) {
+    shard.fetches.outdate_map(map);
+    shard.watches.mark_map(map);
+  };
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    if (!context_.with_own_shard(i, warn, [this] { warn_near_caches_if_late(); })) return false;
+  }
+  server_.tracking.invalidate_all();
+  return has_warned_ = true;
+}
+
+// A slow script may hold a shard for longer than max-stale.
+void StoreFollower::warn_near_caches_if_late() {
+  if (monotonic_clock_ms() < as_of_ms_ + max_stale_ms_) return;
+  if (!std::exchange(has_warned_near_caches_, true)) server_.tracking.invalidate_all();
+}
+
+// False: it could not finish.
+bool StoreFollower::reset() {
+  if (!drop_all_rows(context_, role_)) return false;
+  const bool has_stream = stream_.has_begun();
+  // F9: a reset that will be repeated stands for all second drops. The repetition does not.
+  const bool is_first = std::exchange(repeats_reset_, false) || !has_stream;
+  DropSchedule old;  // it is freed outside of the mutex
+  MutexLock lock(mutex_);
+  if (is_first) std::swap(old, schedule_);
+  last_reset_ = std::exchange(reset_cause_, {});
+  lock.unlock();
+  drops_.clear();
+  expires_keys_.store(!has_stream);
+  confirmed_ms_ = monotonic_clock_ms();
+  repeated_reset_ms_ = is_first && has_stream && !store_.source.loads() ? confirmed_ms_ : kNone;
+  resets_.add();
+  extend_freshness();
+  context_.has_stream.store(has_stream);
+  return true;
+}
+
+}  // namespace cobnut::store

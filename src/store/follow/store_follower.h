@@ -1,0 +1,92 @@
+// Keeps one map within max-stale of its store, on a thread of its own. src/store/FOLLOW.md has the
+// rules.
+//
+// Each round reads the stream, drops the keys that are reported or scheduled, and only then extends
+// the map's Freshness. If that runs out, or any row may have changed, it resets the map.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "store/follow/change_stream.h"
+#include "store/follow/drop_schedule.h"
+#include "store/follow/pending_drops.h"
+#include "store/store_context.h"
+
+namespace cobnut::store {
+
+class StoreFollower {
+ public:
+  explicit StoreFollower(StoreContext& context)
+      : context_(context), server_(context.server), store_(context.store) {}
+  ~StoreFollower();
+  StoreFollower(const StoreFollower&) = delete;
+  StoreFollower& operator=(const StoreFollower&) = delete;
+
+  Status prepare();  // before run()
+  void run();        // rounds, until the store stops
+
+  // -- any thread
+  void wake() const;
+  SignalPointer sync();  // see Store::sync()
+  // A load of the key begins, or the application has written it (F5). REQUIRES: its shard is held.
+  void note_arrival(Bytes key);
+  FollowFacts facts() const;
+
+ private:
+  static constexpr int64_t kNone = DropSchedule::kNone;
+
+  bool round();
+  void sleep(bool is_stalled);
+
+  void tend_stream();
+  void read_stream();
+  void note_change(Bytes row_key, int64_t now_ms);
+  void send_ping(int64_t now_ms);
+  void end_stream(const std::string& cause);
+
+  bool drop_keys();
+  void extend_freshness();
+
+  void look_for_reset();
+  void want_reset(Bytes cause, bool is_repeated = true);
+  bool warn_clients();
+  void warn_near_caches_if_late();
+  bool reset();
+
+  StoreContext& context_;
+  Server& server_;
+  Store& store_;
+  const Bytes prefix_ = prefix_of_map(store_.name);
+  int bell_ = -1;  // an eventfd
+
+  // any thread
+  // F5: the last reset had no stream, so each key that arrives is scheduled to go.
+  std::atomic<bool> expires_keys_{false};
+  std::atomic<int64_t> shown_as_of_ms_{kNone};
+  Counter invalidations_, resets_;
+  mutable Mutex mutex_;
+  DropSchedule schedule_ GUARDED_BY(mutex_);
+  SignalPointer next_sync_ GUARDED_BY(mutex_);  // it waits for the next PING
+  std::string last_reset_ GUARDED_BY(mutex_), stream_error_ GUARDED_BY(mutex_);
+
+  // the follower's thread; times are monotonic
+  ChangeStream stream_{context_.program};
+  PendingDrops drops_;
+  std::string name_;  // of the last reported key
+  uint64_t role_ = UINT64_MAX;
+  int64_t max_stale_ms_ = 0;
+  int64_t next_open_ms_ = 0, next_ping_ms_ = 0, pinged_ms_ = 0;
+  std::vector<SignalPointer> syncs_;  // they wait for the PONG
+  bool has_pong_ = false;             // it counts when the drops before it are done
+  int64_t confirmed_ms_ = 0;          // no report of an earlier commit is outstanding
+  int64_t as_of_ms_ = 0;              // what the gate was last given
+  Bytes reset_cause_;                 // empty: no reset is due. Else the gate is shut
+  bool repeats_reset_ = false;
+  int64_t repeated_reset_ms_ = kNone;  // the end of the reset that is to be repeated
+  bool has_warned_ = false, has_warned_near_caches_ = false;  // since the gate was last open
+};
+
+}  // namespace cobnut::store
