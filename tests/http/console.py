@@ -210,6 +210,12 @@ def stores_panel(stage: Stage, tab: Chromium) -> None:
     assert server.ask("MAP.STORE", "user:*", "DROP", "user:3") == 1
     assert server.ask("MAP.DEL", HTML_MAP) == 1
     until("all is well", lambda: [row[5:] for row in rows()] == [["empty", "0"]] and not text_of(tab, "#maps .note"))
+
+    server.order("MAP.SET", "user:*", "follow", "yes")
+    server.order("MAP.SET", "item:*", "store", f"unix:{stage.folder}/nobody.sock", "follow", "yes")
+    until("one map follows", lambda: [row[1] for row in rows_of(tab, "#maps .followers")] == ["up", "none"])
+    assert "no stream" in text_of(tab, "#maps .followers .notice")
+    look_at(stage, tab, "followers", [])
     check_events(tab, server)
 
 

@@ -147,6 +147,10 @@ add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Maps that follow their store; with the long judge: `make follow`.
+add_test(NAME follow COMMAND ${suite} follow --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
+set_tests_properties(follow PROPERTIES TIMEOUT 600 LABELS integration)
+
 # The same random commands to valkey-server and to ours; longer runs by hand: python3 -m tools.differ --count 1000000.
 add_test(NAME differ COMMAND python3 -m tools.differ --binary $<TARGET_FILE:cobnut> --count 50000
          --types string,key,hash,set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
