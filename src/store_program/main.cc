@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/version.h"
 #include "resp/parser.h"
+#include "store_program/follow/streams.h"
 #include "store_program/serving.h"
 
 namespace cobnut::store_program {
@@ -35,6 +36,9 @@ Settings:
   --load SQL             SQL of your own: $1 is the key, with PostgreSQL an array of keys
   --save SQL             $1 is the key; the values and the expiry follow
   --delete SQL           $1 is the key
+  --follow yes|no        report the changes of PostgreSQL or SQLite (default: no)
+                         with '--load none', the store does nothing else
+  --follow-tables TEXT   the tables that --load reads: 'users.id, addresses.user_id, plans'
   --read-only yes|no     refuse all writes (default: no)
   --key-prefix TEXT      for --check: what all keys begin with
   --timeout-ms NUMBER    for connecting, a statement or a request (default: 10000)
@@ -98,6 +102,33 @@ int fail(Bytes cause, int status = kExitWrong) {
   return status;
 }
 
+Status check_follow_settings(const Settings& settings) {
+  if (settings.follows) return Ok{};
+  if (!settings.loads) return Error{"load is none, which needs follow"};
+  if (!settings.follow_tables.empty()) return Error{"follow-tables needs follow"};
+  return Ok{};
+}
+
+// If SQL is missing, all other lines are comments, so that the whole output can be pasted.
+int check_store(const Settings& settings) {
+  MaybeFailure failure = make_driver(settings)->ping();
+  std::vector<std::string> missing_sql;
+  if (settings.follows && (!failure || failure->cause != Failure::kAway)) {
+    const MaybeFailure of_stream = settings.kind == Kind::kSqlite
+                                       ? check_sqlite_stream(settings)
+                                       : check_postgres_stream(settings, missing_sql);
+    if (!failure) failure = of_stream;
+  }
+  if (missing_sql.empty()) {
+    if (!failure) return 0;
+    return fail(failure->text, failure->cause == Failure::kAway ? kExitAway : kExitWrong);
+  }
+  if (failure) tell_operator("-- " + failure->text);
+  tell_operator("-- follow needs this SQL, run by a superuser in the map's database:");
+  for (const std::string& line : missing_sql) fputs((line + "\n").c_str(), stderr);
+  return kExitWrong;
+}
+
 int run_program(std::span<const Bytes> words) {
   if (words.empty() || words.back() == "--help" || words.back() == "-h") {
     fputs(kUsage, words.empty() ? stderr : stdout);
@@ -117,11 +148,8 @@ int run_program(std::span<const Bytes> words) {
   Result<Settings> settings = parse_settings(words[0], invocation->settings);
   if (!settings) return fail(settings.error());
   settings->is_check = invocation->is_check;
-  if (invocation->is_check) {
-    const MaybeFailure failure = make_driver(*settings)->ping();
-    if (!failure) return 0;
-    return fail(failure->text, failure->cause == Failure::kAway ? kExitAway : kExitWrong);
-  }
+  if (const Status can = check_follow_settings(*settings); !can) return fail(can.error());
+  if (invocation->is_check) return check_store(*settings);
   Result<int> listener = invocation->listen.empty() ? inherited_listener(invocation->listen_fd)
                                                     : listen_at(invocation->listen);
   if (!listener) return fail(listener.error());

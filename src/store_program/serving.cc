@@ -13,6 +13,7 @@
 
 #include "base/numbers.h"
 #include "base/thread.h"
+#include "store_program/follow/streams.h"
 #include "store_program/one_line.h"
 #include "store_program/session.h"
 
@@ -22,6 +23,17 @@ namespace {
 constexpr int kClientsMax = 64;
 constexpr size_t kReceiveBytes = 64 * 1024;
 constexpr int kAcceptPauseMs = 100;  // while there are no descriptors
+
+// With the `load` "none", only a stream of changes uses the database.
+class NoRowsDriver final : public Driver {
+ public:
+  MaybeFailure ping() override { return {}; }
+  MaybeFailure load(Rows&) override { return refusal(); }
+  MaybeFailure write(std::span<Write>) override { return refusal(); }
+
+ private:
+  static Failure refusal() { return refused("load is none, so this store only reports changes"); }
+};
 
 void send_all(int socket, Bytes bytes) {
   while (!bytes.empty()) {
@@ -34,6 +46,13 @@ void send_all(int socket, Bytes bytes) {
 bool has_input(int socket) {
   pollfd watched{socket, POLLIN, 0};
   return poll(&watched, 1, 0) > 0;
+}
+
+void report_changes(const Settings& settings, int socket, const std::string& input) {
+  Subscriber subscriber(settings, socket, input);
+  if (auto failure = subscriber.greet()) return subscriber.end(*failure);
+  const auto stream = settings.kind == Kind::kSqlite ? stream_sqlite : stream_postgres;
+  subscriber.end(stream(settings, subscriber));
 }
 
 // Each client has its own copy of the settings, because TIMEOUT changes them.
@@ -51,6 +70,7 @@ void converse(Settings settings, int socket) {
     }
     session.flush();
   }
+  if (!session.subscription().empty()) report_changes(settings, socket, session.subscription());
 }
 
 void admit(const Settings& settings, int socket) {
@@ -125,6 +145,7 @@ void serve(const Settings& settings, int listener, bool ends_with_stdin) {
 }
 
 std::unique_ptr<Driver> make_driver(const Settings& settings) {
+  if (!settings.loads) return std::make_unique<NoRowsDriver>();
   if (settings.kind == Kind::kPostgres) return make_postgres_driver(settings);
   if (settings.kind == Kind::kSqlite) return make_sqlite_driver(settings);
   return make_http_driver(settings);

@@ -102,7 +102,12 @@ bool Session::receive(Bytes bytes) {
     arena_.reset();
     const auto outcome = parser_.next(rest, kRequestLimits, arena_);
     if (outcome == RequestParser::Outcome::kRequest) {
-      if (!parser_.words().empty()) run(parser_.words());
+      if (parser_.words().empty()) continue;
+      if (settings_.follows && !transaction_ && equal_ignore_case(parser_.words()[0], "HELLO")) {
+        subscription_ = rest;
+        return false;
+      }
+      run(parser_.words());
       continue;
     }
     const bool is_error = outcome == RequestParser::Outcome::kError;
@@ -147,7 +152,7 @@ void Session::run(Words words) {
 
 MaybeFailure Session::gather(Read::Command command, Words keys) {
   const bool is_expiry = command == Read::kPexpiretime;
-  if (!is_expiry && (command == Read::kHgetall) != settings_.has_hashes()) {
+  if (!is_expiry && settings_.loads && (command == Read::kHgetall) != settings_.has_hashes()) {
     return wrong_type(settings_);
   }
   if (keys.size() > kQueryKeysMax) return refused("MGET takes at most 1000 keys");
@@ -307,6 +312,10 @@ MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
 MaybeFailure Session::run_other(Bytes name, Words arguments) {
   if (name == "SCAN") return scan(arguments);
   if (name == "FENCE" || name == "CLAIM") return take_name(name, arguments);
+  if (name == "HELLO") {
+    return refused(unknown_command(name).text +
+                   "; only postgres and sqlite report changes, with --follow yes");
+  }
   if (name == "TIMEOUT") {
     if (arguments.size() != 1) return wrong_arguments(name);
     if (const Status set = set_timeout(settings_, arguments[0]); !set) return refused(set.error());

@@ -26,8 +26,10 @@ class Session {
       : settings_(settings), driver_(driver), outage_(outage), send_(std::move(send)) {}
 
   // Runs the requests that these bytes complete, except that reads are only gathered.
-  // Returns false after a protocol error, which ends the conversation.
+  // Returns false after a protocol error or a subscription, which both end the session.
   bool receive(Bytes bytes);
+  // If the client asks for the stream of changes, this is its input from HELLO on. Else it is empty.
+  const std::string& subscription() const { return subscription_; }
   // Answers the gathered reads from one query.
   void load();
   // The client has sent nothing more so far, so its next PEXPIRETIME is a new question.
@@ -73,6 +75,7 @@ class Session {
   RequestParser parser_;
   Arena arena_;
   std::string input_;  // an incomplete request
+  std::string subscription_;
   std::string output_;
 
   std::vector<Read> reads_;

@@ -25,6 +25,8 @@ from .programs import belong_to_parent_only
 from .waiting import until
 
 SUPERUSER = "postgres"
+# These are no flags, so that ALTER SYSTEM can override them.
+FOR_STREAMS = "wal_level = logical\nmax_replication_slots = 32\nmax_wal_senders = 32\n"
 
 
 def program(name: str) -> str:
@@ -86,6 +88,8 @@ class Postgres:
             run = subprocess.run([*words, "--pgdata=data", "--no-sync"],
                                  capture_output=True, text=True, check=False, **self.as_owner)
             assert run.returncode == 0, run.stderr
+            with open(self.folder / "data/postgresql.conf", "a", encoding="utf-8") as file:
+                file.write(FOR_STREAMS)
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen([program("postgres"), "-D", "data", *(f"--{s}" for s in self.settings)],
                                             stdout=log, stderr=log, preexec_fn=belong_to_parent_only, **self.as_owner)

@@ -86,16 +86,8 @@ std::string array_literal(std::span<const std::string* const> keys, bool are_byt
 }  // namespace
 
 MaybeFailure PostgresConnection::open() {
-  int hosts = 1;
-  if (auto failure = count_hosts(settings_.address, hosts)) return failure;
-  // Loads of a map that writes need the primary too. A single host may be read-only for them.
-  const bool chooses_host = hosts > 1 && !settings_.is_read_only;
-  if (auto failure = log_in(chooses_host ? "read-write" : "", hosts)) return failure;
-  PQsetNoticeProcessor(
-      get(), [](void*, const char*) {}, nullptr);
-  if (PQsetnonblocking(get(), 1) != 0 || PQenterPipelineMode(get()) != 1) {
-    return away(PQerrorMessage(get()));
-  }
+  if (auto failure = connect("")) return failure;
+  if (PQenterPipelineMode(get()) != 1) return broken();
   const size_t pid = send_once("SELECT pg_backend_pid()");
   if (auto failure = finish(monotonic_clock_ms() + settings_.timeout_ms)) return failure;
   is_direct_ = cell(pid) == to_text(PQbackendPID(get()));  // a pooler invents that number
@@ -103,7 +95,22 @@ MaybeFailure PostgresConnection::open() {
   return {};
 }
 
-MaybeFailure PostgresConnection::log_in(const char* session_attributes, int hosts) {
+MaybeFailure PostgresConnection::connect(const std::string& replication_name) {
+  opened_at_us_ = monotonic_clock_us();
+  int hosts = 1;
+  if (auto failure = count_hosts(settings_.address, hosts)) return failure;
+  // Loads of a map that writes need the primary too. A single host may be read-only for them.
+  const char* wanted = !settings_.is_read_only && settings_.loads ? "read-write"
+                       : settings_.follows                        ? "primary"
+                                                                  : "";
+  if (auto failure = log_in(hosts > 1 ? wanted : "", hosts, replication_name)) return failure;
+  PQsetNoticeProcessor(
+      get(), [](void*, const char*) {}, nullptr);
+  return PQsetnonblocking(get(), 1) == 0 ? MaybeFailure() : broken();
+}
+
+MaybeFailure PostgresConnection::log_in(const char* session_attributes, int hosts,
+                                        const std::string& replication_name) {
   Result<std::string> password = read_password(settings_);
   if (!password) return misconfigured(password.error());
   const std::string seconds_per_host =
@@ -118,6 +125,8 @@ MaybeFailure PostgresConnection::log_in(const char* session_attributes, int host
       {"fallback_application_name", "cobnut-store"},
       {"dbname", settings_.address.c_str()},
       {"client_encoding", "UTF8"},
+      {"replication", replication_name.empty() ? "" : "database"},
+      {"application_name", replication_name.c_str()},
       {"password", password->c_str()},
       {nullptr, nullptr}};
   std::vector<const char*> names, values;
@@ -135,8 +144,8 @@ MaybeFailure PostgresConnection::log_in(const char* session_attributes, int host
 // A server that has ended the session has sent an error, and then closed the socket.
 bool PostgresConnection::is_open() {
   if (PQstatus(get()) != CONNECTION_OK) return false;
-  pollfd socket{PQsocket(get()), POLLRDHUP, 0};
-  return poll(&socket, 1, 0) <= 0;
+  pollfd watched{socket(), POLLRDHUP, 0};
+  return poll(&watched, 1, 0) <= 0;
 }
 
 void PostgresConnection::close() {
@@ -191,6 +200,11 @@ size_t PostgresConnection::send_once(const std::string& sql, const Call& call) {
 size_t PostgresConnection::send_description(const std::string& sql) {
   const char* name = prepare(sql, false);
   return count_request(PQsendDescribePrepared(get(), name));
+}
+
+size_t PostgresConnection::send_with_nulls(const std::string& sql, int parameters) {
+  const char* name = prepare(sql, false);
+  return count_request(PQsendQueryPrepared(get(), name, parameters, nullptr, nullptr, nullptr, 0));
 }
 
 void PostgresConnection::forget_plans() {
@@ -296,13 +310,19 @@ MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
     const int unsent = PQflush(get());
     if (unsent < 0) break;
     if (!PQisBusy(get())) return {};
-    pollfd socket{PQsocket(get()), static_cast<short>(unsent ? POLLIN | POLLOUT : POLLIN), 0};
+    pollfd watched[] = {{socket(), static_cast<short>(unsent ? POLLIN | POLLOUT : POLLIN), 0},
+                        {client_, POLLRDHUP, 0}};
     const int64_t left_ms = deadline_ms - monotonic_clock_ms();
-    if (left_ms <= 0 || poll(&socket, 1, left_ms) == 0) {
+    if (left_ms <= 0 || poll(watched, 2, left_ms) == 0) {
       return away("the database has not answered within " + to_text(settings_.timeout_ms) + " ms");
     }
+    if (watched[1].revents != 0) return away("the client has left");
     if (!PQconsumeInput(get())) break;
   }
+  return broken();
+}
+
+Failure PostgresConnection::broken() const {
   return away(std::string("the connection to the database has broken: ") + PQerrorMessage(get()));
 }
 

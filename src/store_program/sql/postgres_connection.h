@@ -30,6 +30,11 @@ class PostgresConnection {
   MaybeFailure open();
   bool is_open();
   void close();
+  int socket() const { return PQsocket(get()); }
+  int server_version() const { return PQserverVersion(get()); }
+  int64_t opened_at_us() const { return opened_at_us_; }
+  // A wait for a reply fails as soon as the peer of this socket has left. -1 stands for none.
+  void give_up_with(int client) { client_ = client; }
 
   // A pooler cannot take away a session that is in a transaction, and ends that session with the
   // connection. So behind a pooler, an empty transaction follows each one from now on.
@@ -46,6 +51,7 @@ class PostgresConnection {
   size_t send_once(const std::string& sql, const Texts& parameters = {});
   size_t send_once(const std::string& sql, const Call& call);  // with the parameters of the call
   size_t send_description(const std::string& sql);             // which does not run it
+  size_t send_with_nulls(const std::string& sql, int parameters);
   void forget_plans();
 
   // Waits for all that has been sent, and returns its first failure.
@@ -54,23 +60,35 @@ class PostgresConnection {
   // These tell of the last finish(). The replies before `failed_reply()` are good.
   PGresult* reply(size_t index) const { return replies_[index].get(); }
   std::optional<std::string> cell(size_t index, int row = 0, int column = 0) const;
+  std::string text(size_t index, int row = 0, int column = 0) const {
+    return cell(index, row, column).value_or("");
+  }
+  int rows(size_t index) const { return PQntuples(reply(index)); }
   size_t failed_reply() const { return failed_reply_; }
   const std::string& sqlstate() const { return sqlstate_; }
 
- private:
+ protected:
   using Reply = std::unique_ptr<PGresult, decltype(&PQclear)>;
 
-  MaybeFailure log_in(const char* session_attributes, int hosts);
+  // With a name, the session is one for logical replication, which allows no pipelines.
+  MaybeFailure connect(const std::string& replication_name);
+  MaybeFailure await_reply(int64_t deadline_ms);
+  Failure note_error(const PGresult* reply);
+  Failure broken() const;
+  PGconn* get() const { return connection_.get(); }
+
+ private:
+  MaybeFailure log_in(const char* session_attributes, int hosts,
+                      const std::string& replication_name);
   const char* prepare(const std::string& sql, bool keeps_plan);
   size_t execute(const char* name, const Texts& parameters);
   size_t execute(const char* name, const Call& call);
   size_t count_request(int is_sent);
-  MaybeFailure await_reply(int64_t deadline_ms);
-  Failure note_error(const PGresult* reply);
-  PGconn* get() const { return connection_.get(); }
 
   const Settings& settings_;
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, PQfinish};
+  int64_t opened_at_us_ = 0;
+  int client_ = -1;
   bool is_direct_ = false;  // no pooler is in between
   bool is_pinned_ = false;
   bool is_in_transaction_ = false;  // at the last finish()

@@ -1,0 +1,27 @@
+// What a stream needs from PostgreSQL. Each check changes nothing, and appends the statements that
+// would provide what is missing, as one line each. It fails for what no statement can mend.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "store_program/follow/table_list.h"
+#include "store_program/sql/postgres_connection.h"
+
+namespace cobnut::store_program {
+
+// The server's settings, the role and the publication.
+MaybeFailure check_server(PostgresConnection& connection, int64_t deadline_ms,
+                          std::vector<std::string>& missing_sql);
+
+// The right to load from the map's table.
+MaybeFailure check_grant(PostgresConnection& connection, int64_t deadline_ms,
+                         const Settings& settings, std::vector<std::string>& missing_sql);
+
+// The tables, with their partitions and heirs.
+MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
+                          std::span<const TableAndKey> tables,
+                          std::vector<std::string>& missing_sql);
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,218 @@
+"""What PostgreSQL's stream reports for each kind of table and statement, and what --check asks for."""
+import random
+
+from tests.harness import until
+
+from .stage import ALL_BYTES, ODD_KEYS, fails
+from .streams import ALL, FollowStage, Stream
+
+PLAIN = "CREATE TABLE t (id int PRIMARY KEY, body text, u int UNIQUE); INSERT INTO t VALUES (1, 'old', 7);"
+PARTS = ("CREATE TABLE t (id int PRIMARY KEY, body text) PARTITION BY RANGE (id);"
+         "CREATE TABLE a PARTITION OF t FOR VALUES FROM (0) TO (10); CREATE TABLE b (body text, id int NOT NULL);"
+         "ALTER TABLE t ATTACH PARTITION b FOR VALUES FROM (10) TO (20); INSERT INTO t VALUES (1, 'old');")
+PUBLISH = "CREATE PUBLICATION cobnut FOR TABLE t"
+BY_ROOT = PUBLISH + " WITH (publish_via_partition_root)"
+BY_SCHEMA = "CREATE PUBLICATION cobnut FOR TABLES IN SCHEMA public"
+UPDATE = "UPDATE t SET body = 'new';"
+MANY = "INSERT INTO t (id) SELECT generate_series(1000, 3499);"  # is streamed before it ends
+MANY_KEYS = [b"%d" % key for key in range(1000, 3500)]
+
+
+def expect(stage: FollowStage, stream: Stream, statements: str, *keys: bytes | None) -> None:
+    stage.sql(statements)
+    assert (pushed := stream.sync()) == list(keys), (statements, pushed[:10])
+
+
+def test_rows(stage: FollowStage) -> None:
+    """each committed change of a row is pushed, and nothing else is"""
+    stage.create(PLAIN + PUBLISH)
+    stream, prefixed = stage.follow(), Stream(stage, "PREFIX", "2").accepted()
+    stage.sql(UPDATE)
+    pushed = b">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n1\r\n"
+    assert stream.file.read(len(pushed)) == pushed
+    expect(stage, stream, "UPDATE t SET id = 2", b"1", b"2")
+    assert prefixed.sync() == [b"2"] and prefixed.call_all([["PING"]] * 3) == [b"PONG"] * 3
+    fails(prefixed.call("GET", "1"), "ERR", "only PING")
+    for setting in ("session_replication_role = replica", "synchronous_commit = off"):
+        expect(stage, stream, f"BEGIN; SET LOCAL {setting}; {UPDATE} COMMIT", b"2")
+    expect(stage, stream, "VACUUM (FREEZE, ANALYZE) t; CREATE INDEX ON t (body); CREATE TABLE n (id int);"
+           "ALTER PUBLICATION cobnut ADD TABLE n; INSERT INTO n VALUES (5); TRUNCATE n")
+    expect(stage, stream, f"BEGIN; {MANY} SAVEPOINT s; INSERT INTO n SELECT generate_series(1, 2000)")
+    expect(stage, stream, "ROLLBACK TO s; COMMIT", *MANY_KEYS)
+    expect(stage, stream, "BEGIN; DELETE FROM t")
+    expect(stage, stream, "ROLLBACK; DELETE FROM t WHERE id = 2", b"2")
+
+    position = stage.sql("SELECT pg_current_wal_lsn()")[0]
+    until("the WAL is released", lambda: not stream.sync() and stage.sql(
+        f"SELECT confirmed_flush_lsn >= '{position}' FROM pg_replication_slots") == ["t"])
+    stage.sql("TRUNCATE t")
+    pushed = b">2\r\n$10\r\ninvalidate\r\n_\r\n"
+    assert stream.file.read(len(pushed)) == pushed
+    stream.ends("altered")
+
+    stage.create("CREATE TABLE t (body text, id int PRIMARY KEY, u int);" + PUBLISH)
+    stream = Stream(stage).accepted()
+    expect(stage, stream, "INSERT INTO t VALUES ('old', 1, 7)", b"1")
+    expect(stage, stream, "BEGIN; ALTER TABLE t DROP body;" + MANY)
+    expect(stage, stream, "ROLLBACK;" + UPDATE, b"1")
+
+    for tables, table in ((PLAIN + PUBLISH + " (id)", "t"), (PLAIN + BY_SCHEMA, "public.t"), (PARTS + PUBLISH, "t"),
+                          (PARTS + BY_ROOT, "t"), (PARTS + BY_ROOT, "b"),
+                          (PARTS + "CREATE PUBLICATION cobnut FOR ALL TABLES", "t")):
+        stream.close()
+        stage.create(tables)
+        stream = stage.follow(table=table)
+        expect(stage, stream, "UPDATE t SET id = 11;" + UPDATE, b"1", b"11", b"11")
+
+
+def test_ddl(stage: FollowStage) -> None:
+    """P4: DDL that the stream does not show ends it at the next PING"""
+    stage.start()
+    for tables, statements in (
+            (PLAIN + PUBLISH, "ALTER TABLE t ALTER body TYPE text USING upper(body)"),
+            (PLAIN + PUBLISH, "ALTER TABLE t ADD w int DEFAULT 5"),
+            (PLAIN + PUBLISH, "ALTER TABLE t RENAME u TO w; ALTER TABLE t RENAME w TO u"),
+            (PLAIN + PUBLISH, "ALTER TABLE t RENAME TO o; CREATE TABLE t (LIKE o INCLUDING ALL)"),
+            (PLAIN + PUBLISH, "ALTER TABLE t DROP CONSTRAINT t_pkey"),
+            (PLAIN + PUBLISH, "CREATE POLICY p ON t USING (false)"),
+            (PLAIN + PUBLISH, "CREATE TABLE heir () INHERITS (t)"),
+            (PLAIN + PUBLISH, "DROP TABLE t"),
+            (PLAIN + PUBLISH, "DROP PUBLICATION cobnut"),
+            (PLAIN + PUBLISH, f"ALTER PUBLICATION cobnut DROP TABLE t; {UPDATE} ALTER PUBLICATION cobnut ADD TABLE t"),
+            (PLAIN + PUBLISH, "ALTER PUBLICATION cobnut SET (publish = 'insert')"),
+            (PLAIN + BY_SCHEMA, "ALTER PUBLICATION cobnut DROP TABLES IN SCHEMA public"),
+            (PARTS + PUBLISH, "TRUNCATE a"),
+            (PARTS + BY_ROOT, "TRUNCATE a"),
+            (PARTS + PUBLISH, "ALTER TABLE t DETACH PARTITION a"),
+            (PARTS + PUBLISH, "CREATE TABLE c PARTITION OF t DEFAULT"),
+            (PARTS + PUBLISH, "DROP TABLE a")):
+        stage.create(tables)
+        stream = Stream(stage).accepted()
+        stage.sql(statements)
+        stream.ends("altered")
+    stream = Stream(stage).accepted()
+    stage.sql("DROP PUBLICATION cobnut; INSERT INTO t VALUES (11)")
+    stream.ends("publication")
+    stage.await_no_slot()
+
+
+def test_spelling(stage: FollowStage) -> None:
+    """a pushed key loads the row that has changed"""
+    def insert(column: str, values: str, *keys: bytes) -> None:
+        stage.create("CREATE EXTENSION citext; CREATE DOMAIN short AS char(6); CREATE DOMAIN code AS short;"
+                     f"CREATE TABLE t (body text DEFAULT 'v', id {column} PRIMARY KEY, u text);" + PUBLISH)
+        with Stream(stage).accepted() as stream, stage.client() as client:
+            expect(stage, stream, f"INSERT INTO t (id, u) VALUES {values}", *keys)
+            assert client.call("MGET", *keys) == [b"v"] * len(keys)
+            expect(stage, stream, UPDATE, *keys)
+
+    stage.sql("ALTER ROLE cache SET bytea_output = escape")
+    stage.start()
+    uuid, toasted = "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", random.Random(1).randbytes(1280).hex()
+    insert("bigint", "('-007', '')", b"-7")
+    insert("uuid", f"('{uuid}', '')", uuid.lower().encode())
+    insert("code", "(' a ', ''), ('', '')", b" a", b"")
+    insert("varchar(6)", "('a ', '')", b"a ")
+    insert("citext", "('Ann', '')", b"Ann")
+    insert("bytea", f"('\\x{ALL_BYTES.hex()}', '')", ALL_BYTES)
+    insert("text", ",".join(f"(convert_from('\\x{key.hex()}', 'UTF8'), '')" for key in ODD_KEYS), *ODD_KEYS)
+    insert("text", f"('{toasted}', '')", toasted.encode())
+    for encoding in ("LATIN1", "SQL_ASCII"):
+        stage.await_no_slot()
+        stage.use(stage.server, f"TEMPLATE template0 ENCODING '{encoding}'")
+        insert("text", "('größe', E'\\xff')", "größe".encode())
+
+
+def test_no_loads(stage: FollowStage) -> None:
+    """with the load "none" the role needs no grant; keys of several columns"""
+    stage.create("CREATE TABLE t (id text, tenant char(4)); REVOKE pg_read_all_data FROM cache")
+    stage.settings |= {"load": "none", "columns": "(tenant, id)"}
+    stage.paste()
+    stage.check(0)
+    stage.check(1, "columns must name the key", columns="")
+    stage.check(1, "follow needs follow-tables", table="")
+    stage.check(1, "needs follow", follow="no")
+    for settings in ({}, {"table": "", "columns": "", "follow_tables": "t.(tenant, id)"}):
+        stream = stage.follow(**settings)
+        expect(stage, stream, "INSERT INTO t VALUES ('1:2', 'a'), ('2', 'a:1'), (NULL, 'b')", b"a:1:2")
+        expect(stage, stream, "UPDATE t SET tenant = 'c'", b"a:1:2", b"c:1:2", b"c:2")
+        expect(stage, stream, "INSERT INTO t VALUES (repeat('k', 70000), 'a')", ALL)
+        fails(stage.client().call("GET", "c:2"), "ERR", "load is none")
+        stage.sql("DELETE FROM t")
+
+
+def test_joins(stage: FollowStage) -> None:
+    """follow-tables must name all that a load or a view reads"""
+    stage.create(PLAIN + """CREATE SCHEMA app; CREATE TABLE app.plans (id int PRIMARY KEY);
+        CREATE TABLE "a.b" (id int PRIMARY KEY, giver int, taker int, day date, g int GENERATED ALWAYS AS (id) STORED);
+        CREATE FUNCTION plans() RETURNS SETOF app.plans STABLE LANGUAGE sql AS 'TABLE app.plans';
+        CREATE VIEW v AS SELECT t.id, body FROM t JOIN "a.b" ON t.id IN (giver, taker);
+        CREATE MATERIALIZED VIEW m AS TABLE t; CREATE PUBLICATION cobnut""")
+    stage.check(1, 'must name: t, "a.b"', table="v")
+    stage.check(1, "is a materialized view", table="m")
+    stage.settings["load"] = "SELECT v.id, body FROM v, plans() WHERE v.id = ANY($1); "
+    listed = 'public.t.id, "a.b".giver, "a.b" . (taker)'
+    for text, cause in (("", "must name: t, app.plans"), (listed, "must name: app.plans"), ("t.nope", "does not exist"),
+                        ("t,", "but takes TABLE"), ("t.(id", "but takes TABLE"), ("t.(id, u)", "as many columns"),
+                        ('"a.b".day', "must hold integers"), ('"a.b".g', "is generated"),
+                        (listed + ", app.plans, v.id", "is a view")):
+        stage.check(1, cause, follow_tables=text)
+    stage.settings["follow_tables"] = listed + ", app.plans"
+    assert stage.paste()[0] == 'ALTER TABLE public."a.b" REPLICA IDENTITY FULL;'
+    stream = stage.follow()
+    expect(stage, stream, UPDATE + 'INSERT INTO "a.b" VALUES (9, 2, 3)', b"1", b"2", b"3")
+    expect(stage, stream, 'UPDATE "a.b" SET giver = 4, taker = NULL', b"2", b"3", b"4")
+    expect(stage, stream, "INSERT INTO app.plans VALUES (1)", ALL)
+
+    stage.sql("CREATE TABLE app (plans int)")
+    stage.check(1, "both a column and a table")
+    stage.check(0, follow_tables=listed + ", app.plans.()")
+    of_view = stage.follow(table="v", load="", follow_tables=listed)
+    expect(stage, of_view, UPDATE, b"1")
+    stage.sql("CREATE OR REPLACE VIEW v AS SELECT id, body FROM t")
+    stream.ends("altered")
+    of_view.ends("altered")
+
+
+def test_check(stage: FollowStage) -> None:
+    """--check passes when its output has been pasted"""
+    def restart() -> None:
+        stage.server.kill()
+        stage.server.start()
+        stage.main_session = stage.session()
+
+    name = '"A  ""b\n\\;--"'
+    stage.create(f"CREATE UNLOGGED TABLE {name} (id int UNIQUE, body text); ALTER ROLE cache NOREPLICATION;"
+                 "REVOKE pg_read_all_data FROM cache; REVOKE ALL ON FUNCTION pg_logical_emit_message(bool, text, text)"
+                 " FROM PUBLIC; ALTER SYSTEM SET wal_level = replica; ALTER SYSTEM SET max_wal_senders = 0")
+    restart()
+    stage.start(table=name)
+    Stream(stage).ends("wal_level = logical", pings=False)
+    escaped = r'public.U&"A  ""b\000A\005C;--"'
+    assert (pasted := stage.paste(table=name)) == [
+        "ALTER SYSTEM SET wal_level = logical; -- needs a restart",
+        "ALTER SYSTEM SET max_wal_senders = 10; -- needs a restart", "ALTER ROLE cache REPLICATION;",
+        "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean,text,text) TO cache;", "CREATE PUBLICATION cobnut;",
+        f"GRANT SELECT ON {escaped} TO cache;", f"ALTER TABLE {escaped} REPLICA IDENTITY FULL;",
+        f"ALTER TABLE {escaped} SET LOGGED;", f"ALTER PUBLICATION cobnut ADD TABLE {escaped};"], pasted
+    restart()
+    before = stage.sql("SELECT pg_current_snapshot()")
+    stage.check(0, table=name)
+    assert stage.sql("SELECT pg_current_snapshot()") == before
+    with Stream(stage).accepted() as stream:
+        expect(stage, stream, f"INSERT INTO {name} VALUES (1)", b"1")
+
+    stage.sql("GRANT pg_read_all_data TO cache")
+    stage.start()
+    row = "INSERT INTO t (id, u) VALUES (1, 7);"
+    for count, tables in (
+            (2, PARTS), (1, PARTS + "CREATE PUBLICATION cobnut FOR TABLE b"),
+            (1, PARTS + "ALTER TABLE a SET UNLOGGED;" + PUBLISH), (2, PLAIN + PUBLISH + " WHERE (id > 5)"),
+            (2, PLAIN + PUBLISH + " (u)"), (1, PLAIN + PUBLISH + " WITH (publish = 'insert')"),
+            (1, "CREATE TABLE t (id int PRIMARY KEY DEFERRABLE, u int, body text);" + row + PUBLISH),
+            (3, "CREATE TABLE t (id int, u int, body text, PRIMARY KEY (u) INCLUDE (id));" + row + PUBLISH + "(id, u)"),
+            (4, PLAIN + "DELETE FROM t; CREATE TABLE heir () INHERITS (t); INSERT INTO heir VALUES (1)")):
+        stage.create(tables)
+        assert len(pasted := stage.paste()) == count, (tables, pasted)
+        with Stream(stage).accepted() as stream:
+            expect(stage, stream, "UPDATE t SET id = 2", b"1", b"2")
