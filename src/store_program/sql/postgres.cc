@@ -7,6 +7,7 @@
 #include "store_program/sql/database.h"
 #include "store_program/sql/postgres_connection.h"
 #include "store_program/sql/postgres_fence.h"
+#include "store_program/sql/postgres_slots.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -142,6 +143,7 @@ class Postgres final : public Database {
 
   MaybeFailure read(Call& call) override {
     if (time_left_ms() <= 0) return out_of_time();
+    if (auto failure = slot_check_.run(settings_, connection_, give_up_ms())) return failure;
     begin(Access::kRead);
     const size_t reply = connection_.send(call);
     connection_.send_commit();
@@ -364,6 +366,7 @@ class Postgres final : public Database {
   const std::string all_columns_sql_;
   PostgresConnection connection_;
   PostgresFence fence_;
+  SlotCheck slot_check_;
   bool holds_name_ = false;
   size_t calls_of_plans_ = 0;
 

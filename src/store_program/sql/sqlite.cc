@@ -11,6 +11,7 @@
 #include "base/numbers.h"
 #include "store_program/sql/database.h"
 #include "store_program/sql/sqlite_fence.h"
+#include "store_program/sql/sqlite_file.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -96,8 +97,7 @@ class Sqlite final : public Database {
   using Database::Database;
 
   MaybeFailure open() override {
-    // With a directory in front, no name is special: neither :memory: nor file:name.
-    const std::string path = (settings_.address.starts_with('/') ? "" : "./") + settings_.address;
+    const std::string path = sqlite_path(settings_);
     if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) {
       return misconfigured("the SQLite file " + settings_.address + " does not exist");
     }
@@ -117,12 +117,7 @@ class Sqlite final : public Database {
     return execute("PRAGMA foreign_keys = ON; PRAGMA synchronous = EXTRA");
   }
 
-  bool is_open() override {
-    int has_moved = 0;
-    if (database_)
-      sqlite3_file_control(database_.get(), "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
-    return database_ && !has_moved;
-  }
+  bool is_open() override { return database_ && !is_replaced(database_.get(), settings_); }
 
   void close() override {
     prepared_.clear();
