@@ -11,10 +11,13 @@ from tests.harness.postgres import Postgres
 from tests.harness.runner import tests_in
 
 from . import changes, names, real_postgres, real_sqlite, tables, with_header, with_http, with_postgres, with_sqlite
+from . import follow_races, follow_sqlite, follow_tables
 from .stage import PostgresStage, SqliteStage, Stage
+from .streams import FollowStage
 
 GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, names),
-          "sqlite": tests_in(with_sqlite, real_sqlite, tables, changes, names),
+          "sqlite": tests_in(with_sqlite, real_sqlite, follow_sqlite, tables, changes, names),
+          "follow": tests_in(follow_races, follow_tables),
           "http": tests_in(with_http), "header": tests_in(with_header)}
 
 
@@ -23,7 +26,8 @@ def main() -> int:
     runner = Runner(__doc__, scenarios, jobs=3)
     binary = runner.parse(takes_test_binary=False).binary
     with contextlib.ExitStack() as endings:
-        stages: dict[str, Callable[..., Stage]] = {"sqlite": SqliteStage, "http": Stage, "header": Stage}
+        stages: dict[str, Callable[..., Stage]] = {"sqlite": SqliteStage, "http": Stage, "header": Stage,
+                                                   "follow": FollowStage}
         if any(name.startswith("postgres") for name in runner.chosen()):
             stages["postgres"] = functools.partial(PostgresStage, endings.enter_context(Postgres()))
         status = runner.run([Play(name, scenario, functools.partial(stages[name.split("_")[0]], binary))
