@@ -24,6 +24,7 @@ COMPACTION ?=
 COMPAT ?=
 COMPRESSION ?=
 CRASH ?=
+FOLLOW ?=
 MAPS ?=
 MIXED ?=
 REPLICAS ?=
@@ -56,7 +57,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster compaction compression maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
+  asan-build ubsan-build tsan-build backups chart cluster compaction compression follow maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
   arm64 arm64-configure arm64-package arm64-package-files
 
 help:           ## this list
@@ -194,6 +195,12 @@ stores:         ## maps with PostgreSQL, SQLite and other stores, through outage
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut disk_faults)
 	@tests/run stores $(STORES)
+
+follow:         ## maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
+	@tools/setup run test npm
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut clock_shift disk_faults)
+	@tests/run follow --seconds 1800 --events 3 $(FOLLOW)
 
 chart:          ## the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 	@tools/setup run test npm

@@ -4,19 +4,32 @@ tests/follow/README.md says which scenarios cover what.
 """
 import functools
 import os
+import random
 
-from tests.harness import Runner
-from tests.harness.runner import tests_in
+from tests.backups.grid import Grid
+from tests.harness import Play, Runner, Scene
+from tests.harness.runner import named, positive, tests_in
 
-from . import databases, filled, nodes, rules
+from . import clients, databases, filled, nodes, rules
+from .judge.trial import NODE_TIMEOUT_MS, judge, judge_can_fail
+from .model import model
 from .stage import Stage
 
-SCENARIOS = tests_in(rules, filled, nodes, databases)
+SCENARIOS = named([judge, judge_can_fail, model]) | tests_in(rules, filled, nodes, databases, clients)
 
 
 def main() -> int:
     runner = Runner(__doc__, SCENARIOS, jobs=3)
     runner.add_argument("--libraries", metavar="FOLDER", help="has libclock_shift.so; default: that of the binary")
+    runner.add_argument("--seconds", type=positive, default=15, help="of the judge's faults; default: %(default)s")
+    runner.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="of the judge; default: random")
+    runner.add_argument("--faults", default="", metavar="TEXT", help="only faults with this in their name, as `pauses`")
+    runner.add_argument("--events", type=positive, default=1, help="writes and faults in the model; default: 1")
     given = runner.parse()
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
-    return runner.run(runner.plays(functools.partial(Stage, libraries=libraries, old="", released="")))
+    grid = functools.partial(Grid, given.binary, timeout_ms=NODE_TIMEOUT_MS)
+    special = {"judge": Play(f"judge --seed {given.seed}", judge, grid, [given.seed, given.seconds, given.faults]),
+               "judge_can_fail": Play("judge_can_fail", judge_can_fail, grid),
+               "model": Play("model", model, functools.partial(Scene, given.binary), [given.events])}
+    plays = runner.plays(functools.partial(Stage, libraries=libraries, old="", released=""))
+    return runner.run([special.get(play.title, play) for play in plays])

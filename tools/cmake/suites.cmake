@@ -147,8 +147,9 @@ add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
 
-# Maps that follow their store; with the long judge: `make follow`.
-add_test(NAME follow COMMAND ${suite} follow --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
+# Maps that follow their store; with node-redis, the long judge and the larger model: `make follow`.
+add_test(NAME follow COMMAND ${suite} follow --except node_redis judge_can_fail --seed 1
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
 set_tests_properties(follow PROPERTIES TIMEOUT 600 LABELS integration)
 
 # The same random commands to valkey-server and to ours; longer runs by hand: python3 -m tools.differ --count 1000000.
