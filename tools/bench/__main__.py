@@ -24,8 +24,8 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, compression, cores, exchanges, hits, large, load, log_disk, log_rename, log_rows, maps,
-               memory, observe, pages, replicas, report, snapshot, stores, tls, upkeep)
+from . import (backups, cluster, compression, cores, exchanges, follow, hits, large, load, log_disk, log_rename,
+               log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, tls, upkeep)
 from .compare import comparison
 from .compare.run import Run
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
@@ -72,7 +72,7 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
-            stores.ROW_NAMES + large.ROW_NAMES + compression.ROW_NAMES + cores.ROW_NAMES)
+            stores.ROW_NAMES + follow.ROW_NAMES + large.ROW_NAMES + compression.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -170,6 +170,15 @@ class Bench:
                 self.row(f"{name} µs/op", f"{one:.2f} ({label_a})", f"ours {two:.2f} ({label_b})",
                          one / two, SELF_MUST, SELF_AIM, beside_peer=False)
 
+    def follow_rows(self) -> None:
+        if not self.ours.is_cobnut or not any(map(self.wanted, follow.ROW_NAMES)):
+            return
+        table = follow.measure(self.wanted, Run([self.ours], self.options.rounds, self.keys, self.amount,
+                                                self.options.steady_writes))
+        print(f"\n{pages.for_terminal([table])}", flush=True)
+        if self.options.write_docs:
+            print(f"\nwrote {pages.write_following(table, report.machine(), command_of(self.options), Path(ROOT))}")
+
     def third_kind(self) -> Kind | None:
         """Some rows show valkey-server beside redis-server, unless a peer was chosen."""
         return None if self.options.peer else fetched_valkey()
@@ -212,6 +221,7 @@ class Bench:
         maps.run(self.wanted, self.options.client, self.options.steady_writes, self.ours, self.options.rounds,
                  self.keys, self.amount)
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
+        self.follow_rows()
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
@@ -221,8 +231,9 @@ class Bench:
 
 
 def command_of(options: argparse.Namespace) -> str:
-    """The command that repeats a comparison, without the paths of this machine."""
-    words = ["--compare", *(f"/path/to/{os.path.basename(program)}" for program in options.compare)]
+    """The command that repeats a run, without the paths of this machine."""
+    words = ["--compare"] if options.compare else []
+    words += [f"/path/to/{os.path.basename(program)}" for program in options.compare]
     words += [f"--rows {options.rows}"] if options.rows else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
@@ -250,7 +261,8 @@ def parse_options() -> argparse.Namespace:
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
-                             "with `--rows cores` too: rewrite only the section on several cores")
+                             "with `--rows cores` too: rewrite only the section on several cores;\n"
+                             "with `--rows follow` alone: rewrite the section on following a database")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -267,8 +279,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
-    if options.write_docs and not options.compare:
-        parser.error("--write-docs needs --compare")
+    if options.write_docs and not options.compare and options.rows != "follow":
+        parser.error("--write-docs needs --compare or `--rows follow`")
     if options.compare and (options.peer or options.rows not in ("", "cores")):
         parser.error("--compare takes no --peer, and no other rows than `--rows cores`")
     return options

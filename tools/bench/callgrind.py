@@ -4,7 +4,8 @@ The server runs under valgrind's callgrind once with N operations and once with 
 difference over N is what one operation costs, without start, load and end. Repeatable to about 2
 %, whatever else the machine does: use it to judge a change to the hot path. `--profile get`
 keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind. `--maps` puts the keys of
-the rows get and set into the 31 maps of the row maps_cpu, and `--store` into one map with a store.
+the rows get and set into the 31 maps of the row maps_cpu, and `--store` into one map with a store. The rows
+get_loaded and get_followed are hits in a map that has loaded its keys from SQLite, without and with `follow`.
 """
 import argparse
 import contextlib
@@ -50,6 +51,8 @@ COMMANDS = {
 # The same for a user with one pattern of keys. The other rows are those of `default`, who may do everything.
 USER_ROWS = {"get_user": COMMANDS["get"], "set_user": COMMANDS["set"]}
 COMMANDS.update(USER_ROWS)
+LOADED_ROWS = {"get_loaded": "", "get_followed": "follow yes max-stale 1h"}  # with the fields of their map
+COMMANDS.update(dict.fromkeys(LOADED_ROWS, COMMANDS["get"]))
 ENTRIES = [["XADD", "entries", "*", "field", "8 bytes!"]] * 200
 EXCHANGES = ["multi"]  # their client is exchanges.cc, built by `make build`
 GROUP = ["XGROUP", "CREATE", "numbered", "group", "0"]
@@ -84,13 +87,17 @@ def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool, has_store: bool) -> Iterator[Metered]:
+def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool, has_store: bool, row: str) -> Iterator[Metered]:
     if in_cluster:
         with cluster.started(kind, 1, wrapper=wrapper) as (node,):
             yield node
-    else:
-        with (tempfile.TemporaryDirectory() as folder,
-              kind.server(wrapper=wrapper, options=stores.sqlite_flags(folder) if has_store else []) as server):
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        if row in LOADED_ROWS and kind.is_cobnut:
+            flags = stores.sqlite_flags(folder, KEYS, f"store-timeout 60s {LOADED_ROWS[row]}")
+        else:
+            flags = stores.sqlite_flags(folder) if has_store else []
+        with kind.server(wrapper=wrapper, options=flags) as server:
             yield server
 
 
@@ -98,10 +105,12 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
                  profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with started(kind, wrapper, options.cluster, options.store and kind.is_cobnut) as server:
+    with started(kind, wrapper, options.cluster, options.store and kind.is_cobnut, row) as server:
         if options.maps and kind.is_cobnut:
             maps.define_31(server, KEYS)
-        if not row.startswith("x"):  # those of streams have no key:...
+        if row in LOADED_ROWS and kind.is_cobnut:
+            stores.load_map(server, KEYS)
+        elif not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":
             server.load(("SADD", "pop", f"element:{i:012}") for i in range(3 * most // 2))
@@ -110,6 +119,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
         server.load(PREPARE.get(row, []))
         subprocess.run(load_words(server.port, row, operations, most), stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL, check=True)
+        assert row not in LOADED_ROWS or not server.number("stats", "keyspace_misses"), "a GET has missed"
         server.terminate()
         found = re.search(r"Collected : (\d+)", server.log())
         if not found:
@@ -130,8 +140,8 @@ def main() -> int:
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
-    if options.store and (options.cluster or options.maps):
-        parser.error("--store takes neither --cluster nor --maps")
+    if (options.store or LOADED_ROWS.keys() & options.rows.split(",")) and (options.cluster or options.maps):
+        parser.error("--store, get_loaded and get_followed take neither --cluster nor --maps")
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
     print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))

@@ -28,12 +28,16 @@ def shuffled(count: int) -> tuple[int, ...]:
     return tuple(numbers)
 
 
+def cpu_ns_of(pid: int) -> int:
+    """The CPU time of all threads, ended ones included, by the kernel's clock of the process."""
+    return time.clock_gettime_ns((~pid << 3) | CPUCLOCK_SCHED)
+
+
 class Metered(Server):
     """A server under measurement."""
 
     def cpu_ns(self) -> int:
-        """The CPU time of all threads, ended ones included, by the kernel's clock of the process."""
-        return time.clock_gettime_ns((~self.pid << 3) | CPUCLOCK_SCHED)
+        return cpu_ns_of(self.pid)
 
     def rss_bytes(self) -> int:
         return self.memory_bytes("VmRSS")

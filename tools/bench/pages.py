@@ -1,8 +1,8 @@
 """Shows a comparison on the terminal, and writes it into the manual: the plot, and the marked tables.
 
 A page marks a table's place with `<!-- figures: NAME -->` and `<!-- /figures -->`. The name `run` stands for the
-machine and the command, and `cores run` for those of the section that can be measured alone. Targets and verdicts
-go only to the terminal.
+machine and the command, and `cores run` for those of the section that can be measured alone. The section on
+following needs no peer, and is no part of a comparison. Targets and verdicts go only to the terminal.
 """
 import math
 import re
@@ -19,6 +19,7 @@ PLOT = "docs/comparison.svg"
 BEGIN, END = "<!-- figures: {} -->", "<!-- /figures -->"
 MARKED = re.compile(BEGIN.format("([a-z ]+)") + "(?:(?!<!--).)*" + END, re.DOTALL)
 COLUMNS = 130
+FOLLOWING = "following"
 
 
 def markdown(table: Table, servers: Sequence[str]) -> str:
@@ -28,17 +29,18 @@ def markdown(table: Table, servers: Sequence[str]) -> str:
     return "\n".join(lines)
 
 
-def origin(comparison: Comparison, subject: str) -> str:
-    text = f"{subject} are from one run of this command on {comparison.machine}:"
-    return f"{textwrap.fill(text, COLUMNS)}\n\n    {comparison.command}"
+def origin(subject: str, machine: str, command: str) -> str:
+    text = f"{subject} are from one run of this command on {machine}:"
+    return f"{textwrap.fill(text, COLUMNS)}\n\n    {command}"
 
 
 def caption(comparison: Comparison) -> str:
-    return origin(comparison, f"{comparison.load} Except for those of several cores, all figures")
+    return origin(f"{comparison.load} Except for those of several cores, all figures", comparison.machine,
+                  comparison.command)
 
 
 def cores_caption(comparison: Comparison) -> str:
-    return origin(comparison, "The figures of this section")
+    return origin("The figures of this section", comparison.machine, comparison.command)
 
 
 def judged(table: Table, figure: Figure, limits: Limits) -> str:
@@ -63,6 +65,23 @@ def for_terminal(tables: Sequence[Table], servers: Sequence[str] = ()) -> str:
     return "\n\n".join([*(markdown(table, servers) for table in tables), targets(tables)])
 
 
+def filled(text: str, parts: dict[str, str]) -> str:
+    def fill(mark: re.Match[str]) -> str:
+        return f"{BEGIN.format(mark[1])}\n{parts[mark[1]]}\n\n{END}" if mark[1] in parts else mark[0]
+
+    return MARKED.sub(fill, text)
+
+
+def write_following(table: Table, machine: str, command: str, root: Path) -> str:
+    """Returns the name of the file."""
+    text = (root / PAGES[1]).read_text(encoding="utf-8")
+    if MARKED.findall(text).count(FOLLOWING) != 1:
+        raise RuntimeError(f"{PAGES[1]} needs one {BEGIN.format(FOLLOWING)} with its {END}")
+    part = f"{origin('The figures of this section', machine, command)}\n\n{markdown(table, ())}"
+    (root / PAGES[1]).write_text(filled(text, {FOLLOWING: part}), encoding="utf-8")
+    return PAGES[1]
+
+
 def write(comparison: Comparison, root: Path) -> list[str]:
     """Returns the names of the files. Writes none of them unless each table has exactly one place.
 
@@ -74,14 +93,10 @@ def write(comparison: Comparison, root: Path) -> list[str]:
         parts["run"] = caption(comparison)
     texts = {name: (root / name).read_text(encoding="utf-8") for name in PAGES}
     marks = [mark for text in texts.values() for mark in MARKED.findall(text) if comparison.is_whole or mark in parts]
-    if wrong := sorted(name for name in {*marks, *parts} if marks.count(name) != (name in parts)):
+    if wrong := sorted(name for name in {*marks, *parts} - {FOLLOWING} if marks.count(name) != (name in parts)):
         raise RuntimeError(f"{' and '.join(PAGES)} need one {BEGIN.format('NAME')} with its {END} for each table, "
                            f"and no others; check: {', '.join(wrong)}")
-
-    def filled(mark: re.Match[str]) -> str:
-        return f"{BEGIN.format(mark[1])}\n{parts[mark[1]]}\n\n{END}" if mark[1] in parts else mark[0]
-
-    texts = {name: MARKED.sub(filled, text) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}
+    texts = {name: filled(text, parts) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}
     if comparison.is_whole:
         texts[PLOT] = plot.draw(comparison)
     for name, text in texts.items():

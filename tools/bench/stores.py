@@ -23,11 +23,11 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from tests.harness import HOST, postgres, programs, stores, until
+from tests.harness import HOST, postgres, programs, resp, stores, until
 from tests.harness.postgres import Postgres
 
 from . import load, maps, report, snapshot
-from .kinds import Kind, Metered
+from .kinds import Kind, Metered, key
 from .load import CLIENTS, R
 from .maps import NEW_KEYS, READ_KEYS, READS_A_SECOND, VALUE
 
@@ -54,12 +54,21 @@ def map_flags(database: Postgres, name: str, table: str, more: str = "") -> list
     return ["--map", f"{name} {stores.fields_of(database, table)} store-timeout 60s {more}"]
 
 
-def sqlite_flags(folder: str) -> list[str]:
-    """A map of all keys before an empty table."""
+def sqlite_flags(folder: str, rows: int = 0, more: str = "") -> list[str]:
+    """A map of all keys before a new table."""
     path = os.path.join(folder, "store.db")
     with contextlib.closing(sqlite3.connect(path)) as database:
         database.execute("CREATE TABLE cached (id text PRIMARY KEY, body text)")
-    return ["--map", f"key:* store sqlite store-address {path} table cached columns id,body"]
+        database.executemany("INSERT INTO cached VALUES (?, ?)", ((key(row).decode(), VALUE) for row in range(rows)))
+        database.commit()
+    return ["--map", f"key:* store sqlite store-address {path} table cached columns id,body {more}"]
+
+
+def load_map(server: Metered, rows: int) -> None:
+    with server.connect() as client:
+        until("MAP.LOAD has begun", lambda: not resp.is_error(client.call("MAP.LOAD", "key:*")))
+        until("all rows are loaded", lambda: not stores.facts(server, "key:*")["filling"])
+        assert client.call("DBSIZE") == rows, "not all rows are in the cache"
 
 
 def rate_row(label: str, ours: float, other: float, must: float) -> None:
