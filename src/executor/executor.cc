@@ -51,6 +51,7 @@ bool Executor::run_turn(int64_t clock_ms) {
   active_ms_ = clock_ms;
   home_.entered.set_clock(clock_ms);
   if (server_.cluster.enabled()) home_.gate.begin_turn(clock_ms);
+  if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
     home_.clock.publish_monitor_lines();  // ahead of what follows, for monitors of this loop too

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <utility>
 
 namespace cobnut {
 
@@ -14,22 +15,31 @@ class Freshness {
  public:
   // REQUIRES: the clock was read after the request came.
   bool holds(uint64_t role, int64_t now_ms) const {
-    return role_.load() == role && now_ms < as_of_ms_.load() + max_stale_ms.load();
+    return role_.load() == role && now_ms < until_ms();
+  }
+  int64_t until_ms() const { return as_of_ms_.load() + max_stale_ms.load(); }
+  // True once for each time that runs out. REQUIRES: the callers exclude each other.
+  bool has_just_lapsed(int64_t now_ms) {
+    const int64_t as_of_ms = as_of_ms_.load();
+    return now_ms >= as_of_ms + max_stale_ms.load() &&
+           std::exchange(lapsed_ms_, as_of_ms) != as_of_ms;
   }
   // Memory shows each commit from before this time. REQUIRES: in a new role, shut() came first.
   void extend(uint64_t role, int64_t as_of_ms) {
-    role_.store(role);
     as_of_ms_.store(as_of_ms);
+    role_.store(role);
   }
-  void shut() { as_of_ms_.store(kNever); }
+  void shut() { role_.store(kNoRole); }
 
   std::atomic<int64_t> max_stale_ms{0};  // MAP.SET may change it
 
  private:
   static constexpr int64_t kNever = INT64_MIN;
+  static constexpr uint64_t kNoRole = UINT64_MAX;
 
-  std::atomic<uint64_t> role_{0};
+  std::atomic<uint64_t> role_{kNoRole};
   std::atomic<int64_t> as_of_ms_{kNever};
+  int64_t lapsed_ms_ = kNever;
 };
 
 }  // namespace cobnut

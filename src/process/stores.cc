@@ -168,6 +168,15 @@ void Stores::resume_waiting() const {
   for (const StorePointer& store : with_retired()) store->note_change();
 }
 
+void Stores::guard_near_caches(int64_t now_ms) {
+  if (!server_.write_guards.has(WriteGuard::kStores) || now_ms <= guarded_ms_.load()) return;
+  const MutexLock lock(mutex_);
+  for (const StorePointer& store : all_) {
+    if (store->freshness.has_just_lapsed(now_ms)) server_.tracking.invalidate_all();
+  }
+  guarded_ms_.store(now_ms);
+}
+
 void Stores::note_promotion(Succession succession) {
   if (!server_.replication.is_replica.load()) return;
   const MutexLock lock(mutex_);

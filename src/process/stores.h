@@ -135,6 +135,9 @@ class Stores {
   int64_t unsent_keys() const;  // those that are not set aside, and have a store
   void wake_all() const;
   void resume_waiting() const;  // Store::note_change() of all
+  // Empties near caches when the bound of a followed map passes (F4). A loop calls it before it
+  // delivers its messages, so it answers no PING first, however late the follower is.
+  void guard_near_caches(int64_t now_ms);
   Succession succession_in(uint64_t role) const;
   // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
   bool awaits_fence() const;
@@ -173,6 +176,7 @@ class Stores {
   alignas(64) std::atomic<uint64_t> last_number_{0};
   alignas(64) std::atomic<bool> has_filling_scripts_{false};
   std::atomic<int> drains_{0};
+  std::atomic<int64_t> guarded_ms_{0};  // the last time for which near caches were told
   mutable Mutex mutex_;
   std::vector<StorePointer> all_ GUARDED_BY(mutex_), retired_ GUARDED_BY(mutex_);
   std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
 
 #include "base/mutex.h"
 #include "executor/held_shards.h"
@@ -55,15 +54,12 @@ struct StoreContext {
   StoreLink make_link() { return {program, store, stops}; }
 
   // Runs f(Shard&, MapNumber, Effects*) as soon as the shard is free. False: it has not run, since
-  // the store is not in force or is stopping. It calls `meanwhile` whenever the shard is busy.
+  // the store is not in force or is stopping.
   template <typename F>
-  bool with_own_shard(size_t index, F f, const std::function<void()>& meanwhile = {}) {
+  bool with_own_shard(size_t index, F f) {
     for (; !stops.load(); std::this_thread::sleep_for(std::chrono::microseconds(20))) {
       HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
-      if (!held.entered()) {
-        if (meanwhile) meanwhile();
-        continue;
-      }
+      if (!held.entered()) continue;
       const MapNumber map = server.maps.in_force().find(store.name);
       if (server.stores.of(map) != &store) return false;
       f(*server.shards[index], map, held.effects());
@@ -73,15 +69,14 @@ struct StoreContext {
   }
   // The same for a write. It does not run either if the role has ended, or while writes are paused.
   template <typename F>
-  bool change_own_shard(size_t index, uint64_t role, F f,
-                        const std::function<void()>& meanwhile = {}) {
+  bool change_own_shard(size_t index, uint64_t role, F f) {
     bool may = false;
     const auto change = [&](Shard& shard, MapNumber map, Effects* effects) {
       may = server.replication.epoch.load() == role &&
             !server.holds_writes(shard.keyspace.clock_ms());
       if (may) f(shard, map, effects);
     };
-    return with_own_shard(index, change, meanwhile) && may;
+    return with_own_shard(index, change) && may;
   }
   // Takes a key out of memory, since it may differ from its row. REQUIRES: its shard is held.
   void forget(Shard& shard, const Key& key, Effects* effects) {

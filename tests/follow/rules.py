@@ -124,18 +124,20 @@ def test_late_pong(scene: Stage) -> None:
 
 
 def test_paused_server(scene: Stage) -> None:
-    """F4: a server that wakes after the bound serves nothing old, in any way to read"""
+    """F4: a server that wakes after the bound serves nothing old, in any way to read, and confirms no near cache"""
     store = scene.scripted(a=1)
-    node, client = scene.follow(store, SHORT)
+    node, _ = scene.follow(store, SHORT)
     readers = [scene.connect(node) for _ in READS]
-    client.expect("GET m:a", "1")
+    near = scene.near_cache(node, "m:a")
     with scene.paused(node):
         store.put({"a": 2})
         pass_bound()
+        near.client.send_requests([("PING",)])
         for reader, line in zip(readers, READS):
             reader.send_requests(map(str.split, line.split(";")))
     for reader, line in zip(readers, READS):
         assert "b'2'" in str([reader.read() for _ in line.split(";")]), line
+    assert near.reply() == b"PONG" and not near.values
 
 
 def test_paused_writes(scene: Stage) -> None:
@@ -338,7 +340,6 @@ def test_sync_errors(scene: Stage) -> None:
         calls = node.calls("map.sync")
         scene.begin(node, f"MAP.SYNC {MAP}")
         until("a client waits", lambda: node.calls("map.sync") > calls)
-        node.terminate()
 
 
 def test_map_load(scene: Stage) -> None:

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,7 +17,7 @@ class PendingDrops {
   bool empty() const { return keys_.empty(); }
   void clear();
   // Drops them (F1). Some stay pending if the role has ended, or while writes are paused.
-  void carry_out(StoreContext& context, uint64_t role, const std::function<void()>& meanwhile);
+  void carry_out(StoreContext& context, uint64_t role);
 
  private:
   static constexpr size_t kSliceKeys = 256;  // for which it holds a shard: about 100 us

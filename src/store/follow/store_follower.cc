@@ -112,7 +112,7 @@ void StoreFollower::sleep(bool is_stalled) {
   if (!is_stalled) {
     if (stream_.has_begun() && !stream_.awaits_pong()) until_ms = std::min(until_ms, next_ping_ms_);
     const MutexLock lock(mutex_);
-    until_ms = std::min({until_ms, as_of_ms_ + max_stale_ms_, schedule_.next_due_ms()});
+    until_ms = std::min({until_ms, store_.freshness.until_ms(), schedule_.next_due_ms()});
   }
   pollfd wanted[] = {{.fd = bell_, .events = POLLIN},
                      {.fd = is_stalled ? -1 : stream_.socket(), .events = POLLIN}};
@@ -193,7 +193,7 @@ bool StoreFollower::drop_keys() {
        drops_.size() < keys_max && (key = schedule_.take_due(now_ms));)
     drops_.add(*key);
   lock.unlock();
-  drops_.carry_out(context_, role_, [this] { warn_near_caches_if_late(); });
+  drops_.carry_out(context_, role_);
   return drops_.empty();
 }
 
@@ -206,9 +206,8 @@ void StoreFollower::extend_freshness() {
   const int64_t of_keys_ms = std::min(confirmed_ms_, schedule_.as_of_ms());
   lock.unlock();
   shown_as_of_ms_.store(of_keys_ms);
-  as_of_ms_ = std::min(of_keys_ms, repeated_reset_ms_);
-  has_warned_ = has_warned_near_caches_ = false;
-  store_.freshness.extend(role_, as_of_ms_);
+  has_warned_ = false;
+  store_.freshness.extend(role_, std::min(of_keys_ms, repeated_reset_ms_));
   store_.note_change();
   if (!std::exchange(has_pong_, false)) return;
   for (const SignalPointer& synced : std::exchange(syncs_, {})) synced->fire();
@@ -217,13 +216,13 @@ void StoreFollower::extend_freshness() {
 // ---- resets
 
 void StoreFollower::look_for_reset() {
-  const int64_t bound_ms = monotonic_clock_ms() - max_stale_ms_;
+  const int64_t now_ms = monotonic_clock_ms(), bound_ms = now_ms - max_stale_ms_;
   if (confirmed_ms_ <= bound_ms) {
     if (stream_.has_begun()) end_stream("the stream has fallen behind by more than max-stale");
     want_reset("nothing was confirmed for max-stale");
   } else if (repeated_reset_ms_ <= bound_ms) {
     want_reset("a reset is repeated for values that the application has set late", false);
-  } else if (as_of_ms_ <= bound_ms) {
+  } else if (store_.freshness.until_ms() <= now_ms) {
     want_reset("some keys could not be dropped in time");
   }
   MutexLock lock(mutex_);
@@ -247,16 +246,10 @@ bool StoreFollower::warn_clients() {
     shard.watches.mark_map(map);
   };
   for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (!context_.with_own_shard(i, warn, [this] { warn_near_caches_if_late(); })) return false;
+    if (!context_.with_own_shard(i, warn)) return false;
   }
   server_.tracking.invalidate_all();
   return has_warned_ = true;
-}
-
-// A slow script may hold a shard for longer than max-stale.
-void StoreFollower::warn_near_caches_if_late() {
-  if (monotonic_clock_ms() < as_of_ms_ + max_stale_ms_) return;
-  if (!std::exchange(has_warned_near_caches_, true)) server_.tracking.invalidate_all();
 }
 
 // False: it could not finish.

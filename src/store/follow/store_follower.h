@@ -53,7 +53,6 @@ class StoreFollower {
   void look_for_reset();
   void want_reset(Bytes cause, bool is_repeated = true);
   bool warn_clients();
-  void warn_near_caches_if_late();
   bool reset();
 
   StoreContext& context_;
@@ -82,11 +81,10 @@ class StoreFollower {
   std::vector<SignalPointer> syncs_;  // they wait for the PONG
   bool has_pong_ = false;             // it counts when the drops before it are done
   int64_t confirmed_ms_ = 0;          // no report of an earlier commit is outstanding
-  int64_t as_of_ms_ = 0;              // what the gate was last given
   Bytes reset_cause_;                 // empty: no reset is due. Else the gate is shut
   bool repeats_reset_ = false;
   int64_t repeated_reset_ms_ = kNone;  // the end of the reset that is to be repeated
-  bool has_warned_ = false, has_warned_near_caches_ = false;  // since the gate was last open
+  bool has_warned_ = false;            // since the gate was last open
 };
 
 }  // namespace cobnut::store
