@@ -63,14 +63,25 @@ typedef struct {
 // Takes `--listen PATH`, and serves until SIGTERM or SIGINT. Returns the exit status. Call it once.
 static inline int cobnut_store_main(const cobnut_store* store, int argc, char** argv);
 
+// Lets maps follow the store. Call it before cobnut_store_main(). You then promise to report each
+// change that does not come through put or remove. `catch_up` runs at least once a second while a
+// map follows, and returns COBNUT_OK when all that get can see has been reported. Any other status
+// makes the map drop all keys. It may be NULL if you report each change as part of making it.
+static inline void cobnut_store_follow(cobnut_result (*catch_up)(void* state));
+
+// Reports a change, once get can see it. A NULL key means that any key may have changed. It waits
+// for no client. Any thread may call it, also inside your functions, but no signal handler.
+static inline void cobnut_store_changed(const char* key, size_t size);
+
 // ---- The implementation
 
 enum {
   COBNUT_CLIENTS_MAX = 64,
-  COBNUT_WORDS_MAX = 1001,      // of a request: MGET with 1,000 keys
-  COBNUT_QUEUED_MAX = 30000,    // commands of a transaction
-  COBNUT_BYTES_MAX = 1 << 30,   // of a request, and of a transaction
-  COBNUT_BUFFER_BYTES = 65536,  // of a client's input
+  COBNUT_WORDS_MAX = 1001,            // of a request: MGET with 1,000 keys
+  COBNUT_QUEUED_MAX = 30000,          // commands of a transaction
+  COBNUT_BYTES_MAX = 1 << 30,         // of a request, and of a transaction
+  COBNUT_BUFFER_BYTES = 65536,        // of a client's input
+  COBNUT_PUSHED_BYTES_MAX = 1 << 22,  // that wait for one client; more become "any key"
   COBNUT_ERROR_BYTES = 256
 };
 
@@ -86,6 +97,25 @@ typedef struct {
   pthread_mutex_t mutex;  // is held while a request runs, and guards `clients`
   int listener, clients;
 } cobnut_server;
+
+typedef struct cobnut_stream {
+  struct cobnut_stream* next;
+  cobnut_bytes prefix, pushes;
+  int covers_all;  // this replaces the pushes
+  int bell[2];     // a pair of sockets, which has one byte while there is something to send
+} cobnut_stream;
+
+typedef struct {
+  int are_offered;
+  cobnut_result (*catch_up)(void* state);
+  pthread_mutex_t mutex;  // guards the list, and what waits in each stream
+  cobnut_stream* first;
+} cobnut_stream_list;
+
+// It is weak, so that all files of a program share it.
+// NOLINTNEXTLINE(misc-definitions-in-headers)
+__attribute__((weak))
+cobnut_stream_list cobnut_streams = {0, NULL, PTHREAD_MUTEX_INITIALIZER, NULL};
 
 typedef struct {
   cobnut_server* server;
@@ -278,7 +308,9 @@ static inline void cobnut_run_write(cobnut_client* client, const cobnut_request*
     fprintf(client->reply, ":%d\r\n", exists);
   } else {
     cobnut_fail(client, "ERR", "unknown command, or wrong arguments");
+    return;
   }
+  cobnut_store_changed(words[1].data, words[1].size);
 }
 
 static inline int cobnut_is_queue_full(const cobnut_client* client) {
@@ -333,6 +365,8 @@ static inline void cobnut_run(cobnut_client* client, cobnut_request* request) {
     cobnut_run_pexpiretime(client, request->words[1]);
   } else if (cobnut_is(request, "PING", 1)) {
     fputs("+PONG\r\n", client->reply);
+  } else if (cobnut_is(request, "HELLO", 2)) {
+    cobnut_fail(client, "ERR", "unknown command; a stream needs HELLO 3 and cobnut_store_follow()");
   } else if (cobnut_is(request, "MULTI", 1)) {
     client->is_in_multi = 1;
     client->queue_end = &client->queue;
@@ -354,10 +388,121 @@ static inline void cobnut_send(int socket, const char* data, size_t size) {
   }
 }
 
+static inline void cobnut_send_line(const cobnut_client* client, const char* line) {
+  cobnut_send(client->socket, line, strlen(line));
+  cobnut_send(client->socket, "\r\n", 2);
+}
+
+static inline void cobnut_store_follow(cobnut_result (*catch_up)(void* state)) {
+  cobnut_streams.are_offered = 1;
+  cobnut_streams.catch_up = catch_up;
+}
+
+static inline void cobnut_store_changed(const char* key, size_t size) {
+  const size_t framing = 64;  // at most, of one push
+  pthread_mutex_lock(&cobnut_streams.mutex);
+  for (cobnut_stream* stream = cobnut_streams.first; stream != NULL; stream = stream->next) {
+    const cobnut_bytes prefix = stream->prefix;
+    cobnut_bytes* pushes = &stream->pushes;
+    if (stream->covers_all) continue;
+    if (key && prefix.size > 0 &&
+        (size < prefix.size || memcmp(key, prefix.data, prefix.size) != 0))
+      continue;
+    if (pushes->size == 0) cobnut_send(stream->bell[1], "!", 1);
+    stream->covers_all = key == NULL || pushes->size + size + framing > COBNUT_PUSHED_BYTES_MAX;
+    if (stream->covers_all) continue;
+    char* at = pushes->data + pushes->size;
+    at += snprintf(at, framing, ">2\r\n$10\r\ninvalidate\r\n*1\r\n$%zu\r\n", size);
+    memcpy(at, key, size);
+    memcpy(at + size, "\r\n", 3);
+    pushes->size = (size_t)(at - pushes->data) + size + 2;
+  }
+  pthread_mutex_unlock(&cobnut_streams.mutex);
+}
+
+// It sends a copy, so that a slow client holds up no report.
+static inline void cobnut_send_pushes(const cobnut_client* client, cobnut_stream* stream) {
+  char ring = 0;
+  pthread_mutex_lock(&cobnut_streams.mutex);
+  const int covers_all = stream->covers_all;
+  const size_t size = covers_all ? 0 : stream->pushes.size;
+  char* copy = (char*)memcpy(cobnut_allocate(size + 1, 1), stream->pushes.data, size);
+  if (covers_all || size > 0) recv(stream->bell[0], &ring, 1, 0);
+  stream->pushes.size = 0;
+  stream->covers_all = 0;
+  pthread_mutex_unlock(&cobnut_streams.mutex);
+  if (covers_all) cobnut_send_line(client, ">2\r\n$10\r\ninvalidate\r\n_");
+  cobnut_send(client->socket, copy, size);
+  free(copy);
+}
+
+// Sends the reply unless catch_up fails. The pushes of `stream` go first, if that is not NULL.
+static inline int cobnut_vouch(cobnut_client* client, cobnut_stream* stream, const char* reply) {
+  pthread_mutex_lock(&client->server->mutex);
+  if (cobnut_streams.catch_up != NULL) {
+    const cobnut_result result = cobnut_streams.catch_up(client->server->store->state);
+    if (result.status != COBNUT_OK) cobnut_fail(client, "TRYAGAIN", result.cause);
+  }
+  pthread_mutex_unlock(&client->server->mutex);
+  if (client->error[0] != '\0') return 0;
+  if (stream != NULL) cobnut_send_pushes(client, stream);
+  cobnut_send_line(client, reply);
+  return 1;
+}
+
+static inline void cobnut_run_stream(cobnut_client* client, cobnut_stream* stream) {
+  pthread_mutex_lock(&cobnut_streams.mutex);
+  stream->next = cobnut_streams.first;
+  cobnut_streams.first = stream;
+  pthread_mutex_unlock(&cobnut_streams.mutex);
+  for (int goes_on = cobnut_vouch(client, NULL, "+OK"); goes_on;) {
+    struct pollfd watched[2] = {{client->socket, POLLIN, 0}, {stream->bell[0], POLLIN, 0}};
+    if (client->input_begin == client->input_end) poll(watched, 2, -1);
+    cobnut_send_pushes(client, stream);
+    if (!cobnut_has_input(client)) continue;
+    cobnut_request* request = cobnut_read_request(client);
+    goes_on = request && cobnut_is(request, "PING", 1) && cobnut_vouch(client, stream, "+PONG");
+    cobnut_free_requests(request);
+  }
+  pthread_mutex_lock(&cobnut_streams.mutex);
+  cobnut_stream** link = &cobnut_streams.first;
+  while (*link != stream) link = &(*link)->next;
+  *link = stream->next;
+  pthread_mutex_unlock(&cobnut_streams.mutex);
+}
+
+// The rest of a conversation, after HELLO 3.
+static inline void cobnut_report_changes(cobnut_client* client) {
+  static const char* const words[] = {"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX"};
+  cobnut_stream stream = {NULL, {NULL, 0}, {NULL, 0}, 0, {-1, -1}};
+  client->error[0] = '\0';
+  cobnut_send_line(client, "%1\r\n$5\r\nproto\r\n:3");
+  cobnut_request* request = cobnut_read_request(client);
+  int is_right = request != NULL && (request->count == 4 || request->count == 6);
+  for (size_t i = 0; is_right && i < request->count && i < 5; i++) {
+    is_right = cobnut_is_word(request->words[i], words[i]);
+  }
+  if (is_right && socketpair(AF_UNIX, SOCK_STREAM, 0, stream.bell) != 0) {
+    cobnut_fail(client, "TRYAGAIN", "the store has too many open files");
+  } else if (is_right) {
+    if (request->count == 6) stream.prefix = request->words[5];
+    stream.pushes.data = (char*)cobnut_allocate(COBNUT_PUSHED_BYTES_MAX, 1);
+    cobnut_run_stream(client, &stream);
+    free(stream.pushes.data);
+    close(stream.bell[0]);
+    close(stream.bell[1]);
+  }
+  cobnut_fail(client, "ERR",
+              "a stream takes CLIENT TRACKING ON BCAST [PREFIX p], and then only PING");
+  cobnut_send_line(client, client->error);
+  cobnut_free_requests(request);
+}
+
 // Returns at the end of the input, and after a protocol error.
 static inline void cobnut_converse(cobnut_client* client) {
   char* replies = NULL;
   size_t size = 0;
+  int subscribes = 0;
   client->reply = open_memstream(&replies, &size);
   if (client->reply == NULL) abort();
   while (cobnut_read_byte(client) >= 0) {
@@ -365,6 +510,12 @@ static inline void cobnut_converse(cobnut_client* client) {
     cobnut_request* request = cobnut_read_request(client);
     if (request == NULL) {
       fputs("-ERR Protocol error\r\n", client->reply);
+      break;
+    }
+    subscribes = cobnut_streams.are_offered && !client->is_in_multi &&
+                 cobnut_is(request, "HELLO", 2) && cobnut_is_word(request->words[1], "3");
+    if (subscribes) {
+      cobnut_free_requests(request);
       break;
     }
     const long begin = ftell(client->reply);
@@ -384,6 +535,7 @@ static inline void cobnut_converse(cobnut_client* client) {
   fclose(client->reply);
   cobnut_send(client->socket, replies, size);
   free(replies);
+  if (subscribes) cobnut_report_changes(client);
   cobnut_free_requests(client->question);
   cobnut_free_requests(client->queue);
 }

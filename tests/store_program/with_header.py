@@ -1,4 +1,4 @@
-"""store.h, by its example."""
+"""store.h, by its example and by a store that reports changes."""
 import os
 import shutil
 import stat
@@ -7,16 +7,22 @@ import subprocess
 from tests.harness import ROOT, WAIT_SECONDS
 
 from .stage import ALL_BYTES, FUTURE_MS, ODD_KEYS, Stage, fails
+from .streams import ALL, Stream
 
 SOURCES = os.path.join(ROOT, "src", "store_program")
 
 
-def try_example(stage: Stage, *compiler: str) -> None:
+def compile_program(stage: Stage, *words: str) -> str:
     os.mkdir(stage.path("cobnut"))
     shutil.copy(os.path.join(SOURCES, "store.h"), stage.path("cobnut"))
-    words, files = [str(stage.path("file-store")), str(stage.path("files"))], stage.path("files")
-    subprocess.run([*compiler, "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Werror", "-pthread", "-I",
-                    stage.folder, "-o", words[0], os.path.join(SOURCES, "file_store.c")], check=True)
+    subprocess.run([*words, "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Werror", "-pthread", "-I",
+                    stage.folder, "-o", stage.path("store")], check=True)
+    return str(stage.path("store"))
+
+
+def try_example(stage: Stage, *compiler: str) -> None:
+    files = stage.path("files")
+    words = [compile_program(stage, *compiler, os.path.join(SOURCES, "file_store.c")), str(files)]
     files.mkdir()
     client, second = stage.launch(*words), stage.client()
     assert stat.S_IMODE(os.stat(stage.socket).st_mode) == 0o600
@@ -36,7 +42,8 @@ def try_example(stage: Stage, *compiler: str) -> None:
     failed, values, pong = client.call_all([["MGET", "a", "broken"], ["MGET", "a", "c"], ["PING"]])
     fails(failed, "TRYAGAIN", "cannot read")
     assert (values, pong) == ([b"4", b"3"], b"PONG")
-    for wrong in (["FENCE", "users"], ["SCAN", "0"], ["GET"], ["SET", "k", "v", "PXAT", "x"]):
+    for wrong in (["FENCE", "users"], ["SCAN", "0"], ["GET"], ["SET", "k", "v", "PXAT", "x"], ["HELLO", "3"],
+                  ["CLIENT", "TRACKING", "ON", "BCAST"]):
         fails(client.call(*wrong), "ERR", "unknown command")
     second.socket.sendall(b"*1\r\n$99999999999\r\n")
     fails(second.read(), "ERR", "Protocol error")
@@ -57,3 +64,26 @@ def test_c(stage: Stage) -> None:
 def test_cpp(stage: Stage) -> None:
     """the example, compiled as C++"""
     try_example(stage, "g++", "-std=c++11", "-x", "c++")
+
+
+def test_changes(stage: Stage) -> None:
+    """a program of two files reports changes, and a client that reads nothing holds nobody up"""
+    stage.path("report.c").write_text("#include <cobnut/store.h>\n"
+                                      "void report(const char* key, size_t n) { cobnut_store_changed(key, n); }\n")
+    source = os.path.join(os.path.dirname(__file__), "reporting_store.c")
+    client = stage.launch(compile_program(stage, "gcc", "-std=c99", source, str(stage.path("report.c"))))
+    stream, prefixed = Stream(stage).accepted(), Stream(stage, "PREFIX", "la").accepted()
+    client.call("GET", ALL_BYTES)
+    assert stream.read() == [b"invalidate", [ALL_BYTES]]
+    client.batch(["SET", "l", "v"], ["DEL", ""])
+    client.call("GET", "late")
+    assert stream.sync() == [b"l", b"", b"late"] and prefixed.sync() == [b"late"]
+    client.call("GET", "all")
+    assert stream.sync() == prefixed.sync() == [ALL]
+    fails(prefixed.call("GET", "k"), "ERR", "only PING")
+    fails(Stream(stage, "NOLOOP").read(), "ERR", "a stream takes")
+    client.call("MGET", *["k" * 100_000] * 100)
+    assert stream.sync()[-1] is ALL and stream.sync() == []
+    client.call("GET", "lost")
+    stream.ends("has lost track")
+    Stream(stage).ends("has lost track", pings=False)
