@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "resp/request_encoder.h"
+#include "store_program/follow/subscriber.h"
 #include "store_program/hex.h"
 #include "store_program/http_text.h"
 #include "store_program/session.h"
@@ -72,21 +73,53 @@ std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_siz
 }
 
 // REQUIRES: requests and replies fit into the buffers of a socket.
-std::string replies_of_header(Bytes requests) {
-  static const cobnut_store store = {nullptr, echo_get, echo_put, echo_remove, nullptr};
-  static cobnut_server server = {&store, PTHREAD_MUTEX_INITIALIZER, -1, 0};
+std::string replies_on_socket(Bytes requests, void (*converse)(int socket)) {
   int ends[2];
   ASSERT(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
   cobnut_send(ends[0], requests.data(), requests.size());
   shutdown(ends[0], SHUT_WR);
-  cobnut_client client{.server = &server, .socket = ends[1]};
-  cobnut_converse(&client);
+  converse(ends[1]);
   shutdown(ends[1], SHUT_WR);
   std::string replies(COBNUT_BUFFER_BYTES, '\0');
   replies.resize(read(ends[0], replies.data(), replies.size()));
   close(ends[0]);
   close(ends[1]);
   return replies;
+}
+
+std::string replies_of_header(Bytes requests, bool follows = false) {
+  cobnut_streams.are_offered = follows;
+  return replies_on_socket(requests, [](int socket) {
+    static const cobnut_store store = {nullptr, echo_get, echo_put, echo_remove, nullptr};
+    static cobnut_server server = {&store, PTHREAD_MUTEX_INITIALIZER, -1, 0};
+    cobnut_client client{.server = &server, .socket = socket};
+    cobnut_converse(&client);
+  });
+}
+
+std::string replies_of_subscriber(Bytes requests) {
+  return replies_on_socket(requests, [](int socket) {
+    const Settings settings;
+    Subscriber subscriber(settings, socket, "");
+    MaybeFailure failure = subscriber.greet();
+    while (!failure) failure = subscriber.wait(0);
+    subscriber.end(*failure);
+  });
+}
+
+// Whatever follows HELLO, the stream ends with an error of one line.
+void check_streams(const std::string& text) {
+  using Words = std::vector<Bytes>;
+  const std::string tracking =
+      encode_request(Words{"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "p"}) +
+      encode_request(Words{"PING"});
+  const std::string requests =
+      encode_request(Words{"HELLO", "3"}) + tracking.substr(0, text.size()) + text;
+  for (const std::string& replies :
+       {replies_of_header(requests, true), replies_of_subscriber(requests)}) {
+    ASSERT(replies.starts_with('%') &&
+           replies.find('\n', replies.find("\n-") + 1) == replies.size() - 1);
+  }
 }
 
 size_t count_replies(Bytes replies) {
@@ -180,6 +213,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ASSERT(!settings || (!settings->columns.key.empty() && !settings->table.back().empty()));
   }
   check_http_texts(text);
+  check_streams(text);
   ASSERT(from_hex(to_hex(text)) == text && from_hex(text).value_or("").size() <= text.size());
 
   const std::string requests = requests_of(text);
