@@ -10,8 +10,6 @@ from .follow_tables import PLAIN, PUBLISH, UPDATE, expect
 from .stage import fails, flags_of
 from .streams import FollowStage, SqlSession, Stream
 
-WAITS_FOR_STANDBY = "wait_event = 'SyncRep'"
-
 
 def set_standbys(stage: FollowStage, names: str) -> None:
     """The checkpointer tells the sessions whether to wait. It reads its settings between two checkpoints."""
@@ -21,12 +19,10 @@ def set_standbys(stage: FollowStage, names: str) -> None:
     stage.sql("CHECKPOINT; CHECKPOINT")
 
 
-def commit_unseen(stage: FollowStage, statement: str = UPDATE) -> SqlSession:
+def commit_unseen(stage: FollowStage, statement: str = UPDATE) -> None:
     """The commit is in the WAL, and waits for a standby that does not exist."""
-    writer = stage.session()
-    writer.send(statement)
-    stage.await_session(WAITS_FOR_STANDBY)
-    return writer
+    stage.session().send(statement)
+    stage.await_session("wait_event = 'SyncRep'")
 
 
 def begin_write(session: SqlSession) -> str:
@@ -98,7 +94,8 @@ def test_failover(stage: FollowStage) -> None:
     stage.check(1, "is a standby", address=other.address(stage.name))
     fails(stage.start(address=other.address(stage.name)).call("GET", 1), "TRYAGAIN", "is a standby")
     Stream(stage).ends("is a standby", pings=False)
-    stage.follow(address=f"{other.address(stage.name)} host={HOST},{HOST} port={other.port},{stage.server.port}").close()
+    both = f" host={HOST},{HOST} port={other.port},{stage.server.port}"
+    stage.follow(address=other.address(stage.name) + both).close()
 
     lead_to(stage.server)
     early = stage.launch("env", "PGSERVICEFILE=services", stage.program, stage.kind,
@@ -151,9 +148,9 @@ def test_endings(stage: FollowStage) -> None:
 def test_stalls(stage: FollowStage) -> None:
     """the slots of a silent client, of one that reads nothing, and of a frozen program end"""
     stage.create("CREATE TABLE t (id text PRIMARY KEY, body text);" + PUBLISH)
-    stage.follow(timeout_ms=5000)
+    stage.follow(timeout_ms=10_000)
     stage.processes[0].send_signal(signal.SIGSTOP)
-    stage.follow(timeout_ms=5000)
+    stage.follow(timeout_ms=10_000)
     silent = Stream(stage, "PREFIX", "none").accepted()
     stage.sql("INSERT INTO t SELECT repeat('k', 1000) || generate_series(1, 2000)")
     silent.ends("no PING", pings=False)

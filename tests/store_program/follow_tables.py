@@ -132,7 +132,7 @@ def test_no_loads(stage: FollowStage) -> None:
     stage.check(1, "columns must name the key", columns="")
     stage.check(1, "follow needs follow-tables", table="")
     stage.check(1, "needs follow", follow="no")
-    for settings in ({}, {"table": "", "columns": "", "follow_tables": "t.(tenant, id)"}):
+    for settings in ({"table": "t"}, {"table": "", "columns": "", "follow_tables": "t.(tenant, id)"}):
         stream = stage.follow(**settings)
         expect(stage, stream, "INSERT INTO t VALUES ('1:2', 'a'), ('2', 'a:1'), (NULL, 'b')", b"a:1:2")
         expect(stage, stream, "UPDATE t SET tenant = 'c'", b"a:1:2", b"c:1:2", b"c:2")
@@ -155,9 +155,14 @@ def test_joins(stage: FollowStage) -> None:
     for text, cause in (("", "must name: t, app.plans"), (listed, "must name: app.plans"), ("t.nope", "does not exist"),
                         ("t,", "but takes TABLE"), ("t.(id", "but takes TABLE"), ("t.(id, u)", "as many columns"),
                         ('"a.b".day', "must hold integers"), ('"a.b".g', "is generated"),
-                        (listed + ", app.plans, v.id", "is a view")):
+                        ('t, "a.b", app.plans, v.id', "is a view")):
         stage.check(1, cause, follow_tables=text)
     stage.settings["follow_tables"] = listed + ", app.plans"
+    if int(stage.sql("SHOW server_version_num")[0]) >= 180000:
+        stage.check(1, "an unpublished generated column")
+    stage.sql('ALTER TABLE "a.b" DROP g; CREATE PUBLICATION other FOR TABLE "a.b" (id)')
+    stage.check(1, "FULL would break its UPDATEs")
+    stage.sql("DROP PUBLICATION other")
     assert stage.paste()[0] == 'ALTER TABLE public."a.b" REPLICA IDENTITY FULL;'
     stream = stage.follow()
     expect(stage, stream, UPDATE + 'INSERT INTO "a.b" VALUES (9, 2, 3)', b"1", b"2", b"3")
@@ -181,9 +186,10 @@ def test_check(stage: FollowStage) -> None:
         stage.server.start()
         stage.main_session = stage.session()
 
+    emit = stage.sql("SELECT min(oid)::regprocedure FROM pg_proc WHERE proname = 'pg_logical_emit_message'")[0]
     name = '"A  ""b\n\\;--"'
     stage.create(f"CREATE UNLOGGED TABLE {name} (id int UNIQUE, body text); ALTER ROLE cache NOREPLICATION;"
-                 "REVOKE pg_read_all_data FROM cache; REVOKE ALL ON FUNCTION pg_logical_emit_message(bool, text, text)"
+                 f"REVOKE pg_read_all_data FROM cache; REVOKE ALL ON FUNCTION {emit}"
                  " FROM PUBLIC; ALTER SYSTEM SET wal_level = replica; ALTER SYSTEM SET max_wal_senders = 0")
     restart()
     stage.start(table=name)
@@ -192,7 +198,7 @@ def test_check(stage: FollowStage) -> None:
     assert (pasted := stage.paste(table=name)) == [
         "ALTER SYSTEM SET wal_level = logical; -- needs a restart",
         "ALTER SYSTEM SET max_wal_senders = 10; -- needs a restart", "ALTER ROLE cache REPLICATION;",
-        "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean,text,text) TO cache;", "CREATE PUBLICATION cobnut;",
+        f"GRANT EXECUTE ON FUNCTION {emit} TO cache;", "CREATE PUBLICATION cobnut;",
         f"GRANT SELECT ON {escaped} TO cache;", f"ALTER TABLE {escaped} REPLICA IDENTITY FULL;",
         f"ALTER TABLE {escaped} SET LOGGED;", f"ALTER PUBLICATION cobnut ADD TABLE {escaped};"], pasted
     restart()
@@ -216,3 +222,6 @@ def test_check(stage: FollowStage) -> None:
         assert len(pasted := stage.paste()) == count, (tables, pasted)
         with Stream(stage).accepted() as stream:
             expect(stage, stream, "UPDATE t SET id = 2", b"1", b"2")
+    stage.create("CREATE TABLE t (id int PRIMARY KEY, body text) PARTITION BY LIST (id); CREATE PUBLICATION cobnut")
+    assert stage.paste() == ["ALTER PUBLICATION cobnut ADD TABLE public.t;"]
+    stage.check(0)

@@ -59,20 +59,34 @@ leaves AS (
         AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
         AND indisvalid AND indimmediate AND key <@ (indkey::int2[])[0:indnkeyatts - 1]) AS has_key
     FROM relations r WHERE relkind = 'r' AND oid IN (TABLE tree)),
+members AS (
+  SELECT r.*, to_jsonb(m) AS member FROM relations r JOIN pg_publication_rel m ON prrelid = r.oid
+    WHERE prpubid = (SELECT oid FROM pg_publication WHERE pubname = 'cobnut')),
 filtered AS (
-  SELECT alone || name AS name
-    FROM relations r JOIN pg_publication_rel m ON prrelid = r.oid, to_jsonb(m) member
-    WHERE prpubid = (SELECT oid FROM pg_publication WHERE pubname = 'cobnut')
-      AND (member->>'prqual' IS NOT NULL OR member->>'prattrs' IS NOT NULL
-        AND NOT (member->'prattrs' @> to_jsonb(key) AND true = ALL(SELECT has_key FROM leaves)))),
+  SELECT alone || name AS name FROM members
+    WHERE member->>'prqual' IS NOT NULL OR member->>'prattrs' IS NOT NULL
+      AND NOT (member->'prattrs' @> to_jsonb(key) AND true = ALL(SELECT has_key FROM leaves))),
+endangered AS (
+  SELECT name, 'a column list in another publication' AS cause FROM leaves
+    WHERE NOT has_key AND EXISTS (SELECT FROM pg_publication_rel m, pg_publication p
+      WHERE p.oid = prpubid AND pubname <> 'cobnut' AND prrelid = ANY(lineage)
+        AND to_jsonb(m)->>'prattrs' IS NOT NULL)
+  UNION SELECT name, 'an unpublished generated column' FROM leaves, pg_attribute
+    WHERE current_setting('server_version_num')::int >= 180000
+      AND (NOT has_key OR relreplident = 'f') AND attrelid = leaves.oid AND attgenerated <> ''
+      AND attgenerated::text IS DISTINCT FROM
+        (SELECT min(to_jsonb(p)->>'pubgencols') FROM pg_publication p)),
 unpublished AS (
   SELECT alone || name AS name FROM relations WHERE oid IN (
     SELECT CASE WHEN relispartition THEN (TABLE named) ELSE oid END FROM leaves
-      WHERE NOT lineage && ARRAY(SELECT oid FROM relations WHERE is_published))
+      WHERE NOT lineage && ARRAY(SELECT oid FROM relations WHERE is_published)
+    UNION SELECT id FROM named WHERE NOT EXISTS (TABLE leaves) AND NOT EXISTS (TABLE members))
     AND NOT EXISTS (SELECT FROM pg_publication WHERE pubname = 'cobnut' AND puballtables))
 SELECT 0, format('%s is %s, so PostgreSQL cannot publish its changes', name, CASE relkind
     WHEN 'v' THEN 'a view' WHEN 'm' THEN 'a materialized view' WHEN 'f' THEN 'a foreign table'
     ELSE 'no table' END) FROM relations WHERE relkind NOT IN ('r', 'p')
+UNION SELECT 0, format('%s needs REPLICA IDENTITY USING INDEX, with the key in that index; '
+    'it has %s, so FULL would break its UPDATEs', name, cause) FROM endangered
 UNION SELECT 1, format('ALTER PUBLICATION cobnut DROP TABLE %s;', name) FROM filtered
 UNION SELECT 2, format('ALTER TABLE %s SET LOGGED;', name) FROM leaves WHERE relpersistence = 'u'
 UNION SELECT 2, format('ALTER TABLE %s REPLICA IDENTITY FULL;', name) FROM leaves WHERE NOT has_key
