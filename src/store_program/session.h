@@ -28,7 +28,7 @@ class Session {
   // Runs the requests that these bytes complete, except that reads are only gathered.
   // Returns false after a protocol error or a subscription, which both end the session.
   bool receive(Bytes bytes);
-  // If the client asks for the stream of changes, this is its input from HELLO on. Else it is empty.
+  // The input from HELLO on, if the client asks for the stream of changes. Otherwise it is empty.
   const std::string& subscription() const { return subscription_; }
   // Answers the gathered reads from one query.
   void load();

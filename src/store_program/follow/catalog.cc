@@ -8,7 +8,7 @@ namespace {
 
 constexpr int kVersionWithPublishedSchemas = 15'00'00;
 
-// name, columns -> its kind, if the relation exists and has the columns. Unlike to_regclass() alone,
+// name, columns -> its kind, if the relation exists and has the columns. Unlike to_regclass(),
 // it does not fail for a schema that the role may not use.
 constexpr char kRelationKindSql[] =
     "SELECT relkind FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, parse_ident($1) "

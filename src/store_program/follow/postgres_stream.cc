@@ -12,8 +12,8 @@ namespace cobnut::store_program {
 namespace {
 
 constexpr int64_t kIdleWaitUs = 250'000;
-// Commits gather for so long after a snapshot, so that those of a busy database share the next one.
-constexpr int64_t kGatherUs = 400;
+constexpr uint64_t kBurstFramesMin = 12, kFloodFramesMin = 64;
+constexpr int64_t kBurstGatherUs = 400, kFloodGatherUs = 2'000;
 // The pause between two snapshots doubles while a transaction stays invisible.
 constexpr int64_t kSnapshotPauseUsMin = 100, kSnapshotPauseUsMax = 10'000;
 constexpr int64_t kAbandonMsMax = 200;
@@ -120,16 +120,26 @@ class PostgresStream {
 
   // ---- The stream
 
-  // PostgreSQL's shutdown ends ordinary sessions, and then waits for the stream to end.
+  // PostgreSQL sends each row in a frame of its own. So after a report or many frames, the next
+  // ones gather for a while, and share one wake-up and one snapshot. A PING ends that at once.
+  int64_t next_gather_us() {
+    const uint64_t frames = replication_.frames() - gathered_frames_;
+    const bool is_busy = std::exchange(has_reported_, false) || frames >= kBurstFramesMin;
+    if (is_busy || has_sent_marker_) gathered_frames_ += frames;
+    if (!is_busy || subscriber_.awaits_pong()) return 0;
+    return frames >= kFloodFramesMin ? kFloodGatherUs : kBurstGatherUs;
+  }
+
   MaybeFailure wait(const PgoutputReader& reader) {
-    const bool gathers = std::exchange(has_reported_, false) && !subscriber_.awaits_pong();
+    const int64_t gather_us = next_gather_us();
     const bool has_work =
         replication_.has_more() || (subscriber_.awaits_pong() && !has_sent_marker_);
     int64_t us = reader.has_commits() ? snapshot_pause_us_ : kIdleWaitUs;
-    if (gathers) us = kGatherUs;
+    if (gather_us > 0) us = gather_us;
     pollfd sockets[] = {{queries_.socket(), POLLRDHUP, 0},
-                        {gathers ? -1 : replication_.socket(), POLLIN, 0}};
+                        {gather_us > 0 ? -1 : replication_.socket(), POLLIN, 0}};
     if (auto failure = subscriber_.wait(has_work ? 0 : us, sockets)) return failure;
+    // PostgreSQL's shutdown ends ordinary sessions, and then waits for the stream to end.
     if (sockets[0].revents != 0) return away("the connection to the database has broken");
     // PostgreSQL sends a keepalive after half of this time.
     const int64_t limit_ms = silence_ms_max(settings_);
@@ -183,6 +193,7 @@ class PostgresStream {
 
   bool has_sent_marker_ = false;  // for the oldest PING without an answer
   bool has_reported_ = false;     // since the last wait
+  uint64_t gathered_frames_ = 0;
   int64_t snapshot_pause_us_ = kSnapshotPauseUsMin;
 };
 

@@ -7,7 +7,8 @@
 namespace cobnut::store_program {
 namespace {
 
-constexpr int kFramesOfReadMax = 4'096;  // then commits and the client get their turn
+constexpr int kReceivesMax = 32;  // of one read(); then commits and the client get their turn
+constexpr size_t kBacklogBytesMin = 4096;  // a receive that brings less has emptied the socket
 
 }  // namespace
 
@@ -55,22 +56,22 @@ MaybeFailure Replication::run(const std::string& command, int64_t deadline_ms) {
 }
 
 MaybeFailure Replication::read(PgoutputReader& reader) {
-  int frames = 0;
-  for (; frames < kFramesOfReadMax; frames++) {
+  has_more_ = true;
+  for (int receives = 0; has_more_ && receives < kReceivesMax; receives++) {
+    if (!PQconsumeInput(get())) return broken();
+    size_t bytes = 0;
     char* frame = nullptr;
-    int size = PQgetCopyData(get(), &frame, 1);
-    if (size == 0) {
-      if (!PQconsumeInput(get())) return broken();
-      size = PQgetCopyData(get(), &frame, 1);
+    while (const int size = PQgetCopyData(get(), &frame, 1)) {
+      if (size < 0) return cause_of_end();
+      MaybeFailure failure = read_frame(Bytes(frame, size), reader);
+      PQfreemem(frame);
+      if (failure) return failure;
+      bytes += size;
+      frames_++;
     }
-    if (size == 0) break;
-    if (size < 0) return cause_of_end();
-    MaybeFailure failure = read_frame(Bytes(frame, size), reader);
-    PQfreemem(frame);
-    if (failure) return failure;
+    if (bytes > 0) heard_at_ms_ = monotonic_clock_ms();
+    has_more_ = bytes >= kBacklogBytesMin;
   }
-  if (frames > 0) heard_at_ms_ = monotonic_clock_ms();
-  has_more_ = frames == kFramesOfReadMax;
   return {};
 }
 

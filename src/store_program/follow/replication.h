@@ -26,6 +26,7 @@ class Replication : private PostgresConnection {
   // Passes on a limited number of the messages that have arrived, and does not wait.
   MaybeFailure read(PgoutputReader& reader);
   bool has_more() const { return has_more_; }
+  uint64_t frames() const { return frames_; }  // that read() has seen so far
   int64_t heard_at_ms() const { return heard_at_ms_; }
   // Lets PostgreSQL free the WAL of all that read() has seen.
   MaybeFailure confirm();
@@ -38,6 +39,7 @@ class Replication : private PostgresConnection {
 
   const std::string name_;
   uint64_t received_ = 0, confirmed_ = 0;  // positions in the WAL
+  uint64_t frames_ = 0;
   int64_t heard_at_ms_ = 0;
   bool has_more_ = true;
 };
