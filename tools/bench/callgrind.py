@@ -24,6 +24,7 @@ from .exchanges import LIMITER
 from .kinds import Kind, Metered, cobnut
 
 KEYS = 100_000
+LOADED_KEYS = 2000  # few, since the instructions of their loading vary from run to run
 OPERATIONS = 96_000  # a multiple of 16 * 50
 COMMANDS = {
     "get": ["GET", "key:__rand_int__"],
@@ -82,8 +83,9 @@ def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
     if row in EXCHANGES:
         return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
     login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
+    keys = LOADED_KEYS if row in LOADED_ROWS else KEYS
     return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
-            "-r", str(most if "numbered" in COMMANDS[row] else KEYS)] + COMMANDS[row]
+            "-r", str(most if "numbered" in COMMANDS[row] else keys)] + COMMANDS[row]
 
 
 @contextlib.contextmanager
@@ -94,7 +96,7 @@ def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool, has_store: boo
         return
     with tempfile.TemporaryDirectory() as folder:
         if row in LOADED_ROWS and kind.is_cobnut:
-            flags = stores.sqlite_flags(folder, KEYS, f"store-timeout 60s {LOADED_ROWS[row]}")
+            flags = stores.sqlite_flags(folder, LOADED_KEYS, f"store-timeout 60s {LOADED_ROWS[row]}")
         else:
             flags = stores.sqlite_flags(folder) if has_store else []
         with kind.server(wrapper=wrapper, options=flags) as server:
@@ -109,7 +111,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
         if options.maps and kind.is_cobnut:
             maps.define_31(server, KEYS)
         if row in LOADED_ROWS and kind.is_cobnut:
-            stores.load_map(server, KEYS)
+            stores.load_map(server, LOADED_KEYS)
         elif not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":

@@ -6,6 +6,7 @@ milder, and never wrong.
 import bisect
 import collections
 import dataclasses
+import functools
 import math
 import threading
 from collections.abc import Iterable
@@ -28,6 +29,7 @@ def keys_in(table: str, slot: int) -> list[str]:
     return [f"{table}:{tag_of(slot)}{number}" for number in range(ROWS_PER_SLOT)]
 
 
+@functools.cache
 def keys_of(table: str) -> list[str]:
     return [key for slot in USED_SLOTS for key in keys_in(table, slot)]
 
@@ -59,6 +61,7 @@ class Ledger:
 
     def __init__(self) -> None:
         self.rows = {key: Row() for table in TABLES for key in keys_of(table)}
+        self.changing = {table: keys_of(table)[0] for table in TABLES}  # the key of each writer's latest write
         self.lock = threading.Lock()
         self.counts = Counts()
         self.stalest_seconds = 0.0

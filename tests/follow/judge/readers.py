@@ -8,13 +8,15 @@ from tests.backups.history import now
 from tests.harness import WAIT_SECONDS, Client
 from tests.harness.cluster import Node
 from tests.harness.resp import is_error
+from tests.harness.slots import slot_of
 
 from ..stage import NearCache
-from .ledger import NEVER, TABLES, USED_SLOTS, Ledger, keys_in, table_of
+from .ledger import NEVER, TABLES, USED_SLOTS, Ledger, keys_in, keys_of, table_of
 
 READS, NEAR_READS, SYNCS = "reads", "reads of near caches", "MAP.SYNCs"
 ERRORS = ("STORE", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "INDETERMINATE")
 SYNC_SHARE = 0.06  # of the reads
+RACE_SHARE = 0.35  # of the reads. They ask for the row that is being written
 NEAR_READ_SHARE = 0.4  # of the steps. A PING behind a read would wait for the gate too, and test less
 MOVED_SECONDS = 0.5  # for which a reader leaves a slot of another node alone
 # After so long without a reply a reader asks again, so that a paused node wakes up to a young request.
@@ -46,15 +48,16 @@ class Reader:
         return client.call_all(requests)[-1]
 
     def read(self, client: Client) -> None:
-        slot, table = self.chance.choice(USED_SLOTS), self.chance.choice(list(TABLES))
+        table = self.chance.choice(list(TABLES))
+        key = self.ledger.changing[table] if self.chance.random() < RACE_SHARE else self.chance.choice(keys_of(table))
+        slot = slot_of(key)
         if now() < self.moved[slot] + MOVED_SECONDS:
             return
         sent = now()
         if self.chance.random() < SYNC_SHARE and self.exchange(client, [("MAP.SYNC", f"{table}:*")]) == b"OK":
             self.synced[table] = sent
             self.ledger.count(SYNCS)
-        keys = keys_in(table, slot)
-        words = self.chance.choice([["MGET", *keys], ["GET", self.chance.choice(keys)]])
+        words = self.chance.choice([["MGET", *keys_in(table, slot)], ["GET", key]])
         sent = now()
         reply = self.exchange(client, [("READONLY",), ("ASKING",), words])
         if is_error(reply, "MOVED"):

@@ -11,7 +11,7 @@ from tests.harness.resp import is_error
 from ..sql_session import SqlSession
 from .ledger import FILLED, ROWS_PER_SLOT, Ledger, keys_of
 
-COLD_SHARE = 0.5  # of the commits. A cold row then rests for several bounds, so no later report hides a lost one
+COLD_SHARE = 0.9  # of the commits. A cold row then rests for several bounds, so no later report hides a lost one
 DELETE_SHARE = 0.15
 WHOLE_TABLE_SHARE = 0.003  # few, since a reset hides a lost report too
 
@@ -41,6 +41,7 @@ class Writer:
     def step(self) -> None:
         key = self.chance.choice(self.keys if self.chance.random() < COLD_SHARE else self.hot_keys)
         deletes = self.chance.random() < DELETE_SHARE
+        self.ledger.changing[self.table] = key
         with self.lock:
             if self.uses_cache:
                 self.write_through(key, deletes)
