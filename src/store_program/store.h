@@ -113,8 +113,8 @@ typedef struct {
 } cobnut_stream_list;
 
 // It is weak, so that all files of a program share it.
+extern cobnut_stream_list cobnut_streams __attribute__((weak));
 // NOLINTNEXTLINE(misc-definitions-in-headers)
-__attribute__((weak))
 cobnut_stream_list cobnut_streams = {0, NULL, PTHREAD_MUTEX_INITIALIZER, NULL};
 
 typedef struct {
