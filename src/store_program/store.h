@@ -100,7 +100,7 @@ typedef struct {
 
 typedef struct cobnut_stream {
   struct cobnut_stream* next;
-  cobnut_bytes prefix, pushes;
+  cobnut_bytes pushes;
   int covers_all;  // this replaces the pushes
   int bell[2];     // a pair of sockets, which has one byte while there is something to send
 } cobnut_stream;
@@ -402,12 +402,8 @@ static inline void cobnut_store_changed(const char* key, size_t size) {
   const size_t framing = 64;  // at most, of one push
   pthread_mutex_lock(&cobnut_streams.mutex);
   for (cobnut_stream* stream = cobnut_streams.first; stream != NULL; stream = stream->next) {
-    const cobnut_bytes prefix = stream->prefix;
     cobnut_bytes* pushes = &stream->pushes;
     if (stream->covers_all) continue;
-    if (key && prefix.size > 0 &&
-        (size < prefix.size || memcmp(key, prefix.data, prefix.size) != 0))
-      continue;
     if (pushes->size == 0) cobnut_send(stream->bell[1], "!", 1);
     stream->covers_all = key == NULL || pushes->size + size + framing > COBNUT_PUSHED_BYTES_MAX;
     if (stream->covers_all) continue;
@@ -473,27 +469,25 @@ static inline void cobnut_run_stream(cobnut_client* client, cobnut_stream* strea
 
 // The rest of a conversation, after HELLO 3.
 static inline void cobnut_report_changes(cobnut_client* client) {
-  static const char* const words[] = {"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX"};
-  cobnut_stream stream = {NULL, {NULL, 0}, {NULL, 0}, 0, {-1, -1}};
+  static const char* const words[] = {"CLIENT", "TRACKING", "ON", "BCAST"};
+  cobnut_stream stream = {NULL, {NULL, 0}, 0, {-1, -1}};
   client->error[0] = '\0';
   cobnut_send_line(client, "%1\r\n$5\r\nproto\r\n:3");
   cobnut_request* request = cobnut_read_request(client);
-  int is_right = request != NULL && (request->count == 4 || request->count == 6);
-  for (size_t i = 0; is_right && i < request->count && i < 5; i++) {
+  int is_right = request != NULL && request->count == 4;
+  for (size_t i = 0; is_right && i < request->count; i++) {
     is_right = cobnut_is_word(request->words[i], words[i]);
   }
   if (is_right && socketpair(AF_UNIX, SOCK_STREAM, 0, stream.bell) != 0) {
     cobnut_fail(client, "TRYAGAIN", "the store has too many open files");
   } else if (is_right) {
-    if (request->count == 6) stream.prefix = request->words[5];
     stream.pushes.data = (char*)cobnut_allocate(COBNUT_PUSHED_BYTES_MAX, 1);
     cobnut_run_stream(client, &stream);
     free(stream.pushes.data);
     close(stream.bell[0]);
     close(stream.bell[1]);
   }
-  cobnut_fail(client, "ERR",
-              "a stream takes CLIENT TRACKING ON BCAST [PREFIX p], and then only PING");
+  cobnut_fail(client, "ERR", "a stream takes CLIENT TRACKING ON BCAST, and then only PING");
   cobnut_send_line(client, client->error);
   cobnut_free_requests(request);
 }

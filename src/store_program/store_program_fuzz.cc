@@ -111,8 +111,7 @@ std::string replies_of_subscriber(Bytes requests) {
 void check_streams(const std::string& text) {
   using Words = std::vector<Bytes>;
   const std::string tracking =
-      encode_request(Words{"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "p"}) +
-      encode_request(Words{"PING"});
+      encode_request(Words{"CLIENT", "TRACKING", "ON", "BCAST"}) + encode_request(Words{"PING"});
   const std::string requests =
       encode_request(Words{"HELLO", "3"}) + tracking.substr(0, text.size()) + text;
   for (const std::string& replies :

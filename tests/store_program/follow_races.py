@@ -151,7 +151,6 @@ def test_stalls(stage: FollowStage) -> None:
     stage.follow(timeout_ms=10_000)
     stage.processes[0].send_signal(signal.SIGSTOP)
     stage.follow(timeout_ms=10_000)
-    silent = Stream(stage, "PREFIX", "none").accepted()
     stage.sql("INSERT INTO t SELECT repeat('k', 1000) || generate_series(1, 2000)")
-    silent.ends("no PING", pings=False)
+    Stream(stage).accepted().ends("no PING", pings=False)
     stage.await_no_slot()

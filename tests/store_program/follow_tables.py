@@ -26,13 +26,13 @@ def expect(stage: FollowStage, stream: Stream, statements: str, *keys: bytes | N
 def test_rows(stage: FollowStage) -> None:
     """each committed change of a row is pushed, and nothing else is"""
     stage.create(PLAIN + PUBLISH)
-    stream, prefixed = stage.follow(), Stream(stage, "PREFIX", "2").accepted()
+    stream, second = stage.follow(), Stream(stage).accepted()
     stage.sql(UPDATE)
     pushed = b">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n1\r\n"
     assert stream.file.read(len(pushed)) == pushed
     expect(stage, stream, "UPDATE t SET id = 2", b"1", b"2")
-    assert prefixed.sync() == [b"2"] and prefixed.call_all([["PING"]] * 3) == [b"PONG"] * 3
-    fails(prefixed.call("GET", "1"), "ERR", "only PING")
+    assert second.sync() == [b"1", b"1", b"2"] and second.call_all([["PING"]] * 3) == [b"PONG"] * 3
+    fails(second.call("GET", "1"), "ERR", "only PING")
     for setting in ("session_replication_role = replica", "synchronous_commit = off"):
         expect(stage, stream, f"BEGIN; SET LOCAL {setting}; {UPDATE} COMMIT", b"2")
     expect(stage, stream, "VACUUM (FREEZE, ANALYZE) t; CREATE INDEX ON t (body); CREATE TABLE n (id int);"

@@ -72,15 +72,15 @@ def test_changes(stage: Stage) -> None:
                                       "void report(const char* key, size_t n) { cobnut_store_changed(key, n); }\n")
     source = os.path.join(os.path.dirname(__file__), "reporting_store.c")
     client = stage.launch(compile_program(stage, "gcc", "-std=c99", source, str(stage.path("report.c"))))
-    stream, prefixed = Stream(stage).accepted(), Stream(stage, "PREFIX", "la").accepted()
+    stream, second = Stream(stage).accepted(), Stream(stage).accepted()
     client.call("GET", ALL_BYTES)
     assert stream.read() == [b"invalidate", [ALL_BYTES]]
     client.batch(["SET", "l", "v"], ["DEL", ""])
     client.call("GET", "late")
-    assert stream.sync() == [b"l", b"", b"late"] and prefixed.sync() == [b"late"]
+    assert stream.sync() == second.sync() == [b"l", b"", b"late"]
     client.call("GET", "all")
-    assert stream.sync() == prefixed.sync() == [ALL]
-    fails(prefixed.call("GET", "k"), "ERR", "only PING")
+    assert stream.sync() == second.sync() == [ALL]
+    fails(second.call("GET", "k"), "ERR", "only PING")
     fails(Stream(stage, "NOLOOP").read(), "ERR", "a stream takes")
     client.call("MGET", *["k" * 100_000] * 100)
     assert stream.sync()[-1] is ALL and stream.sync() == []

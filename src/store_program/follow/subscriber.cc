@@ -77,20 +77,15 @@ MaybeFailure Subscriber::run_requests() {
 }
 
 MaybeFailure Subscriber::run(std::span<const Bytes> words) {
-  const bool has_prefix = words.size() == 6 && equal_ignore_case(words[4], "PREFIX");
-  const std::span<const Bytes> command = has_prefix ? words.first(4) : words;
   if (phase_ == Phase::kNew && are_words(words, {"HELLO", "3"})) {
     phase_ = Phase::kGreeted;
     reply(kHello);
-  } else if (phase_ == Phase::kGreeted &&
-             are_words(command, {"CLIENT", "TRACKING", "ON", "BCAST"})) {
+  } else if (phase_ == Phase::kGreeted && are_words(words, {"CLIENT", "TRACKING", "ON", "BCAST"})) {
     phase_ = Phase::kTracking;
-    if (has_prefix) prefix_ = words[5];
   } else if (phase_ == Phase::kTracking && are_words(words, {"PING"})) {
     pings_++;
   } else {
-    return refused(
-        "a stream takes HELLO 3, CLIENT TRACKING ON BCAST [PREFIX p], and then only PING");
+    return refused("a stream takes HELLO 3, CLIENT TRACKING ON BCAST, and then only PING");
   }
   return {};
 }
@@ -118,7 +113,6 @@ void Subscriber::reply(Bytes bytes) {
 }
 
 void Subscriber::invalidate(Bytes key) {
-  if (!key.starts_with(prefix_)) return;
   char size[kIntTextMax];
   push_.append("$").append(size, format_uint(key.size(), size)).append("\r\n");
   push_.append(key).append("\r\n");

@@ -49,7 +49,6 @@ class Subscriber {
   const Settings& settings_;
   const int socket_;
   Phase phase_ = Phase::kNew;
-  std::string prefix_;
   size_t pings_ = 0;       // without an answer
   int64_t replied_at_ms_;  // since then it has been the client's turn, unless it awaits a PONG
 
