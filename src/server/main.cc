@@ -58,6 +58,7 @@ int check_configuration(CommandLine& line) {
   if (!obstacles.certain.empty()) return refuse_configuration(join(obstacles.certain, "\n"));
   for (const std::string& obstacle : obstacles.of_this_user)
     line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
+  bool is_good = true;
   for (const MapDefinition& map : line.options.maps) {
     if (map.store.kind.empty()) continue;
     store::StoreCheck check = store::check_store(map);
@@ -65,12 +66,14 @@ int check_configuration(CommandLine& line) {
       check = store::check_stream(map);
     const std::string about = "the store of map '" + printable(map.name) + "'";
     if (check.is == store::StoreCheck::Is::kWrong) {
-      fprintf(stderr, "cobnut: %s cannot work: %s\n", about.c_str(), check.cause.c_str());
-      return 1;
+      const char gap = check.cause.find('\n') == Bytes::npos ? ' ' : '\n';  // SQL stands apart
+      fprintf(stderr, "cobnut: %s cannot work:%c%s\n", about.c_str(), gap, check.cause.c_str());
+      is_good = false;
     }
     if (check.is == store::StoreCheck::Is::kAway)
       line.notes.push_back(about + " is away, so it is not checked: " + check.cause);
   }
+  if (!is_good) return 1;
   return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
                "the configuration is good\n");
 }

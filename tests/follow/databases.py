@@ -1,10 +1,91 @@
 """The server with real stores. The suite store_program has the details of each stream."""
 import pathlib
+import re
+import subprocess
+import textwrap
 
-from tests.harness.programs import program_of
-from tests.stores.stage import MAP, script
+from tests.harness import HOST, until
+from tests.harness.postgres import Postgres
+from tests.harness.programs import ROOT, program_of
+from tests.stores.stage import MAP, THROUGH, script
 
 from .stage import FOLLOW, SYNC, Stage
+
+
+def test_manual(scene: Stage) -> None:
+    """the examples of docs/FOLLOW.md lead from an empty database to a followed table"""
+    page = pathlib.Path(ROOT, "docs/FOLLOW.md").read_text(encoding="utf-8")
+    schema, toml, missing, *_ = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", page))
+    postgres = scene.endings.enter_context(Postgres())
+    file = pathlib.Path(scene.folder, "follow.toml")
+    file.write_text(toml.replace("localhost", f"{HOST} port={postgres.port}") + 'store-timeout = "15s"\n', "utf-8")
+
+    def check_after(statements: str) -> str:
+        postgres.sql(statements, "app")
+        postgres.kill()
+        postgres.start()
+        return subprocess.run([scene.binary, "--check-config", file], cwd=scene.folder, capture_output=True, text=True,
+                              check=False).stderr.partition("\n")[2]
+
+    postgres.sql("CREATE DATABASE app; ALTER SYSTEM SET wal_level = replica")
+    assert (printed := check_after(schema)).endswith(missing), printed
+    assert check_after(printed) == ""
+    node = scene.server({}, "--save", "", file=str(file))
+    client = scene.connect(node)
+    script(client, "MAP.SYNC user:* -> OK \n GET user:7 -> Ada")
+    postgres.sql("UPDATE users SET name = 'Grace' WHERE id = 7", "app")
+    until("the cache has the change", lambda: client.text("GET user:7") == "Grace")
+    node.kill()
+    until("no slot is left", lambda: postgres.sql("SELECT count(*) FROM pg_replication_slots") == ["0"])
+
+
+def test_real_tables(scene: Stage) -> None:
+    """a key of two columns with chosen fields, a trigger, a join, and a cache that the application fills"""
+    def commit(statements: str) -> None:
+        database.sql(statements)
+        client.ok(*(f"MAP.SYNC {name}" for name in maps))
+
+    database = scene.database("postgres")
+    database.sql("""
+        CREATE TABLE tenants (id int PRIMARY KEY, name text);
+        CREATE TABLE orders (tenant int, id text, state text, total int, secret text, PRIMARY KEY (tenant, id));
+        CREATE FUNCTION shout() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN NEW.state = upper(NEW.state); RETURN NEW; END';
+        CREATE TRIGGER shout BEFORE UPDATE OF state ON orders FOR EACH ROW EXECUTE FUNCTION shout();
+        INSERT INTO tenants VALUES (1, 'one'), (2, 'two');
+        INSERT INTO orders VALUES (1, 'a:b', 'new', 5, 's'), (2, 'a:b', 'new', 7, 's');
+        CREATE PUBLICATION cobnut FOR TABLE tenants, orders""")
+    sums = "SELECT t.id, name, sum(total) FROM tenants t JOIN orders ON tenant = t.id WHERE t.id = ANY($1) GROUP BY 1"
+    maps = {"order:*": f"table orders columns (tenant,id),(state,total) {THROUGH}",
+            "sum:*": f'columns id,* load "{sums}" follow-tables tenants.id,orders.tenant',
+            "page:*": "table orders columns (tenant,id) load none"}
+    _, client = scene.serve_maps({name: f"{database.source} strip-prefix yes store-timeout 30s {FOLLOW} {fields}"
+                                  for name, fields in maps.items()})
+    commit("SELECT")
+    script(client, """
+        HGETALL order:1:a:b -> [state new total 5]
+        EXISTS order:2:a:b order:1:c sum:1 sum:2 -> 3
+        MSET page:1:a:b old page:2:a:b old -> OK""")
+    commit("UPDATE orders SET id = 'c', total = 6 WHERE tenant = 1")
+    assert sorted(client.call("KEYS", "*")) == [b"order:2:a:b", b"page:2:a:b", b"sum:2"]
+    script(client, """
+        EXISTS order:1:a:b -> 0
+        HGET sum:1 sum -> 6
+        HSET order:1:c state paid -> 0
+        HGETALL order:1:c -> [state PAID total 6]""")
+    commit("UPDATE tenants SET name = 'second' WHERE id = 2")
+    client.expect("HGET sum:2 name", "second")
+
+
+def test_sqlite(scene: Stage) -> None:
+    """each commit to a SQLite file resets the map"""
+    database = scene.database("sqlite")
+    database.put({"a": 1})
+    node, client = scene.follow(database, THROUGH)
+    near = scene.near_cache(node, "m:a", "m:b")
+    database.put({"a": 2, "b": 2})
+    near.await_empty()
+    script(client, f"INCR m:a -> 3 \n {SYNC} \n MGET m:a m:b -> [3 2]")
 
 
 def check_server_as_store(scene: Stage, program: str) -> None:
