@@ -16,6 +16,30 @@ Bytes without_spaces(Bytes text) {
 
 bool is_name_list(Bytes item) { return item.starts_with('(') && item.ends_with(')'); }
 
+// A part of `columns`. A star has no names.
+struct ColumnsItem {
+  std::vector<std::string> names;
+  bool is_list = false;
+};
+
+// Empty: the text is malformed. In a text without a list, a parenthesis is a part of its name.
+std::vector<ColumnsItem> parse_columns_items(Bytes text) {
+  std::vector<ColumnsItem> items;
+  const std::vector<Bytes> parts = split_items(text);
+  if (std::ranges::none_of(parts, is_name_list)) {
+    for (const std::string& name : split_names(text, ',').value_or(std::vector<std::string>())) {
+      items.push_back(name.empty() ? ColumnsItem{} : ColumnsItem{{name}});
+    }
+    return items;
+  }
+  for (const Bytes part : parts) {
+    auto names = part == "*" ? std::vector<std::string>() : parse_name_list(part);
+    if (!names) return {};
+    items.push_back({std::move(*names), is_name_list(part)});
+  }
+  return items;
+}
+
 }  // namespace
 
 std::optional<std::vector<std::string>> split_names(Bytes text, char separator) {
@@ -71,24 +95,23 @@ std::optional<std::vector<std::string>> parse_name_list(Bytes item) {
 }
 
 Result<ColumnNames> parse_column_names(Bytes text) {
-  const Error malformed{std::string(kColumnNamesAllowed)};
-  const std::vector<Bytes> items = split_items(text);
-  if (items.size() > 3 || (items.size() == 3 && is_name_list(items[2]))) return malformed;
-  std::vector<std::string> parts[3], all;
-  for (size_t i = 0; i < items.size(); i++) {
-    if (i == 1 && items[i] == "*") continue;
-    std::optional<std::vector<std::string>> names = parse_name_list(items[i]);
-    if (!names) return malformed;
-    all.insert(all.end(), names->begin(), names->end());
-    parts[i] = std::move(*names);
+  std::vector<ColumnsItem> items = parse_columns_items(text);
+  const size_t count = items.size();
+  items.resize(3);
+  const ColumnsItem &key = items[0], &value = items[1], &expiry = items[2];
+  if (count > 3 || key.names.empty() || (count == 3 && (expiry.is_list || expiry.names.empty()))) {
+    return Error{std::string(kColumnNamesAllowed)};
   }
+  if (key.names.size() > kKeyColumnsMax)
+    return Error{"columns has a key of more than " + std::to_string(kKeyColumnsMax) + " columns"};
+  std::vector<std::string> all;
+  for (const ColumnsItem& item : items) all.insert(all.end(), item.names.begin(), item.names.end());
   std::ranges::sort(all);
   if (std::ranges::adjacent_find(all) != all.end()) return Error{"columns names one column twice"};
-  const auto& [key, values, expiry] = parts;
-  ColumnNames names{.key = key, .has_only_key = items.size() == 1};
-  if (!values.empty() && is_name_list(items[1])) names.fields = values;
-  if (!values.empty() && names.fields.empty()) names.value = values[0];
-  if (!expiry.empty()) names.expiry = expiry[0];
+  ColumnNames names{.key = key.names, .has_only_key = count == 1};
+  if (value.is_list) names.fields = value.names;
+  if (!value.is_list && !value.names.empty()) names.value = value.names[0];
+  if (count == 3) names.expiry = expiry.names[0];
   return names;
 }
 

@@ -32,6 +32,7 @@ struct ColumnNames {
   std::vector<std::string> fields;  // of a hash; empty: all other columns
   std::string expiry;               // may be empty
 };
+constexpr size_t kKeyColumnsMax = 16;  // as in an index of MySQL
 constexpr Bytes kColumnNamesAllowed =
     "columns must be 'KEY, VALUE' or 'KEY, *', and may end with ', EXPIRY'; KEY and VALUE may be "
     "lists, such as (tenant, id)";
