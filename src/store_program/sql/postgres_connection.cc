@@ -69,9 +69,12 @@ Failure::Cause cause_of_sqlstate(Bytes sqlstate) {
   return Failure::kFailed;
 }
 
-std::string array_literal(std::span<const std::string* const> keys, bool are_bytes) {
+// The parts of all keys that belong to one key column.
+std::string array_literal(const Call& call, size_t column) {
+  const bool are_bytes = call.sql->parameters[column] == Column::kBytes;
   std::string text = "{";
-  for (const std::string* key : keys) {
+  for (size_t i = column; i < call.parameters.size(); i += call.sql->parameters.size()) {
+    const std::string* key = call.parameters[i];
     if (!key) continue;
     text += text.size() == 1 ? "\"" : ",\"";
     for (const char c : are_bytes ? "\\x" + to_hex(*key) : *key) {
@@ -226,7 +229,9 @@ size_t PostgresConnection::execute(const char* name, const Texts& parameters) {
 size_t PostgresConnection::execute(const char* name, const Call& call) {
   const std::vector<Column::Type>& types = call.sql->parameters;
   if (call.sql->takes_keys) {
-    return execute(name, Texts{array_literal(call.parameters, types[0] == Column::kBytes)});
+    Texts arrays(types.size());
+    for (size_t i = 0; i < arrays.size(); i++) arrays[i] = array_literal(call, i);
+    return execute(name, arrays);
   }
   const size_t count = call.parameters.size();
   std::vector<const char*> values(count);
