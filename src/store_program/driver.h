@@ -87,7 +87,7 @@ enum class Claim : uint8_t {
 
 struct Page {
   std::vector<std::string> keys;
-  std::optional<std::string> last;  // the next page begins after this key; nullopt: there is none
+  std::optional<std::string> last;  // the next page begins after this row; nullopt: there is none
 };
 
 class Driver {
@@ -120,6 +120,7 @@ class Driver {
 // The settings outlive the driver. Their `timeout_ms` may change between any two calls.
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings);
 std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings);
+std::unique_ptr<Driver> make_mysql_driver(const Settings& settings);
 std::unique_ptr<Driver> make_http_driver(const Settings& settings);
 
 }  // namespace cobnut::store_program

@@ -51,6 +51,8 @@ Status set_follow(Settings& settings, Bytes text) {
 
 Status set_load(Settings& settings, Bytes text) {
   settings.loads = text != "none";
+  if (!settings.loads && settings.kind == Kind::kMysql)
+    return Error{"load none needs follow, which mysql does not have"};
   settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
 }
@@ -68,25 +70,26 @@ struct Setting {
 };
 
 constexpr Setting kSettings[] = {
-    {"address", "postgres sqlite http", set_text<&Settings::address>},
-    {"password-file", "postgres http", set_text<&Settings::password_file>},
-    {"ca-file", "http", set_text<&Settings::ca_file>},
+    {"address", "postgres sqlite mysql http", set_text<&Settings::address>},
+    {"password-file", "postgres mysql http", set_text<&Settings::password_file>},
+    {"ca-file", "mysql http", set_text<&Settings::ca_file>},
     {"headers", "http", set_headers},
-    {"table", "postgres sqlite", set_table},
-    {"columns", "postgres sqlite", set_columns},
-    {"load", "postgres sqlite", set_load},
-    {"save", "postgres sqlite", set_text<&Settings::save_sql>},
-    {"delete", "postgres sqlite", set_text<&Settings::delete_sql>},
+    {"table", "postgres sqlite mysql", set_table},
+    {"columns", "postgres sqlite mysql", set_columns},
+    {"load", "postgres sqlite mysql", set_load},
+    {"save", "postgres sqlite mysql", set_text<&Settings::save_sql>},
+    {"delete", "postgres sqlite mysql", set_text<&Settings::delete_sql>},
     {"follow", "postgres sqlite", set_follow},
     {"follow-tables", "postgres", set_text<&Settings::follow_tables>},
-    {"key-prefix", "postgres sqlite http", set_text<&Settings::key_prefix>},
-    {"timeout-ms", "postgres sqlite http", set_timeout},
-    {"read-only", "postgres sqlite http", set_read_only},
+    {"key-prefix", "postgres sqlite mysql http", set_text<&Settings::key_prefix>},
+    {"timeout-ms", "postgres sqlite mysql http", set_timeout},
+    {"read-only", "postgres sqlite mysql http", set_read_only},
 };
 
 Result<Settings> if_complete(const Settings& settings) {
   if (settings.address.empty()) return Error{"the setting address is missing"};
-  if (!settings.ca_file.empty() && !settings.address.starts_with("https://")) {
+  if (settings.kind == Kind::kHttp && !settings.ca_file.empty() &&
+      !settings.address.starts_with("https://")) {
     return Error{"ca-file needs an address that begins with https://"};
   }
   if (has_authorization(settings.headers) && !settings.password_file.empty()) {
@@ -113,10 +116,12 @@ Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words) 
   Settings settings;
   if (kind == "sqlite") {
     settings.kind = Kind::kSqlite;
+  } else if (kind == "mysql") {
+    settings.kind = Kind::kMysql;
   } else if (kind == "http") {
     settings.kind = Kind::kHttp;
   } else if (kind != "postgres") {
-    return Error{"the first argument must be postgres, sqlite or http"};
+    return Error{"the first argument must be postgres, mysql, sqlite or http"};
   }
   if (words.size() % 2 != 0) return Error{"the last setting has no value"};
   for (size_t i = 0; i < words.size(); i += 2) {

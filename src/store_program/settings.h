@@ -13,7 +13,7 @@
 
 namespace cobnut::store_program {
 
-enum class Kind : uint8_t { kPostgres, kSqlite, kHttp };
+enum class Kind : uint8_t { kPostgres, kSqlite, kMysql, kHttp };
 
 // A key of several columns has this between its parts. Only the last part may contain it.
 constexpr char kKeySeparator = ':';
@@ -38,6 +38,7 @@ struct Settings {
   bool is_check = false;  // the program runs with --check
 
   bool has_hashes() const { return kind != Kind::kHttp && columns.value.empty(); }
+  bool has_all_columns() const { return has_hashes() && columns.fields.empty(); }
 };
 
 // `words` are names and values in turn. An empty value counts as not given.

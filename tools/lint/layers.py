@@ -44,7 +44,7 @@ LIBRARIES = [
     (r"zstd\.h|zdict\.h", r"src/compression/dictionary\.cc", "only compression/dictionary.cc knows zstd"),
     (r"boost/.*", r"src/base/fiber\.cc", "only base/fiber.cc switches stacks"),
     (r"lua5\.1/.*", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
-    (r"postgresql/.*|sqlite3\.h|curl/.*", r"src/store_program/.*", "the server links no driver of a store"),
+    (r"postgresql/.*|mariadb/.*|sqlite3\.h|curl/.*", r"src/store_program/.*", "the server links no driver of a store"),
     (r"store_program/.*", r"src/store_program/.*", "cobnut-store is a program of its own"),
     (r"doctest/.*|doctest\.h", TESTS, "doctest is for tests only"),
     (r"toml\+\+/.*|toml\.hpp", r"src/.*", "toml++ is for one file of src"),

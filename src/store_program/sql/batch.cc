@@ -1,8 +1,9 @@
 #include "store_program/sql/batch.h"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <iterator>
-#include <unordered_map>
 #include <unordered_set>
 
 namespace cobnut::store_program {
@@ -11,15 +12,8 @@ namespace {
 // With 1,600 columns, a statement stays below PostgreSQL's 65,535 parameters.
 constexpr size_t kRowsOfGroup = 25;
 
-using RowsByKey = std::unordered_map<Bytes, const Cells*>;
-
-RowsByKey by_key(const std::vector<Cells>& rows) {
-  RowsByKey index(rows.size());
-  for (const Cells& row : rows) {
-    if (row[0]) index.emplace(*row[0], &row);
-  }
-  return index;
-}
+// A locked row must not hold up other keys for long.
+constexpr int kRowLockWaitMs = 100, kRowLockPauseMs = 5;
 
 }  // namespace
 
@@ -49,8 +43,8 @@ MaybeFailure Batch::run(std::span<Write> writes) {
 
 MaybeFailure Batch::check(const Write& write) const {
   if (!table_.key.fits(write.key)) {
-    return refused("the key " + in_quotes(write.key) + " does not fit the column " +
-                   in_quotes(table_.key.name) + ", which takes " + table_.key.fitting_keys());
+    return refused("the key " + in_quotes(write.key) + " does not fit the " + table_.key.name() +
+                   ", which takes " + table_.key.fitting_keys());
   }
   if (write.action == Write::kExpire && table_.expiry && settings_.table.empty()) {
     return refused("PEXPIREAT alone needs the setting table");
@@ -79,8 +73,10 @@ MaybeFailure Batch::apply(Steps& steps) {
   const auto resets_expired_row = [](const Step& step) {
     return step.state == State::kExpired && step.write->scope >= Write::kCreate;
   };
-  MaybeFailure failure = find_rows(steps, Table::kFind);
-  if (!failure && has_round_trips() && std::ranges::any_of(steps, resets_expired_row)) {
+  const bool locks_first = dialect_.traits.locks_rows_first;
+  MaybeFailure failure = locks_first ? lock_rows(steps) : find_rows(steps, Table::kFind);
+  if (!failure && !locks_first && has_round_trips() &&
+      std::ranges::any_of(steps, resets_expired_row)) {
     failure = find_rows(steps, Table::kLock);  // another session may renew such a row
   }
   Steps missed, skipped;
@@ -98,25 +94,59 @@ MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
     return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
   };
   const std::string name = settings_.table.empty() ? "" : table_name(settings_);
-  Call calls[] = {{&table_.statements[statement]}, {&table_.statements[Table::kPlain], {&name}}};
+  Call calls[] = {{&table_.statements[statement]}, {&table_.statements[Table::kMayGroup], {&name}}};
   auto& [find, plain] = calls;
   for (const Step& step : steps) {
-    if (needs_state(*step.write)) find.parameters.push_back(&step.write->key);
+    if (needs_state(*step.write)) add_key(*step.write, find);
   }
   if (find.parameters.empty()) return {};
   const bool has_group =
-      has_round_trips() && !table_.key.is_loose && find.parameters.size() >= kRowsOfGroup;
+      !plain.sql->text.empty() && !table_.key.is_loose() && find.keys() >= kRowsOfGroup;
   if (auto failure = database_.change({calls, has_group ? 2U : 1U})) return failure;
-  may_group_ = !plain.rows.empty();
+  if (!plain.sql->text.empty()) may_group_ = !plain.rows.empty();
   const RowsByKey rows = by_key(find.rows);
   for (Step& step : steps) {
-    if (!needs_state(*step.write)) continue;
-    const auto row = rows.find(step.write->key);
-    step.state = row == rows.end()                          ? State::kAbsent
-                 : has_passed(expiry_of((*row->second)[1])) ? State::kExpired
-                                                            : State::kLive;
+    if (needs_state(*step.write)) step.state = state_of(*step.write, rows);
   }
   return {};
+}
+
+// A row that kFind returns, and kLock has skipped, is locked by another session.
+MaybeFailure Batch::lock_rows(Steps& steps) {
+  std::vector<Step*> wanted;
+  for (Step& step : steps) {
+    const bool is_own = step.write->action == Write::kDelete ? !settings_.delete_sql.empty()
+                                                             : is_own_save(*step.write);
+    if (!is_own && !settings_.table.empty()) wanted.push_back(&step);
+  }
+  // Sets the states of the wanted rows, and keeps only the absent ones, or only the others.
+  const auto sift = [&](Table::Statement statement, bool keeps_absent) -> MaybeFailure {
+    Call call{&table_.statements[statement]};
+    for (const Step* step : wanted) add_key(*step->write, call);
+    if (auto failure = database_.change({&call, 1})) return failure;
+    const RowsByKey rows = by_key(call.rows);
+    for (Step* step : wanted) step->state = state_of(*step->write, rows);
+    std::erase_if(
+        wanted, [&](const Step* step) { return (step->state == State::kAbsent) != keeps_absent; });
+    return {};
+  };
+  const int64_t end_ms = monotonic_clock_ms() + kRowLockWaitMs;
+  for (bool is_first = true; !wanted.empty(); is_first = false) {
+    if (!is_first && monotonic_clock_ms() >= end_ms) {
+      return database_.roll_back().value_or(
+          Failure{Failure::kLater, "another session has locked the row"});
+    }
+    if (!is_first) poll(nullptr, 0, kRowLockPauseMs);
+    if (auto failure = sift(Table::kLock, true)) return failure;
+    if (auto failure = sift(Table::kFind, false)) return failure;
+  }
+  return {};
+}
+
+Batch::State Batch::state_of(const Write& write, const RowsByKey& rows) {
+  const auto row = rows.find(write.key);
+  if (row == rows.end()) return State::kAbsent;
+  return has_passed(expiry_of((*row->second)[1])) ? State::kExpired : State::kLive;
 }
 
 MaybeFailure Batch::send(Steps& steps, Steps& missed) {
@@ -141,7 +171,7 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
       uncounted.emplace_back(&write, &calls[i]);
     } else if (!sent[i].inserts) {
       missed.push_back(sent[i]);
-    } else if (table_.key.is_loose) {
+    } else if (table_.key.is_loose()) {
       return refuse("the table takes the key " + in_quotes(write.key) + " for another one");
     }
   }
@@ -184,7 +214,9 @@ MaybeFailure Batch::run_at_once(Step& step, std::optional<Call>& call) {
 // nullopt: the write changes nothing.
 std::optional<Call> Batch::call_of(Step& step) {
   const Write& write = *step.write;
-  if (write.action == Write::kDelete) return Call{&table_.statements[Table::kDelete], {&write.key}};
+  Call call{&table_.statements[write.action == Write::kDelete ? Table::kDelete : Table::kSave]};
+  add_key(write, call);
+  if (write.action == Write::kDelete) return call;
   const bool is_save = write.action == Write::kSave;
   const bool sets_value =
       is_save && (settings_.has_hashes() ? write.scope == Write::kWhole || !write.row.fields.empty()
@@ -194,7 +226,6 @@ std::optional<Call> Batch::call_of(Step& step) {
 
   const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && sets_value;
   const bool resets = settings_.has_hashes() && (renews || write.scope == Write::kReplace);
-  Call call{&table_.statements[Table::kSave], {&write.key}};
   const auto add = [&](std::optional<const std::string*> given, bool gets_default) {
     shape_.cells.push_back(given ? Shape::kGiven : gets_default ? Shape::kDefault : Shape::kStays);
     if (given) call.parameters.push_back(*given);
@@ -235,7 +266,7 @@ std::optional<const std::string*> Batch::given_value(const Write& write,
 
 const std::string* Batch::given_expiry(const Write& write) {
   if (!write.row.expires_ms) return nullptr;
-  return &expiries_.emplace_back(table_.expiry->time_text(*write.row.expires_ms, settings_.kind));
+  return &texts_.emplace_back(dialect_.time_text(*table_.expiry, *write.row.expires_ms));
 }
 
 // The user's `save` has counted no row for these. That is right if the batch is sent for the second
@@ -243,7 +274,7 @@ const std::string* Batch::given_expiry(const Write& write) {
 MaybeFailure Batch::judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves) {
   if (saves.empty()) return {};
   Call load{&table_.statements[Table::kLoad]};
-  for (const auto& save : saves) load.parameters.push_back(&save.first->key);
+  for (const auto& save : saves) add_key(*save.first, load);
   if (auto failure = database_.change({&load, 1})) return failure;
   const RowsByKey rows = by_key(load.rows);
   for (const auto& [write, call] : saves) {
@@ -274,7 +305,7 @@ MaybeFailure Batch::find_defaults(Steps& steps) {
   });
   if (steps.empty()) return {};
   Call filled{&table_.statements[Table::kFilled]};
-  for (const Step& step : steps) filled.parameters.push_back(&step.write->key);
+  for (const Step& step : steps) add_key(*step.write, filled);
   if (auto failure = database_.change({&filled, 1})) return failure;
   const RowsByKey rows = by_key(filled.rows);
   for (const Step& step : steps) {
@@ -285,6 +316,16 @@ MaybeFailure Batch::find_defaults(Steps& steps) {
     }
   }
   return {};
+}
+
+// Afterwards the first cell of each row is its whole key.
+Batch::RowsByKey Batch::by_key(std::vector<Cells>& rows) const {
+  table_.key.join(rows);
+  RowsByKey index(rows.size());
+  for (const Cells& row : rows) {
+    if (row[0]) index.emplace(*row[0], &row);
+  }
+  return index;
 }
 
 bool Batch::is_own_save(const Write& write) const {

@@ -1,26 +1,27 @@
 // Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
 //
 // A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
-// NULL column that the write does not name, and would run the INSERT triggers. For PostgreSQL one
+// NULL column that the write does not name, and would run the INSERT triggers. For a remote database one
 // query finds the rows first, so that all statements can travel in one pipeline and in their order.
-// Consecutive INSERTs share a statement there, unless the table has triggers, rules or policies.
+// Consecutive INSERTs share a statement there, if the dialect allows it for the table.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <span>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "store_program/sql/database.h"
+#include "store_program/sql/dialect.h"
 
 namespace cobnut::store_program {
 
 class Batch {
  public:
   Batch(const Settings& settings, const Table& table, Database& database)
-      : settings_(settings), table_(table), database_(database) {}
+      : settings_(settings), dialect_(Dialect::of(settings)), table_(table), database_(database) {}
 
   MaybeFailure run(std::span<Write> writes);
 
@@ -33,10 +34,13 @@ class Batch {
     const Shape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
   };
   using Steps = std::vector<Step>;  // each key occurs once
+  using RowsByKey = std::unordered_map<Bytes, const Cells*>;
 
   MaybeFailure check(const Write& write) const;
   MaybeFailure apply(Steps& steps);
   MaybeFailure find_rows(Steps& steps, Table::Statement statement);
+  MaybeFailure lock_rows(Steps& steps);
+  static State state_of(const Write& write, const RowsByKey& rows);
   MaybeFailure send(Steps& steps, Steps& missed);
   MaybeFailure change_in_groups(std::span<Call> calls, std::span<const Step> steps);
   MaybeFailure run_at_once(Step& step, std::optional<Call>& call);
@@ -47,17 +51,23 @@ class Batch {
   MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves);
   bool is_stored(const Write& write, const Cells& row) const;
   MaybeFailure find_defaults(Steps& steps);
-  bool has_round_trips() const { return settings_.kind != Kind::kSqlite; }
+  void add_key(const Write& write, Call& call) {
+    table_.key.bind(write.key, call.parameters, texts_);
+  }
+  RowsByKey by_key(std::vector<Cells>& rows) const;
+  bool has_round_trips() const { return dialect_.traits.is_remote; }
   bool is_own_save(const Write& write) const;
   MaybeFailure refuse(std::string cause);
 
   const Settings& settings_;
+  const Dialect& dialect_;
   const Table& table_;
   Database& database_;
   std::map<Shape, Sql> statements_;
-  bool may_group_ = false;            // INSERTs may share statements
-  Shape shape_;                       // of the last write; kept for its memory
-  std::deque<std::string> expiries_;  // parameters point here
+  // INSERTs may share statements.
+  bool may_group_ = has_round_trips() && table_.statements[Table::kMayGroup].text.empty();
+  Shape shape_;           // of the last write; kept for its memory
+  ParameterTexts texts_;  // expiries, and parts of keys
 };
 
 }  // namespace cobnut::store_program

@@ -1,4 +1,4 @@
-// What the SQL driver needs from PostgreSQL or SQLite: one session, which runs statements in
+// What the SQL driver needs from a database: one session, which runs statements in
 // transactions. One thread. The comments of this folder cite these rules:
 //
 //   Q1  Each transaction first checks that the session still holds its name, if it has taken one.
@@ -25,15 +25,15 @@ namespace cobnut::store_program {
 
 constexpr size_t kKeptStatementsMax = 256;  // that a session keeps prepared
 
-using Cells = std::vector<std::optional<std::string>>;  // nullopt is NULL
-
 // One run of a statement.
 struct Call {
   const Sql* sql;
-  std::vector<const std::string*> parameters;  // nullptr is NULL
+  Parameters parameters;
 
   std::vector<Cells> rows;
   bool has_changed = false;  // the database counts at least one changed row
+
+  size_t keys() const { return parameters.size() / sql->parameters.size(); }  // if it takes keys
 };
 
 // What a client asks for with FENCE or CLAIM.
@@ -74,6 +74,9 @@ class Database {
 
   virtual MaybeFailure describe(std::vector<Column>& columns) = 0;  // of all_columns_sql()
   bool is_outdated() const { return is_outdated_; }
+  // A row for each column of each unique index that covers all rows: the index, and the column's
+  // name or NULL. REQUIRES: the setting `table`.
+  virtual MaybeFailure list_unique_indexes(std::vector<Cells>& rows) = 0;
   // Finds what is wrong with the statement, and touches no row.
   virtual MaybeFailure check(const Sql& sql) = 0;
 
@@ -83,6 +86,8 @@ class Database {
   virtual MaybeFailure change(std::span<Call> calls) = 0;
   // Finds out whether a call of change() without `has_changed` changes rows through a trigger.
   virtual MaybeFailure find_uncounted_change(Call& /*call*/) { return {}; }
+  // Whether the last change() may have failed because another session has just inserted a row.
+  virtual bool has_met_duplicate() const { return false; }
   virtual MaybeFailure commit() = 0;
   virtual MaybeFailure roll_back() = 0;
 
@@ -100,11 +105,30 @@ class Database {
     return {Failure::kLater,
             "the database needs more than " + to_text(settings_.timeout_ms) + " ms"};
   }
+  MaybeFailure read_catalog(const char* query, const std::string& table, std::vector<Cells>& rows) {
+    const Sql sql{.text = query, .parameters = {Column::kText}};
+    Call call{&sql, {&table}};
+    MaybeFailure failure = read(call);
+    rows = std::move(call.rows);
+    return failure;
+  }
+  // The database's own timeouts should end all work before this time.
+  int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
+  static Failure read_only() {
+    return misconfigured(
+        "the database is read-only, as a standby is; a map that writes needs the primary");
+  }
+  static Failure name_is_lost() {
+    return away(
+        "the session no longer holds its name; a pooler or a trigger may have released the lock");
+  }
   static MaybeFailure check_parameters(const Sql& sql, size_t count) {
     if (count == sql.parameters.size()) return {};
     return misconfigured("the statement has " + to_text(count) + " parameters, and must have " +
                          to_text(sql.parameters.size()));
   }
+
+  static constexpr int kGraceMs = 500;  // lets the database's own timeout come first
 
   const Settings& settings_;
   int64_t deadline_ms_ = 0;

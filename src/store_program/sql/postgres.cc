@@ -12,7 +12,6 @@ namespace cobnut::store_program {
 namespace {
 
 constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
-constexpr int kGraceMs = 500;          // lets the database's own statement_timeout come first
 constexpr size_t kClockReadsMax = 32;  // in one pipeline
 // A plan that reads a small table from end to end must not last while that table grows.
 constexpr size_t kCallsOfPlansMax = 20'000;
@@ -34,11 +33,13 @@ constexpr char kGeneratedSql[] =
     " WHERE attrelid = ANY($1) AND (attgenerated <> '' OR attidentity = 'a')";
 constexpr char kTraitsSql[] =
     "SELECT format_type(t.oid, -1), typname = 'citext', collisdeterministic IS FALSE,"
-    " attgenerated <> '' OR attidentity = 'a', EXISTS (SELECT FROM pg_index WHERE indrelid = "
-    "attrelid"
-    " AND indisunique AND indnkeyatts = 1 AND indkey[0] = attnum AND indpred IS NULL)"
+    " attgenerated <> '' OR attidentity = 'a'"
     " FROM pg_type t LEFT JOIN pg_attribute ON attrelid = $1 AND attnum = $2"
     " LEFT JOIN pg_collation c ON c.oid = attcollation WHERE t.oid = $3";
+constexpr char kPostgresIndexesSql[] =
+    "SELECT indexrelid, attname FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n"
+    " LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n]"
+    " WHERE indrelid = $1::regclass AND indisunique AND indpred IS NULL";
 constexpr char kChangedRowsSql[] =
     "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del), current_setting('track_counts')"
     " FROM pg_stat_xact_user_tables";
@@ -129,10 +130,14 @@ class Postgres final : public Database {
     return {};
   }
 
+  MaybeFailure list_unique_indexes(std::vector<Cells>& rows) override {
+    return read_catalog(kPostgresIndexesSql, table_name(settings_), rows);
+  }
+
   MaybeFailure check(const Sql& sql) override {
     MaybeFailure failure = check_signature(sql);
     if (failure) return failure;
-    failure = plan({&sql, std::vector<const std::string*>(sql.parameters.size())});
+    failure = plan({&sql, Parameters(sql.parameters.size())});
     if (!failure || failure->cause == Failure::kRefused) return {};  // a domain may refuse NULL
     if (failure->cause != Failure::kFailed) return failure;
     // Loads go on while the right to write is revoked.
@@ -148,8 +153,7 @@ class Postgres final : public Database {
     const MaybeFailure failure = finish();
     if (!failure) take_result(reply, call);
     // The database's encoding lacks a character of the key, which is therefore absent.
-    const bool is_unknown_key =
-        sqlstate_ == "22P05" && call.sql->takes_keys && call.parameters.size() == 1;
+    const bool is_unknown_key = sqlstate_ == "22P05" && call.sql->takes_keys && call.keys() == 1;
     return !failure || is_unknown_key ? MaybeFailure() : blame(*failure, call);
   }
 
@@ -225,14 +229,6 @@ class Postgres final : public Database {
     size_t last = 0;  // about generated columns, unless it is the description
   };
 
-  static Failure read_only() {
-    return misconfigured(
-        "the database is read-only, as a standby is; a map that writes needs the primary");
-  }
-
-  // The database's own timeouts should end all work before this time.
-  int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
-
   // A read needs a snapshot from after its wait for the table, which may have been rewritten.
   Opening send_set_up(Access access) {
     connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
@@ -277,8 +273,7 @@ class Postgres final : public Database {
 
   MaybeFailure judge(const Opening& opening, MaybeFailure failure) {
     if (failure && failed_reply_ <= opening.fence && opening.fence > 0) {
-      return away(
-          "the session no longer holds its name; a pooler or a trigger may have released the lock");
+      return name_is_lost();
     }
     if (failure && failed_reply_ <= opening.last) {
       return sqlstate_.starts_with("40") ? *failure : of_whole_store(*failure);
@@ -296,8 +291,7 @@ class Postgres final : public Database {
   // Q4. NULLs keep the values out of it. If a domain refuses them, only the values are left.
   MaybeFailure blame(const Failure& failure, const Call& call) {
     if (failure.cause != Failure::kFailed) return failure;
-    MaybeFailure general =
-        plan({call.sql, std::vector<const std::string*>(call.parameters.size())});
+    MaybeFailure general = plan({call.sql, Parameters(call.parameters.size())});
     if (general && general->cause == Failure::kRefused) general = plan(call);
     if (!general || general->cause == Failure::kRefused) return failure;
     return general->cause == Failure::kFailed ? misconfigured(general->text) : general;
@@ -328,14 +322,20 @@ class Postgres final : public Database {
         to_lower(sql.text).find("array") != Bytes::npos) {
       return {};
     }
-    const std::string type = to_text(PQparamtype(connection_.reply(parsed), 0));
+    std::vector<size_t> categories(sql.parameters.size());
     begin(Access::kRead);
-    const size_t category =
-        connection_.send_once("SELECT typcategory FROM pg_type WHERE oid = $1", {type});
+    for (size_t i = 0; i < categories.size(); i++) {
+      categories[i] = connection_.send_once("SELECT typcategory FROM pg_type WHERE oid = $1",
+                                            {to_text(PQparamtype(connection_.reply(parsed), i))});
+    }
     connection_.send_commit();
     if (auto failure = finish()) return failure;
-    if (connection_.cell(category) == "A") return {};
-    return misconfigured("$1 is an array of keys, so write '= ANY($1)' in place of '= $1'");
+    const auto is_array = [&](size_t reply) { return connection_.cell(reply) == "A"; };
+    if (std::ranges::all_of(categories, is_array)) return {};
+    return misconfigured(categories.size() == 1
+                             ? "$1 is an array of keys, so write '= ANY($1)' in place of '= $1'"
+                             : "each parameter is an array, so write '(a, b) IN (SELECT * FROM "
+                               "unnest($1::text[], $2::bigint[]))' with your columns and types");
   }
 
   void add_traits(size_t reply, Column& column) const {
@@ -345,7 +345,6 @@ class Postgres final : public Database {
     if (column.is_loose) column.type = Column::kText;
     if (has(2)) column.type = Column::kOther;
     column.is_generated = has(3);
-    column.is_unique = has(4);
   }
 
   bool has_counted_row(size_t reply) const {

@@ -1,10 +1,12 @@
-// The driver of PostgreSQL and SQLite: rows to and from statements, and the rules for connecting,
+// The driver of all SQL databases: rows to and from statements, and the rules for connecting,
 // fencing and changes of the schema.
 #include <algorithm>
+#include <map>
 
 #include "base/numbers.h"
 #include "store_program/sql/batch.h"
 #include "store_program/sql/database.h"
+#include "store_program/sql/dialect.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -44,8 +46,14 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure write(std::span<Write> writes) override {
-    return in_session(Access::kWrite,
-                      [&] { return Batch(settings_, table_, *database_).run(writes); });
+    const auto run = [&] { return Batch(settings_, table_, *database_).run(writes); };
+    return in_session(Access::kWrite, [&] {
+      // The second run finds a row that another session has inserted, and updates it.
+      MaybeFailure failure = run();
+      return failure && failure->cause == Failure::kRefused && database_->has_met_duplicate()
+                 ? run()
+                 : failure;
+    });
   }
 
   MaybeFailure fields(std::vector<std::string>& names) override {
@@ -72,9 +80,11 @@ class SqlDriver final : public Driver {
     if (settings_.table.empty()) return Driver::scan(after, count, page);
     const std::string limit = to_text(count);
     Call call{};
-    const auto read = [&](Table::Statement first, Table::Statement next) {
+    const auto read = [&](Table::Statement first, Table::Statement next) -> MaybeFailure {
+      const auto position = after ? table_.key.parse_position(*after) : std::vector<std::string>();
+      if (!position) return refused("invalid cursor");
       call = {&table_.statements[after ? next : first], {&limit}};
-      if (after) call.parameters.push_back(&*after);
+      for (const std::string& part : *position) call.parameters.push_back(&part);
       return database_->read(call);
     };
     MaybeFailure failure = in_session(Access::kRead, [&] {
@@ -83,12 +93,13 @@ class SqlDriver final : public Driver {
       return first && may_lie_in_row(*first) ? read(Table::kFirstKeys, Table::kNextKeys) : first;
     });
     if (failure) return failure;
+    if (call.rows.size() == count) page.last = table_.key.position_of(call.rows.back());
+    table_.key.join(call.rows);
     for (const Cells& cells : call.rows) {
-      if (table_.key.fits(*cells[0]) && !has_passed(expiry_of(cells[1]))) {
+      if (cells[0] && table_.key.fits(*cells[0]) && !has_passed(expiry_of(cells[1]))) {
         page.keys.push_back(*cells[0]);
       }
     }
-    if (call.rows.size() == count) page.last = call.rows.back()[0];
     return {};
   }
 
@@ -198,25 +209,47 @@ class SqlDriver final : public Driver {
     Result<Table> table = lay_out_table(settings_, columns);
     if (!table) return misconfigured(table.error());
     table_ = std::move(*table);
-    for (const Table::Statement each : {Table::kLoad, Table::kSave, Table::kDelete}) {
+    for (const Table::Statement each :
+         {Table::kLoad, Table::kSave, Table::kUpdate, Table::kDelete}) {
       const Sql& sql = table_.statements[each];
       if (sql.text.empty() || (is_checked_ && !sql.is_own)) continue;
       if (auto failure = database_->check(sql)) {
         return Failure{failure->cause, sql.purpose + (": " + failure->text)};
       }
     }
+    if (auto failure = is_checked_ ? MaybeFailure() : check_unique_key()) return failure;
     is_checked_ = true;
     adopted_ = columns;
     return {};
   }
 
+  // With an upsert, the database makes this check.
+  MaybeFailure check_unique_key() {
+    if (Dialect::of(settings_).traits.has_upsert || settings_.is_read_only ||
+        !settings_.save_sql.empty())
+      return {};
+    std::vector<Cells> indexes;
+    if (auto failure = database_->list_unique_indexes(indexes)) return failure;
+    if (is_key_unique_by(indexes)) return {};
+    return misconfigured("save: no unique key: a map that writes needs one on the " +
+                         table_.key.name() + ", and a view needs a save of your own");
+  }
+
+  bool is_key_unique_by(std::span<const Cells> indexes) const {
+    std::map<std::optional<std::string>, bool> has_other_column;
+    for (const Cells& row : indexes)
+      has_other_column[row[0]] |=
+          std::ranges::count(settings_.columns.key, row[1].value_or("")) == 0;
+    return std::ranges::any_of(has_other_column, [](const auto& index) { return !index.second; });
+  }
+
   // With these mistakes a store runs, but gives wrong answers. A query that fails proves nothing.
   MaybeFailure check_rows() {
-    const Column& key = table_.key;
+    const KeyColumns& key = table_.key;
     if (!key.fits_keys_after(settings_.key_prefix)) {
-      return misconfigured("the key column " + in_quotes(key.name) + " takes " +
-                           key.fitting_keys() + ", but all keys begin with " +
-                           in_quotes(settings_.key_prefix) + "; set strip-prefix");
+      return misconfigured("the key " + key.name() + " takes " + key.fitting_keys() +
+                           ", but all keys begin with " + in_quotes(settings_.key_prefix) +
+                           "; set strip-prefix");
     }
     if (!settings_.load_sql.empty()) return {};
     const auto rows_of = [&](const Sql& sql) {
@@ -233,26 +266,31 @@ class SqlDriver final : public Driver {
                            " and not like Unix milliseconds; convert it in load and save of your"
                            " own, or leave it out of columns");
     }
-    if (key.is_unique) return {};
-    const std::vector<Cells> repeated = rows_of(repeated_key_sql(settings_, table_));
+    std::vector<Cells> indexes;
+    if (database_->list_unique_indexes(indexes) || is_key_unique_by(indexes)) return {};
+    std::vector<Cells> repeated = rows_of(repeated_key_sql(settings_, table_));
+    key.join(repeated);
     if (repeated.empty()) return {};
-    return misconfigured("the key column " + in_quotes(key.name) +
-                         " is not unique: several rows have " + in_quotes(*repeated[0][0]));
+    return misconfigured("the key " + key.name() + " is not unique: several rows have " +
+                         (repeated[0][0] ? in_quotes(*repeated[0][0]) : "the same values"));
   }
 
   // ---- Loads
 
   MaybeFailure load_nothing() {
-    Call call{&table_.statements[Table::kLoad], {nullptr}};
+    Call call{&table_.statements[Table::kLoad], Parameters(table_.key.size())};
     const MaybeFailure failure = database_->read(call);
     return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
   }
 
   // Halves a query that fails, until it has the keys of the bad rows.
   MaybeFailure load_part(std::span<const std::string* const> keys, Rows& rows) {
-    Call call{&table_.statements[Table::kLoad], {keys.begin(), keys.end()}};
+    Call call{&table_.statements[Table::kLoad]};
+    ParameterTexts parts;
+    for (const std::string* key : keys) table_.key.bind(*key, call.parameters, parts);
     MaybeFailure failure = database_->read(call);
     if (!failure) {
+      table_.key.join(call.rows);
       for (Cells& cells : call.rows) add_row(cells, rows);
     } else if (may_lie_in_row(*failure) && keys.size() > 1) {
       failure = load_part(keys.first(keys.size() / 2), rows);

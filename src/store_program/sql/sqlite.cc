@@ -17,13 +17,14 @@ namespace {
 
 constexpr int kStepsBetweenClockReads = 10'000;
 
-// name, default, whether it is generated, whether it is unique
+// name, default, whether it is generated
 constexpr char kColumnTraitsSql[] =
-    "SELECT c.name, dflt_value, hidden > 1,"
-    " (pk = 1 AND (SELECT max(pk) FROM pragma_table_xinfo($1)) = 1) OR EXISTS (SELECT 1 FROM"
-    " pragma_index_list($1) i WHERE i.\"unique\" AND NOT i.partial AND"
-    " (SELECT group_concat(k.name) FROM pragma_index_info(i.name) k) = c.name)"
-    " FROM pragma_table_xinfo($1) c";
+    "SELECT name, dflt_value, hidden > 1 FROM pragma_table_xinfo($1)";
+// An INTEGER PRIMARY KEY has no index.
+constexpr char kSqliteIndexesSql[] =
+    "SELECT -1, name FROM pragma_table_xinfo($1) WHERE pk > 0 UNION ALL"
+    " SELECT i.seq, k.name FROM pragma_index_list($1) i, pragma_index_info(i.name) k"
+    " WHERE i.\"unique\" AND NOT i.partial";
 
 // These are SQLite's rules for the affinity of a column, and one for times.
 Column::Type type_of_declaration(const char* declared) {
@@ -150,6 +151,10 @@ class Sqlite final : public Database {
     return failure ? failure : commit();
   }
 
+  MaybeFailure list_unique_indexes(std::vector<Cells>& rows) override {
+    return read_catalog(kSqliteIndexesSql, settings_.table.back(), rows);
+  }
+
   MaybeFailure check(const Sql& sql) override {
     if (auto failure = begin("BEGIN")) return abort(*failure);
     Prepared prepared;
@@ -228,7 +233,6 @@ class Sqlite final : public Database {
       if (column == columns.end()) continue;
       column->default_sql = default_expression(row[1].value_or("NULL"));
       column->is_generated = row[2] == "1";
-      column->is_unique = row[3] == "1";
     }
     return {};
   }
@@ -269,8 +273,9 @@ class Sqlite final : public Database {
     const int changes = sqlite3_total_changes(database_.get());
     MaybeFailure failure;
     if (!call.sql->takes_keys) failure = step(entry->second, call.parameters, call);
-    for (size_t i = 0; call.sql->takes_keys && !failure && i < call.parameters.size(); i++) {
-      failure = step(entry->second, {&call.parameters[i], 1}, call);
+    const size_t width = call.sql->parameters.size();
+    for (size_t i = 0; call.sql->takes_keys && !failure && i < call.keys(); i++) {
+      failure = step(entry->second, {&call.parameters[i * width], width}, call);
     }
     call.has_changed = call.sql->is_own ? sqlite3_total_changes(database_.get()) != changes
                                         : sqlite3_changes(database_.get()) > 0;

@@ -1,9 +1,10 @@
-// The user's table as a store sees it: which columns it uses, which keys fit, and the SQL for each
-// action. PostgreSQL and SQLite get nearly the same SQL. Names are quoted, and data are parameters.
+// The user's table as a store sees it: which columns it uses, and the SQL for each action. Names
+// are quoted, and data are parameters.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -12,37 +13,17 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "store_program/settings.h"
+#include "store_program/sql/key_columns.h"
 
 namespace cobnut::store_program {
-
-struct Column {
-  enum Type : uint8_t { kInteger, kText, kBytes, kUuid, kTimestamp, kUntyped, kOther };
-  std::string name;
-  Type type = kOther;
-  int64_t limit = INT64_MAX;  // the largest integer, or the most characters
-  bool is_padded = false;     // with spaces, as PostgreSQL's char(n)
-  bool is_loose = false;      // it may take different bytes for equal, as citext and NOCASE do
-  bool is_generated = false;
-  bool is_unique = false;  // by an index on this column alone
-  std::string type_sql;    // PostgreSQL's name of the type
-  std::string default_sql = "DEFAULT";
-
-  // Whether the bytes may be sent. The database can still refuse them.
-  bool takes(Bytes value) const;
-  // Whether the column would give the same bytes back.
-  bool fits(Bytes key) const;
-  bool fits_keys_after(Bytes prefix) const;  // whether any key that begins so does
-  std::string fitting_keys() const;          // in words, for errors
-  // The parameter that stands for this Unix time in an expiry column.
-  std::string time_text(int64_t unix_ms, Kind kind) const;
-};
 
 struct Sql {
   const char* purpose = "";
   std::string text;  // empty if the settings do not allow the statement
   std::vector<Column::Type> parameters;
-  bool takes_keys = false;  // its one parameter stands for any number of keys
+  bool takes_keys = false;  // its parameters are one key, and a call may bring any number of keys
   bool is_own = false;      // the user has written it
+  std::map<size_t, std::string> texts_by_keys;  // see Dialect::Traits::key_lists
 };
 
 // What a write does to a row. It has a cell for each of the table's values, and then the expiry.
@@ -58,6 +39,7 @@ struct Shape {
 };
 
 struct Table {
+  // A key is a parameter or a cell for each of its columns.
   enum Statement : uint8_t {
     kLoad,       // keys -> key, expiry in Unix ms, values...
     kFirstPage,  // count -> key, expiry in Unix ms
@@ -65,15 +47,16 @@ struct Table {
     kFirstKeys,  // count -> key, NULL. It reads no other column
     kNextKeys,   // count, key -> the same
     kSave,       // key, values..., expiry if there is such a column
+    kUpdate,     // the same, if kSave can only insert. It is only checked
     kDelete,     // key
     kFind,       // keys -> key, expiry in Unix ms
-    kLock,       // the same, and it locks the rows. Only PostgreSQL needs it
+    kLock,       // the same, and it locks the rows
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
-    kPlain,      // table name -> a row if it has no triggers, rules or policies. Only PostgreSQL
+    kMayGroup,   // see Dialect::Traits::may_group_sql
     kStatements,
   };
 
-  Column key;
+  KeyColumns key;
   std::vector<Column> values;
   std::optional<Column> expiry;
   std::array<Sql, kStatements> statements;
@@ -81,16 +64,16 @@ struct Table {
 
 // A query whose result has the columns that the settings choose from.
 std::string all_columns_sql(const Settings& settings);
+Status check_named_columns(const Settings& settings, const std::vector<Column>& columns);
 Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>& columns);
 
 // The rest needs the setting `table`.
 std::string table_name(const Settings& settings);
+std::string named_columns_sql(const Settings& settings);  // needs no grant for other columns
 // Its parameters are the key and the given cells, for each row.
 Sql write_sql(const Settings& settings, const Table& table, const Shape& shape);
 Sql repeated_key_sql(const Settings& settings, const Table& table);   // -> a key of several rows
 Sql some_expiries_sql(const Settings& settings, const Table& table);  // -> expiry in Unix ms
-
-bool is_sql_text(Bytes bytes);  // UTF-8 without a zero byte
 
 // Reads an expiry that a statement has returned. It may have a fraction, or be infinite.
 std::optional<int64_t> expiry_of(const std::optional<std::string>& cell);

@@ -1,0 +1,43 @@
+// A column of the user's table, and which bytes it can hold. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace cobnut::store_program {
+
+constexpr size_t kColumnKeyBytesMax = 2'600;  // an entry of PostgreSQL's indexes has 2,704 bytes
+
+using Cells = std::vector<std::optional<std::string>>;  // nullopt is NULL
+
+struct Column {
+  // kOpaque is any bytes that are not compared as bytes. kOther is text that the database parses.
+  enum Type : uint8_t { kInteger, kText, kBytes, kUuid, kTimestamp, kUntyped, kOpaque, kOther };
+  std::string name;
+  Type type = kOther;
+  int64_t limit = INT64_MAX;  // the largest signed integer, or the most characters or bytes
+  bool is_padded = false;     // to its limit, as char(n) and binary(n) are
+  bool is_loose = false;      // it may take different bytes for equal, as citext and NOCASE do
+  bool is_generated = false;
+  bool is_unsigned = false;
+  std::string type_sql;  // PostgreSQL's name of the type
+  std::string default_sql = "DEFAULT";
+
+  bool operator==(const Column&) const = default;
+
+  bool can_be_key() const { return type != kTimestamp && type != kOpaque && type != kOther; }
+  // Whether the bytes may be sent. The database can still refuse them.
+  bool takes(Bytes value) const;
+  // Whether the column would give the same bytes back.
+  bool fits(Bytes key) const;
+  bool fits_keys_after(Bytes prefix) const;  // whether any key that begins so does
+  std::string fitting_keys() const;          // in words, for errors
+};
+
+bool is_sql_text(Bytes bytes);  // UTF-8 without a zero byte
+
+}  // namespace cobnut::store_program

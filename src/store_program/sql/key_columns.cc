@@ -1,0 +1,105 @@
+#include "store_program/sql/key_columns.h"
+
+#include <algorithm>
+
+#include "store_program/driver.h"
+#include "store_program/hex.h"
+
+namespace cobnut::store_program {
+namespace {
+
+// Removes the first part and its separator from `rest`. nullopt: there is no separator.
+std::optional<Bytes> take_key_part(Bytes& rest) {
+  const size_t end = rest.find(kKeySeparator);
+  if (end == Bytes::npos) return std::nullopt;
+  const Bytes part = rest.substr(0, end);
+  rest.remove_prefix(end + 1);
+  return part;
+}
+
+std::optional<std::string> key_of_parts(std::span<const std::optional<std::string>> parts) {
+  std::string key;
+  for (const std::optional<std::string>& part : parts.first(parts.size() - 1)) {
+    if (!part || part->find(kKeySeparator) != Bytes::npos) return std::nullopt;
+    key.append(*part).push_back(kKeySeparator);
+  }
+  return parts.back() ? std::optional(key + *parts.back()) : std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Column::Type> KeyColumns::types() const {
+  std::vector<Column::Type> types(size());
+  std::ranges::transform(columns, types.begin(), &Column::type);
+  return types;
+}
+
+bool KeyColumns::is_loose() const { return std::ranges::any_of(columns, &Column::is_loose); }
+
+bool KeyColumns::fits(Bytes key) const {
+  if (key.size() > kColumnKeyBytesMax) return false;
+  for (size_t i = 0; i + 1 < size(); i++) {
+    const std::optional<Bytes> part = take_key_part(key);
+    if (!part || !columns[i].fits(*part)) return false;
+  }
+  return columns.back().fits(key);
+}
+
+bool KeyColumns::fits_keys_after(Bytes prefix) const {
+  for (size_t i = 0; i + 1 < size(); i++) {
+    const std::optional<Bytes> part = take_key_part(prefix);
+    if (!part) return columns[i].fits_keys_after(prefix);
+    if (!columns[i].fits(*part)) return false;
+  }
+  return columns.back().fits_keys_after(prefix);
+}
+
+std::string KeyColumns::fitting_keys() const {
+  std::string text = columns[0].fitting_keys();
+  for (size_t i = 1; i < size(); i++) {
+    text += "; then " + in_quotes({&kKeySeparator, 1}) + " and " + columns[i].fitting_keys();
+  }
+  return text;
+}
+
+std::string KeyColumns::name() const {
+  std::string names = in_quotes(columns[0].name);
+  for (size_t i = 1; i < size(); i++) names += ", " + in_quotes(columns[i].name);
+  return size() == 1 ? "column " + names : "column list (" + names + ")";
+}
+
+void KeyColumns::bind(const std::string& key, Parameters& parameters, ParameterTexts& texts) const {
+  Bytes rest = key;
+  for (size_t i = 0; i + 1 < size(); i++)
+    parameters.push_back(&texts.emplace_back(*take_key_part(rest)));
+  parameters.push_back(size() == 1 ? &key : &texts.emplace_back(rest));
+}
+
+void KeyColumns::join(std::span<Cells> rows) const {
+  if (size() == 1) return;
+  for (Cells& row : rows) {
+    row[0] = key_of_parts({row.data(), size()});
+    row.erase(row.begin() + 1, row.begin() + std::ssize(columns));
+  }
+}
+
+// It is a key whose earlier parts are hexadecimal, so that they cannot contain the separator.
+std::string KeyColumns::position_of(const Cells& row) const {
+  std::string position;
+  for (size_t i = 0; i + 1 < size(); i++) position += to_hex(*row[i]) + kKeySeparator;
+  return position + *row[size() - 1];
+}
+
+std::optional<std::vector<std::string>> KeyColumns::parse_position(Bytes position) const {
+  std::vector<std::string> parts;
+  while (parts.size() + 1 < size()) {
+    const std::optional<Bytes> hex = take_key_part(position);
+    std::optional<std::string> part = hex ? from_hex(*hex) : std::nullopt;
+    if (!part) return std::nullopt;
+    parts.push_back(std::move(*part));
+  }
+  parts.emplace_back(position);
+  return parts;
+}
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,246 @@
+// MySQL or MariaDB as a Database. Each statement is a round trip, so a read opens no transaction.
+// It checks the columns (Q2) after its query.
+#include <mariadb/mysqld_error.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "store_program/sql/database.h"
+#include "store_program/sql/mysql/connection.h"
+#include "store_program/sql/mysql/fence.h"
+
+namespace cobnut::store_program {
+namespace {
+
+// Columns of the results of SHOW.
+constexpr size_t kShownName = 0, kShownExtra = 5;
+constexpr size_t kShownIsRepeatable = 1, kShownIndex = 2, kShownIndexColumn = 4;
+
+// A query for no rows. A star needs a grant for every column.
+std::string probe_sql(const Settings& settings) {
+  const bool needs_star = settings.table.empty() || settings.has_all_columns();
+  const std::string sql = needs_star ? all_columns_sql(settings) : named_columns_sql(settings);
+  return replace_placeholders(sql, "NULL").sql + " LIMIT 0";
+}
+
+class Mysql final : public Database {
+ public:
+  explicit Mysql(const Settings& settings)
+      : Database(settings),
+        probe_sql_(probe_sql(settings)),
+        connection_(settings),
+        fence_(settings, connection_) {}
+
+  MaybeFailure open() override { return connection_.open(); }
+  bool is_open() override { return connection_.is_open(); }
+  void close() override {
+    connection_.close();
+    holds_name_ = is_changing_ = false;
+    is_outdated_ = true;
+  }
+
+  // The probe comes first, so that the next one finds any change between these queries.
+  MaybeFailure describe(std::vector<Column>& columns) override {
+    is_outdated_ = true;
+    connection_.forget_statements();
+    const bool writes = !settings_.is_read_only;
+    if (auto failure = check_session(writes && settings_.is_check)) return failure;
+    MaybeFailure failure = connection_.query(probe_sql_);
+    columns = described_ = connection_.columns();
+    if (!settings_.table.empty() &&
+        (!failure || connection_.error().number == ER_BAD_FIELD_ERROR)) {
+      if (auto better = add_traits(columns)) return better;
+      if (!failure && writes) failure = check_engine();
+    }
+    is_outdated_ = failure.has_value();
+    return failure;
+  }
+
+  MaybeFailure list_unique_indexes(std::vector<Cells>& rows) override {
+    if (auto failure = connection_.query("SHOW INDEX FROM " + table_name(settings_)))
+      return failure;
+    for (const Cells& row : connection_.rows()) {
+      if (row[kShownIsRepeatable] == "0")
+        rows.push_back({row[kShownIndex], row[kShownIndexColumn]});
+    }
+    return {};
+  }
+
+  MaybeFailure check(const Sql& sql) override {
+    MaybeFailure failure = connection_.check(sql.text);
+    // Loads go on while the right to write is revoked, or the database is read-only.
+    if (!failure || (connection_.error().is_denied() && !settings_.is_check)) {
+      const std::vector<size_t> numbers = replace_placeholders(sql.text, "").numbers;
+      return check_parameters(sql, numbers.empty() ? 0 : std::ranges::max(numbers));
+    }
+    if (failure->ends_session()) return failure;
+    if (sql.is_own && to_lower(sql.text).find("any($1)") != Bytes::npos) {
+      failure->text += "; with MySQL, $1 is one key, so write '= $1'";
+    }
+    return check_columns().value_or(of_whole_store(*failure));
+  }
+
+  MaybeFailure read(Call& call) override {
+    if (auto failure = check_session(false)) return failure;
+    const MaybeFailure failure = run(call);
+    if (!failure) return check_columns();
+    // The column's character set lacks a character of the key, which is therefore absent.
+    const bool is_unknown_key = connection_.error().lacks_character() && call.sql->takes_keys &&
+                                call.keys() == 1 && has_non_ascii(call.parameters);
+    return is_unknown_key ? check_columns() : blame(*failure, call);
+  }
+
+  MaybeFailure change(std::span<Call> calls) override {
+    has_met_duplicate_ = false;
+    if (auto failure = is_changing_ ? MaybeFailure() : begin()) return abort(*failure);
+    for (Call& call : calls) {
+      if (auto failure = run(call)) {
+        has_met_duplicate_ = connection_.error().number == ER_DUP_ENTRY;
+        return blame(abort(*failure), call);
+      }
+      if (!connection_.is_in_transaction())
+        return misconfigured(call.sql->purpose + std::string(" must not end the transaction"));
+    }
+    return {};
+  }
+
+  bool has_met_duplicate() const override { return has_met_duplicate_; }
+
+  // No constraint is deferred, so a failure does not lie in a row.
+  MaybeFailure commit() override { return end_transaction("COMMIT"); }
+  MaybeFailure roll_back() override { return end_transaction("ROLLBACK"); }
+
+  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
+    MaybeFailure failure = fence_.take(bid, claim, deadline_ms_);
+    holds_name_ = !failure;
+    return failure;
+  }
+
+  bool has_successor() override { return fence_.has_successor(); }
+
+ private:
+  static bool has_non_ascii(const Parameters& parameters) {
+    return std::ranges::any_of(parameters, [](const std::string* text) {
+      return text && std::ranges::any_of(*text, [](uint8_t c) { return c >= 0x80; });
+    });
+  }
+
+  // Each request begins here (Q1). An administrator could write to a replica, so we ask for that.
+  MaybeFailure check_session(bool writes) {
+    connection_.set_deadline(give_up_ms());
+    if (auto failure = connection_.limit_statements()) return failure;
+    if (!holds_name_ && !writes) return {};
+    const std::string is_held = holds_name_ ? fence_.is_held_sql() : "1";
+    if (auto failure = connection_.query("SELECT " + is_held + ", @@read_only"))
+      return of_whole_store(*failure);
+    if (connection_.cell(0) != "1") return name_is_lost();
+    return writes && connection_.is_on(1) ? read_only() : MaybeFailure();
+  }
+
+  // Q2. In a transaction, the probe keeps ALTER TABLE waiting until the end.
+  MaybeFailure check_columns(const char* lock = "") {
+    MaybeFailure failure = connection_.query(probe_sql_ + lock);
+    if (failure)
+      return connection_.error().number == ER_LOCK_DEADLOCK ? *failure : of_whole_store(*failure);
+    return connection_.columns() == described_ ? MaybeFailure() : outdated();
+  }
+
+  // A transaction that first reads a table and then writes it would deadlock with ALTER TABLE.
+  MaybeFailure begin() {
+    if (auto failure = check_session(true)) return failure;
+    if (auto failure = connection_.query("START TRANSACTION")) return of_whole_store(*failure);
+    is_changing_ = true;
+    const bool writes_table = settings_.save_sql.empty() || settings_.delete_sql.empty();
+    return check_columns(writes_table ? " FOR UPDATE" : "");
+  }
+
+  MaybeFailure end_transaction(const char* sql) {
+    is_changing_ = false;
+    const MaybeFailure failure = connection_.query(sql);
+    return failure ? away(failure->text) : failure;
+  }
+
+  Failure abort(const Failure& failure) {
+    return failure.ends_session() ? failure : roll_back().value_or(failure);
+  }
+
+  // Q4. Preparing finds a missing column or grant, and runs nothing.
+  Failure blame(Failure failure, const Call& call) {
+    if (!failure.ends_session() && failure.cause != Failure::kLater) {
+      const MaybeFailure general = connection_.check(call.sql->text);
+      if (general && general->ends_session()) return *general;
+      failure = check_columns().value_or(general ? of_whole_store(*general) : failure);
+    }
+    return failure;
+  }
+
+  // Keys travel in lists of a few sizes, so that few statements are prepared. A list that is too long repeats its last key.
+  MaybeFailure run(Call& call) {
+    const Sql& sql = *call.sql;
+    if (!sql.takes_keys) return execute(sql.text, call.parameters, call);
+    const size_t width = sql.parameters.size(), keys = call.keys();
+    for (size_t first = 0, size = 0; first < keys; first += size) {
+      const std::string* text = &sql.text;
+      size = 1;
+      for (const auto& [longer, its_text] : sql.texts_by_keys) {
+        if (size >= keys - first) break;
+        size = longer;
+        text = &its_text;
+      }
+      Parameters list(size * width);
+      for (size_t i = 0; i < list.size(); i++)
+        list[i] = call.parameters[std::min(first + i / width, keys - 1) * width + i % width];
+      if (auto failure = execute(*text, list, call)) return failure;
+    }
+    return {};
+  }
+
+  MaybeFailure execute(const std::string& sql, const Parameters& parameters, Call& call) {
+    return time_left_ms() > 0 ? connection_.execute(sql, parameters, call) : out_of_time();
+  }
+
+  // A result does not show which columns are generated, nor how the table spells their names.
+  MaybeFailure add_traits(std::vector<Column>& columns) {
+    if (auto failure = connection_.query("SHOW COLUMNS FROM " + table_name(settings_)))
+      return failure;
+    std::vector<Column> all;
+    for (const Cells& row : connection_.rows()) {
+      all.push_back({row[kShownName].value_or("")});
+      const auto column = std::ranges::find(columns, all.back().name, &Column::name);
+      if (column != columns.end())
+        column->is_generated = row[kShownExtra].value_or("").find(" GENERATED") != Bytes::npos;
+    }
+    const Status named = check_named_columns(settings_, all);
+    return named ? MaybeFailure() : misconfigured(named.error());
+  }
+
+  // Another engine could keep half of a batch. A view has no engine.
+  MaybeFailure check_engine() {
+    static const Sql sql{.text =
+                             "SELECT engine FROM information_schema.tables WHERE table_schema = $1 "
+                             "AND table_name = $2",
+                         .parameters = {Column::kText, Column::kText}};
+    const std::vector<std::string>& names = settings_.table;
+    Call call{&sql, {names.size() > 1 ? &names.front() : &connection_.database(), &names.back()}};
+    if (auto failure = run(call)) return failure;
+    if (call.rows.empty() || call.rows[0][0].value_or("InnoDB") == "InnoDB") return {};
+    return misconfigured("the table has the engine " + *call.rows[0][0] +
+                         ", but a map that writes needs InnoDB");
+  }
+
+  const std::string probe_sql_;
+  MysqlConnection connection_;
+  MysqlFence fence_;
+  std::vector<Column> described_;  // without their traits
+  bool holds_name_ = false;
+  bool is_changing_ = false;
+  bool has_met_duplicate_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
+  return make_sql_driver(settings, std::make_unique<Mysql>(settings));
+}
+
+}  // namespace cobnut::store_program
