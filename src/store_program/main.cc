@@ -1,4 +1,4 @@
-// cobnut-store serves a table of PostgreSQL or SQLite, or an HTTP service, as RESP. See README.md.
+// cobnut-store serves a table of a SQL database, or an HTTP service, as RESP. See README.md.
 #include <unistd.h>
 
 #include <csignal>
@@ -18,7 +18,7 @@ namespace {
 constexpr int kExitWrong = 1, kExitAway = 2;
 constexpr size_t kSettingsBytesMax = 1 << 20;
 
-constexpr char kUsage[] = R"(usage: cobnut-store postgres|sqlite|http MODE SETTING...
+constexpr char kUsage[] = R"(usage: cobnut-store postgres|mysql|sqlite|http MODE SETTING...
 
 Modes:
   --listen PATH          serve RESP on this unix socket
@@ -26,12 +26,14 @@ Modes:
   --check                exit with 0 if the settings work, 1 if not, 2 if the store is away
 
 Settings:
-  --address TEXT         'host=db dbname=app', a SQLite file, or 'https://host/path/{key}'
-  --password-file PATH   PostgreSQL's password, or the token or password for HTTP
-  --ca-file PATH         the authorities that HTTPS trusts, in place of the system's
+  --address TEXT         'host=db dbname=app', 'mysql://user@db/app', a SQLite file, or
+                         'https://host/path/{key}'
+  --password-file PATH   the database's password, or the token or password for HTTP
+  --ca-file PATH         the authorities that HTTPS or MySQL trusts, in place of the system's
   --headers TEXT         for HTTP: lines like 'Content-Type: application/json'
   --table NAME           or SCHEMA.NAME
   --columns TEXT         'id, body' for strings, 'id, *' for hashes; a third column has the expiry
+                         '(tenant, id), (name, price)' has a key of two columns, and two fields
   --load SQL             SQL of your own: $1 is the key, with PostgreSQL an array of keys
   --save SQL             $1 is the key; the values and the expiry follow
   --delete SQL           $1 is the key

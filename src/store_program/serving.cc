@@ -127,6 +127,7 @@ void serve(const Settings& settings, int listener, bool ends_with_stdin) {
 std::unique_ptr<Driver> make_driver(const Settings& settings) {
   if (settings.kind == Kind::kPostgres) return make_postgres_driver(settings);
   if (settings.kind == Kind::kSqlite) return make_sqlite_driver(settings);
+  if (settings.kind == Kind::kMysql) return make_mysql_driver(settings);
   return make_http_driver(settings);
 }
 
