@@ -1,6 +1,8 @@
-"""A write changes only what it names, and the schema may change. Each scenario runs with PostgreSQL and SQLite."""
+"""A write changes only what it names, and the schema may change. Each scenario runs with each SQL database."""
 import random
 from collections.abc import Sequence
+
+from tests.harness.mysql import trigger_sql
 
 from .stage import FUTURE_MS, PostgresStage, SqlStage, fails
 
@@ -17,6 +19,8 @@ def trigger(stage: SqlStage, name: str, when: str, body: str, result: str = "NEW
     """`when` is like "BEFORE INSERT ON t", and `body` is one statement. PostgreSQL's trigger returns `result`."""
     if stage.kind == "sqlite":
         stage.sql(f"CREATE TRIGGER {name} {when} BEGIN {body}; END; SELECT 1")
+    elif stage.kind == "mysql":
+        stage.sql(trigger_sql(name, when, body))
     else:
         stage.sql(f"CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body}; RETURN {result};"
                   f" END $$; CREATE TRIGGER {name} {when} FOR EACH ROW EXECUTE FUNCTION {name}()")
@@ -152,6 +156,8 @@ def test_idle_save(stage: SqlStage) -> None:
     client.ok("SET new v", "SET new v")
     fails(client.call("SET", "k", "lost"), "ERR", "changed no row")
     assert stage.sql("SELECT * FROM t ORDER BY id") == ["k|old", "new|v"]
+    if stage.kind == "mysql":  # its views have no triggers
+        return
     trigger(stage, "instead", "INSTEAD OF INSERT ON v", "UPDATE t SET body = body || NEW.body WHERE id = NEW.id",
             "NULL")
     stage.start(save="INSERT INTO v VALUES ($1, $2)").ok("SET k +1", "SET k +2")
@@ -167,13 +173,13 @@ def test_check_rows(stage: SqlStage) -> None:
     stage.check(1, "all keys begin with 'user:'; set strip-prefix", key_prefix="user:")
     stage.check(0, key_prefix="7")
     stage.check(0, table="sums", read_only="yes", key_prefix="user:")
-    stage.check(1, "view", table="sums")
+    stage.check(1, "sums" if stage.kind == "mysql" else "view", table="sums")
     stage.check(1, "not unique: several rows have 'b'", table="loose", read_only="yes")
     stage.check(1, "not unique", table="loose", save="INSERT INTO loose VALUES ($1, $2)")
     for time, status, unit in ((1_766_831_523, 1, "Unix seconds"), (2_461_000.5, 1, "Julian days"), (FUTURE_MS, 0, "")):
         stage.sql(f"DELETE FROM t; INSERT INTO t VALUES (1, 'v', NULL), (2, 'v', {time})")
         stage.check(status, unit, columns="id, body, ends")
-    wrong, right = ("= ANY($1)", "'= $1'") if stage.kind == "sqlite" else ("= $1", "'= ANY($1)'")
+    wrong, right = ("= ANY($1)", "'= $1'") if stage.kind != "postgres" else ("= $1", "'= ANY($1)'")
     for table in ("t", "sums"):
         stage.check(1, "write " + right, table=table, read_only="yes", load=f"SELECT * FROM {table} WHERE id {wrong}")
 

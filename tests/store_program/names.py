@@ -1,4 +1,4 @@
-"""FENCE and CLAIM with owners. Each scenario runs with PostgreSQL and SQLite."""
+"""FENCE and CLAIM with owners. Each scenario runs with each SQL database."""
 from tests.harness import resp, until
 
 from .stage import SqlStage, StoreClient, fails

@@ -1,4 +1,4 @@
-"""What the scenarios work with: a store's process, its clients, and a database of either kind."""
+"""What the scenarios work with: a store's process, its clients, and a database of any kind."""
 import contextlib
 import os
 import pathlib
@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tests.harness import WAIT_SECONDS, Client, Scene, resp, until
+from tests.harness.mysql import Mysql, in_mysql
 from tests.harness.postgres import Postgres
 from tests.harness.programs import spawn
 
@@ -117,6 +118,8 @@ class Stage(Scene):
 class SqlStage(Stage):
     bytes_type = ""
     keys_are_asked = ""  # follows the key column in a `load` of one's own
+    schema = ""
+    time_types = ("timestamp", "timestamptz")
 
     def __init__(self, binary: str, folder: str) -> None:
         super().__init__(binary, folder)
@@ -128,7 +131,7 @@ class SqlStage(Stage):
 
 
 class SqliteStage(SqlStage):
-    kind, bytes_type, keys_are_asked = "sqlite", "blob", "= $1"
+    kind, bytes_type, keys_are_asked, schema = "sqlite", "blob", "= $1", "main"
 
     def __init__(self, binary: str, folder: str) -> None:
         super().__init__(binary, folder)
@@ -141,10 +144,41 @@ class SqliteStage(SqlStage):
             return ["|".join("" if cell is None else str(cell) for cell in row) for row in database.execute(last)]
 
 
+class MysqlStage(SqlStage):
+    """Each scenario has a database of its own. Its statements and its `save` are translated."""
+
+    kind, bytes_type, keys_are_asked = "mysql", "blob", "= $1"
+    time_types = ("datetime(3)", "datetime(6)")
+
+    def __init__(self, shared: Mysql, binary: str, folder: str) -> None:
+        super().__init__(binary, folder)
+        self.name = self.schema = f"scene_{os.getpid()}"
+        self.use(shared)
+
+    def use(self, server: Mysql) -> None:
+        self.server = server
+        server.sql(f"DROP DATABASE IF EXISTS {self.name}; CREATE DATABASE {self.name}")
+        self.settings |= {"address": server.address(self.name), "password_file": server.password_file}
+
+    def start(self, **settings: object) -> StoreClient:
+        return super().start(**settings | {"save": in_mysql(str(settings.get("save", "")))})
+
+    def sql(self, statements: str) -> list[str]:
+        return self.server.sql(in_mysql(statements), self.name)
+
+    def holding(self, statement: str) -> contextlib.AbstractContextManager[None]:
+        return self.server.holding(statement, self.name)
+
+    def sessions(self, condition: str = "true") -> list[str]:
+        """The ids of the stores' sessions. In a trigger, a session may show another user."""
+        return self.sql("SELECT id FROM information_schema.processlist"
+                        f" WHERE db = database() AND host <> 'localhost' AND {condition}")
+
+
 class PostgresStage(SqlStage):
     """Each scenario has a database of its own, in the server that all share."""
 
-    kind, bytes_type, keys_are_asked = "postgres", "bytea", "= ANY($1)"
+    kind, bytes_type, keys_are_asked, schema = "postgres", "bytea", "= ANY($1)", "public"
 
     def __init__(self, shared: Postgres, binary: str, folder: str) -> None:
         super().__init__(binary, folder)

@@ -1,20 +1,23 @@
-"""cobnut-store with SQLite, PostgreSQL and HTTP, and store.h, through their sockets.
+"""cobnut-store with SQLite, PostgreSQL, MariaDB and HTTP, and store.h, through their sockets.
 
-It tests the cobnut-store that lies beside --binary.
+It tests the cobnut-store that lies beside --binary. COBNUT_TEST_MYSQL may name the directory of MySQL's programs.
 """
 import contextlib
 import functools
 from collections.abc import Callable
 
 from tests.harness import Play, Runner
+from tests.harness.mysql import Mysql
 from tests.harness.postgres import Postgres
 from tests.harness.runner import tests_in
 
-from . import changes, names, real_postgres, real_sqlite, tables, with_header, with_http, with_postgres, with_sqlite
-from .stage import PostgresStage, SqliteStage, Stage
+from . import (changes, column_lists, mysql_sessions, names, real_postgres, real_sqlite, tables, with_header, with_http,
+               with_mysql, with_postgres, with_sqlite)
+from .stage import MysqlStage, PostgresStage, SqliteStage, Stage
 
-GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, names),
-          "sqlite": tests_in(with_sqlite, real_sqlite, tables, changes, names),
+GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, names, column_lists),
+          "sqlite": tests_in(with_sqlite, real_sqlite, tables, changes, names, column_lists),
+          "mysql": tests_in(with_mysql, mysql_sessions, tables, changes, names, column_lists),
           "http": tests_in(with_http), "header": tests_in(with_header)}
 
 
@@ -26,6 +29,8 @@ def main() -> int:
         stages: dict[str, Callable[..., Stage]] = {"sqlite": SqliteStage, "http": Stage, "header": Stage}
         if any(name.startswith("postgres") for name in runner.chosen()):
             stages["postgres"] = functools.partial(PostgresStage, endings.enter_context(Postgres()))
+        if any(name.startswith("mysql") for name in runner.chosen()):
+            stages["mysql"] = functools.partial(MysqlStage, endings.enter_context(Mysql()))
         status = runner.run([Play(name, scenario, functools.partial(stages[name.split("_")[0]], binary))
                              for name, scenario in runner.chosen().items()])
     return status

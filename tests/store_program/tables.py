@@ -1,4 +1,4 @@
-"""What PostgreSQL and SQLite do alike. Each scenario runs with both."""
+"""What all SQL databases do alike. Each scenario runs with each."""
 from .stage import ALL_BYTES, FUTURE_MS, ODD_KEYS, SqlStage, fails
 
 STRINGS = "CREATE TABLE t (id text PRIMARY KEY, body text)"
@@ -65,9 +65,9 @@ def test_integer_keys(stage: SqlStage) -> None:
 
 def test_expiries(stage: SqlStage) -> None:
     """an expiry column of each type"""
-    for kind in ("bigint", "timestamp", "timestamptz"):
-        stage.sql(f"CREATE TABLE t_{kind} (id text PRIMARY KEY, body text, ends {kind})")
-        client = stage.start(table=f"t_{kind}", columns="id, body, ends")
+    for n, kind in enumerate(("bigint", *stage.time_types)):
+        stage.sql(f"CREATE TABLE t_{n} (id text PRIMARY KEY, body text, ends {kind})")
+        client = stage.start(table=f"t_{n}", columns="id, body, ends")
         client.ok(f"SET a 1 PXAT {FUTURE_MS}", "SET b 2", "SET c 3 PXAT 1000", f"SET d 4 PXAT {2**63 - 1}")
         assert client.question("a", "b", "c") == [(b"1", FUTURE_MS), (b"2", -1), (None, -2)]
         assert client.call("PEXPIRETIME", "d") > FUTURE_MS
@@ -75,8 +75,9 @@ def test_expiries(stage: SqlStage) -> None:
         changes = [["SET", "a", 5], ["PEXPIREAT", "b", FUTURE_MS + 1], ["PEXPIREAT", "d", -1], ["PEXPIREAT", "e", 1]]
         assert client.batch(*changes) == [b"OK", 1, 1, 0]
         assert client.question("a", "b", "d") == [(b"5", -1), (b"2", FUTURE_MS + 1), (None, -2)]
-        theirs = FUTURE_MS if kind == "bigint" else "'2100-01-01 00:00:00.123+00:00'"
-        assert stage.sql(f"UPDATE t_{kind} SET ends = {theirs}; SELECT body FROM t_{kind} ORDER BY id") == list("5234")
+        zone = "" if stage.kind == "mysql" else "+00:00"
+        theirs = FUTURE_MS if kind == "bigint" else f"'2100-01-01 00:00:00.123{zone}'"
+        assert stage.sql(f"UPDATE t_{n} SET ends = {theirs}; SELECT body FROM t_{n} ORDER BY id") == list("5234")
         assert client.question("c") == [(b"3", FUTURE_MS)]
 
 
@@ -112,12 +113,13 @@ def test_all_or_nothing(stage: SqlStage) -> None:
     """a batch of 1,000 keys with one that a constraint refuses, also at COMMIT"""
     stage.sql("CREATE TABLE known (name text PRIMARY KEY); INSERT INTO known VALUES ('good');"
               "CREATE TABLE t (id integer PRIMARY KEY,"
-              " body text CHECK (body <> 'bad') REFERENCES known DEFERRABLE INITIALLY DEFERRED)")
+              " body text CHECK (body <> 'bad') REFERENCES known (name) DEFERRABLE INITIALLY DEFERRED)")
     client = stage.start()
     client.ok("FENCE writer")  # a refusal must not end the session
     batch = [["SET", key, "good"] for key in range(1000)]
     for value in ("bad", "unknown"):
-        fails(client.batch(*batch[:500], ["SET", 500, value], *batch[501:]), "ERR", "constraint")
+        fails(reply := client.batch(*batch[:500], ["SET", 500, value], *batch[501:]), "ERR")
+        assert "constraint" in reply.lower(), reply
         assert stage.sql("SELECT count(*) FROM t") == ["0"]
     assert client.batch(*batch) == [b"OK"] * 1000
     assert client.call_all([["GET", key] for key in range(1500)]) == [b"good"] * 1000 + [None] * 500
@@ -130,7 +132,7 @@ def test_odd_names(stage: SqlStage) -> None:
     client = stage.start(table=table, columns=' Order , "x, ""y"" $1", "*"')
     client.ok(f"SET k v PXAT {FUTURE_MS}")
     assert client.question("k") == [(b"v", FUTURE_MS)] and client.call("SCAN", 0) == [b"0", [b"k"]]
-    client = stage.start(table=f"{'main' if stage.kind == 'sqlite' else 'public'}.{table}", columns="Order, *")
+    client = stage.start(table=f"{stage.schema}.{table}", columns="Order, *")
     assert client.batch(["DEL", "k"], ["HSET", "k", "*", 1, "select", "s"]) == [1, 2]
     assert client.hash("k") == {b"*": b"1", b"select": b"s"}
     assert client.call("SCAN", 0) == [b"0", [b"k"]] and client.call("DEL", "k") == 1

@@ -75,7 +75,7 @@ def test_command_line(stage: SqliteStage) -> None:
     """wrong settings end the program at once"""
     good = ["sqlite", *flags_of(stage.settings)]
     assert "usage" in stage.run()[1]
-    for cause, words in [("postgres, sqlite or http", ["mysql", "--check"]), ("exactly one", good),
+    for cause, words in [("postgres, mysql, sqlite or http", ["oracle", "--check"]), ("exactly one", good),
                          ("needs a value", [*good, "--listen"]), ("no flag", [*good, "secret"]),
                          ("no setting password", [*good, "--check", "--password=secret"]),
                          ("listening socket", [*good, "--listen-fd", "0"]), ("107", [*good, "--listen", "x" * 200])]:

@@ -105,7 +105,7 @@ def group_with_backup(scene: Stage, database: Database, fields: str = BEHIND) ->
     return master, backup
 
 
-@with_each("own", "postgres")
+@with_each("own", "postgres", "mysql")
 def test_failover(scene: Stage, database: Database) -> None:
     """the backup of a killed master sends every acknowledged write"""
     scene.flags += QUICK_FAILOVER

@@ -1,10 +1,11 @@
-"""What stands behind the map in a scenario: a table of PostgreSQL or SQLite, or a store of the test's own.
+"""What stands behind the map in a scenario: a table of a SQL database, or a store of the test's own.
 
 Each has rows of a key, a text and an expiry, refuses the text `bad`, and can be slow or away.
 """
 import contextlib
 import dataclasses
 import os
+import re
 import socket
 import socketserver
 import sqlite3
@@ -13,13 +14,14 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from tests.harness import resp, until
+from tests.harness.mysql import Mysql, in_mysql
 from tests.harness.postgres import Postgres
 
 BAD = "bad"
 SCHEMA = f"""
 CREATE TABLE texts (id text PRIMARY KEY, body text CHECK (body <> '{BAD}'), expires bigint);
 CREATE TABLE people (id integer PRIMARY KEY, name text, city text, expires bigint);
-CREATE TABLE pets (owner integer REFERENCES people ON DELETE CASCADE);
+CREATE TABLE pets (owner integer REFERENCES people (id) ON DELETE CASCADE);
 """
 Words = list[bytes]
 
@@ -73,15 +75,12 @@ class SqliteTable(Table):
         self.sql("ALTER TABLE hidden RENAME TO texts")
 
 
-class PostgresTable(Table):
-    def __init__(self, _: str, endings: contextlib.ExitStack) -> None:
-        self.server = endings.enter_context(Postgres())
-        self.source = (f'store postgres store-address "{self.server.address()}" '
-                       f"store-password-file {self.server.password_file}")
-        self.sql(SCHEMA)
+class ServerTable(Table):
+    server: Postgres | Mysql
 
-    def sql(self, statements: str) -> list[str]:
-        return self.server.sql(statements)
+    def fields_at(self, port: int) -> str:
+        """As `fields()`, with another port."""
+        return re.sub(rf"(?<=[=:]){self.server.port}\b", str(port), self.fields())
 
     @contextlib.contextmanager
     def slow(self) -> Iterator[None]:
@@ -94,6 +93,32 @@ class PostgresTable(Table):
         self.server.kill()
         yield
         self.server.start()
+
+
+class PostgresTable(ServerTable):
+    server: Postgres
+
+    def __init__(self, _: str, endings: contextlib.ExitStack) -> None:
+        self.server = endings.enter_context(Postgres())
+        self.source = (f'store postgres store-address "{self.server.address()}" '
+                       f"store-password-file {self.server.password_file}")
+        self.sql(SCHEMA)
+
+    def sql(self, statements: str) -> list[str]:
+        return self.server.sql(statements)
+
+
+class MysqlTable(ServerTable):
+    server: Mysql
+
+    def __init__(self, _: str, endings: contextlib.ExitStack) -> None:
+        self.server = endings.enter_context(Mysql())
+        self.source = (f"store mysql store-address {self.server.address()} "
+                       f"store-password-file {self.server.password_file}")
+        self.sql(SCHEMA)
+
+    def sql(self, statements: str) -> list[str]:
+        return self.server.sql(in_mysql(statements))
 
 
 @dataclasses.dataclass
@@ -232,6 +257,8 @@ class OwnStore(socketserver.ThreadingUnixStreamServer):
         self.is_away = False
 
 
-AnyTable = SqliteTable | PostgresTable
+RemoteTable = PostgresTable | MysqlTable
+AnyTable = SqliteTable | RemoteTable
 Database = AnyTable | OwnStore
-KINDS: dict[str, type[Database]] = {"own": OwnStore, "sqlite": SqliteTable, "postgres": PostgresTable}
+KINDS: dict[str, type[Database]] = {"own": OwnStore, "sqlite": SqliteTable, "postgres": PostgresTable,
+                                    "mysql": MysqlTable}

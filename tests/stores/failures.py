@@ -7,7 +7,7 @@ from tests.harness.postgres import has_ended
 from tests.harness.resp import is_error
 from tests.maps.stage import fields_of, fill, lines, names, run
 
-from .databases import BAD, Database, Words
+from .databases import BAD, Database, MysqlTable, RemoteTable, Words
 from .stage import BEHIND, MAP, MAY_HAPPEN, THROUGH, Stage, map_of, script, with_each
 
 
@@ -56,14 +56,18 @@ def test_away(scene: Stage, database: Database) -> None:
     assert database.rows().items() - {("early", "1")} == {("a", "1"), ("b", "2")}
 
 
-def test_revoked_grant(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_revoked_grant(scene: Stage, table: RemoteTable) -> None:
     """a revoked grant and a read-only database count as away: no key is set aside, and the error names the cause"""
-    table = scene.database("postgres")
-    table.sql(f"CREATE ROLE app LOGIN PASSWORD '{table.server.password}'; GRANT ALL ON texts TO app")
-    node, client = scene.serve_maps(map_of(table.fields().replace("user=postgres", "user=app"), BEHIND))
-    read_only = "ALTER ROLE app SET default_transaction_read_only = "
-    log_out = "; SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'"
-    for cause, change, undo in (("permission denied", "REVOKE INSERT ON texts FROM app", "GRANT ALL ON texts TO app"),
+    if isinstance(table, MysqlTable):
+        login, read_only, log_out = "IDENTIFIED BY", "SET GLOBAL read_only = ", ""
+    else:
+        login, read_only = "PASSWORD", "ALTER ROLE app SET default_transaction_read_only = "
+        log_out = "; SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'"
+    table.sql(f"CREATE USER app {login} '{table.server.password}'; GRANT ALL ON texts TO app")
+    fields = table.fields().replace(table.server.address(), table.server.address(user="app"))
+    node, client = scene.serve_maps(map_of(fields, BEHIND))
+    for cause, change, undo in (("denied", "REVOKE INSERT ON texts FROM app", "GRANT ALL ON texts TO app"),
                                 ("read-only", f"{read_only} on {log_out}", f"{read_only} off")):
         table.sql(change)
         client.expect("SET m:a", "OK", cause)
@@ -202,7 +206,7 @@ def test_silent(scene: Stage) -> None:
         assert store.rows() == {"a": "1"}
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_program_killed(scene: Stage, database: Database) -> None:
     """cobnut-store is started again, no write is lost, and it ends with its server"""
     node, client = scene.serve(database, BEHIND)

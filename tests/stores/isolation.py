@@ -5,10 +5,11 @@ from collections.abc import Callable
 
 from tests.harness import until
 from tests.harness.http_store import HttpStore, Request, Response
+from tests.harness.mysql import raise_sql, trigger_sql
 from tests.harness.resp import is_error
 from tests.maps.stage import fields_of, fill, lines, names, run
 
-from .databases import BAD, AnyTable, PostgresTable, Words
+from .databases import BAD, AnyTable, MysqlTable, PostgresTable, RemoteTable, Words
 from .stage import BEHIND, MAP, MAY_HAPPEN, THROUGH, Stage, map_of, script, with_each
 
 
@@ -26,13 +27,16 @@ def add_trigger(table: AnyTable) -> None:
             CREATE FUNCTION no_odd() RETURNS trigger LANGUAGE plpgsql AS
                 $$ BEGIN IF NEW.body = 'odd' THEN RAISE 'no odd text'; END IF; RETURN NEW; END $$;
             CREATE TRIGGER no_odd BEFORE INSERT OR UPDATE ON texts FOR EACH ROW EXECUTE FUNCTION no_odd()""")
+    elif isinstance(table, MysqlTable):
+        for event in ("INSERT", "UPDATE"):
+            table.sql(trigger_sql(f"on_{event}", f"BEFORE {event} ON texts", raise_sql("NEW.body = 'odd'", "odd")))
     else:
         for event in ("INSERT", "UPDATE"):
             table.connection.execute(f"CREATE TRIGGER on_{event} BEFORE {event} ON texts WHEN NEW.body = 'odd' "
                                      "BEGIN SELECT json(NEW.body); END")
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_one_key_in_a_hundred(scene: Stage, table: AnyTable) -> None:
     """the writes that a trigger fails are set aside, and all others arrive"""
     add_trigger(table)
@@ -44,7 +48,7 @@ def test_one_key_in_a_hundred(scene: Stage, table: AnyTable) -> None:
     node.await_store(outbox_keys=7, set_aside=7)
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_through_failure(scene: Stage, table: AnyTable) -> None:
     """write-through gets the trigger's error each time, and the correction and other keys pass"""
     add_trigger(table)
@@ -170,12 +174,12 @@ def test_batches_shrink(scene: Stage) -> None:
     node.await_store(outbox_keys=0, rows_written=1000, state="up")
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_rows_refer_to_rows(scene: Stage, table: AnyTable) -> None:
     """a chain of foreign keys arrives in either order, and so do children in one map whose parents are in another"""
-    table.sql("CREATE TABLE chain (id integer PRIMARY KEY, before integer REFERENCES chain);"
-              "CREATE TABLE toys (id integer PRIMARY KEY, owner integer REFERENCES people)")
-    node, client = scene.serve_maps(map_of(table.fields("chain", "id,before"), BEHIND) | {
+    table.sql("CREATE TABLE chain (id integer PRIMARY KEY, earlier integer REFERENCES chain (id));"
+              "CREATE TABLE toys (id integer PRIMARY KEY, owner integer REFERENCES people (id))")
+    node, client = scene.serve_maps(map_of(table.fields("chain", "id,earlier"), BEHIND) | {
         "toy:*": f"{table.fields('toys', 'id,owner')} strip-prefix yes {BEHIND}",
         "person:*": f"{table.fields('people', 'id,name')} strip-prefix yes write behind write-delay 700ms"})
     links = [("SET", f"m:{number}", max(number - 1, 0)) for number in range(80)]
@@ -190,12 +194,13 @@ def test_rows_refer_to_rows(scene: Stage, table: AnyTable) -> None:
     assert fields_of(client.call("MAP.STORE", "toy:*"))["rows-refused"] == 1
 
 
-def test_locked_row(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_locked_row(scene: Stage, table: RemoteTable) -> None:
     """a row that another session has locked holds up no other key, and is written when it is free"""
-    table = scene.database("postgres")
     table.put({"a": "old", "b": "old"})
     node, client = scene.serve(table, THROUGH)
-    with table.server.psql() as other:
+    with table.server.session() if isinstance(table, MysqlTable) else table.server.psql() as other:
+        assert other.stdin and other.stdout
         other.stdin.write("BEGIN; SELECT id FROM texts FOR UPDATE;\n")
         other.stdin.flush()
         other.stdout.readline()

@@ -17,7 +17,7 @@ def serve_people(scene: Stage, table: AnyTable, fields: str, *flags: object) -> 
     return scene.serve_maps(map_of(table.fields("people", "id,*,expires"), fields), *flags)
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_other_cells_stay(scene: Stage, table: AnyTable) -> None:
     """cells that another writer has changed since the load stay, whether a client sets, deletes or gives a TTL"""
     _, client = serve_people(scene, table, THROUGH)
@@ -35,7 +35,7 @@ def test_other_cells_stay(scene: Stage, table: AnyTable) -> None:
     assert table.sql(ROW) == ["Edith||"]
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_ttl_leaves_value(scene: Stage, table: AnyTable) -> None:
     """a TTL does not write the value of a string, and APPEND does not write its expiry"""
     table.put({"a": "old"})
@@ -68,11 +68,11 @@ def test_parts_are_data(scene: Stage, table: AnyTable) -> None:
     assert table.sql("SELECT name, city, mail FROM people ORDER BY id") == ["Grace|Paris|", "outside||alan"]
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_new_rows(scene: Stage, table: AnyTable) -> None:
     """a new row shows its defaults; one that was deleted or has expired brings no old field back"""
     node, client = serve_people(scene, table, BEHIND)
-    table.sql("ALTER TABLE people ADD rank integer DEFAULT 7; UPDATE people SET rank = 1")
+    table.sql("ALTER TABLE people ADD grade integer DEFAULT 7; UPDATE people SET grade = 1")
     table.sql("UPDATE people SET expires = 1000000000000 WHERE id = 2")
     script(client, """
         MULTI -> OK
@@ -84,10 +84,10 @@ def test_new_rows(scene: Stage, table: AnyTable) -> None:
     node.await_sent()
     assert table.sql("SELECT * FROM people ORDER BY id") == ["1|one|||7", "2|two|||7", "3|three|||7"]
     for key in "123":
-        client.expect(f"HMGET m:{key} city rank", "[None 7]")
+        client.expect(f"HMGET m:{key} city grade", "[None 7]")
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_columns_change(scene: Stage, table: AnyTable) -> None:
     """a new column takes writes at once, and a dropped one stops none"""
     node, client = serve_people(scene, table, BEHIND)
@@ -104,6 +104,28 @@ def test_columns_change(scene: Stage, table: AnyTable) -> None:
     node.await_sent()
     assert table.sql("SELECT name, mail, phone FROM people ORDER BY id") == ["Grace|ada|1", "Kurt||"]
     client.expect("HSET m:1 city Rome", "ERR the table of this map has no column*")
+
+
+@with_each("sqlite", "postgres", "mysql")
+def test_column_lists(scene: Stage, table: AnyTable) -> None:
+    """a key of two columns, and a hash of chosen ones"""
+    table.sql("CREATE TABLE orders (tenant text, id integer, name text, cost integer, price integer, expires bigint,"
+              " PRIMARY KEY (tenant, id));"
+              "INSERT INTO orders VALUES ('a', 1, 'Nut', 2, 3, NULL), ('b', 1, 'Bolt', 4, 5, NULL)")
+    node, client = scene.serve_maps(map_of(table.fields("orders", "(tenant,id),(name,price),expires"), THROUGH))
+    late = in_hours(9)
+    script(client, f"""
+        HGETALL m:a:1 -> [name Nut price 3]
+        HINCRBY m:a:1 price 4 -> 7
+        HSET m:a:1 cost 0 -> ERR *no column 'cost'
+        HSET m:a name x -> STORE *does not fit*
+        HSET m:b:2 name Pin -> 1
+        PEXPIREAT m:b:2 {late} -> 1
+        DEL m:b:1 -> 0
+        FLUSHALL -> OK
+        MAP.LOAD m:* -> *""")
+    assert table.sql("SELECT * FROM orders ORDER BY tenant") == ["a|1|Nut|2|7|", f"b|2|Pin|||{late}"]
+    until("the map is filled", lambda: node.in_memory() == ["m:a:1", "m:b:2"])
 
 
 @with_each("sqlite")

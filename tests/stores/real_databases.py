@@ -6,9 +6,10 @@ import threading
 from collections.abc import Callable
 
 from tests.harness import Client, until
+from tests.harness.mysql import raise_sql, trigger_sql
 from tests.harness.pgbouncer import PgBouncer
 
-from .databases import AnyTable, PostgresTable
+from .databases import AnyTable, MysqlTable, PostgresTable
 from .stage import BEHIND, MAP, THROUGH, Stage, StoreNode, map_of, script, with_each
 
 ROWS = 40
@@ -32,6 +33,17 @@ ACCOUNTS = {
         CREATE POLICY tenants ON accounts USING (tenant = 'ours');
         GRANT ALL ON ALL TABLES IN SCHEMA public TO app;
         ALTER ROLE app SET DateStyle = 'SQL, DMY'; ALTER ROLE app SET extra_float_digits = -3;""",
+    "mysql": """
+        CREATE TABLE teams (id integer PRIMARY KEY);
+        CREATE TABLE accounts (
+            id bigint unsigned AUTO_INCREMENT PRIMARY KEY, n integer NOT NULL DEFAULT 0, note TEXT,
+            theirs integer NOT NULL DEFAULT 0, tenant enum('ours', 'other') NOT NULL DEFAULT 'ours',
+            team integer DEFAULT 1, FOREIGN KEY (team) REFERENCES teams (id),
+            seen double DEFAULT 1766831523.123456, born timestamp(6) DEFAULT now(6),
+            twice integer GENERATED ALWAYS AS (theirs * 2) STORED);
+        CREATE TABLE births (id bigint);"""
+    + trigger_sql("births", "BEFORE INSERT ON accounts", "INSERT INTO births VALUES (NEW.id)")
+    + trigger_sql("notes", "BEFORE UPDATE ON accounts", raise_sql("NEW.note = 'bad'", "no bad notes")),
     "sqlite": """
         CREATE TABLE teams (id integer PRIMARY KEY);
         CREATE TABLE accounts (
@@ -62,6 +74,9 @@ def make_accounts(stage: Stage, database: AnyTable, mode: str = "") -> str:
             address = stage.endings.enter_context(PgBouncer(server, mode, users=("app",))).address(user="app")
         source = f'store postgres store-address "{address}" store-password-file {server.password_file}'
         key = "OVERRIDING SYSTEM VALUE"
+    elif isinstance(database, MysqlTable):
+        database.sql(ACCOUNTS["mysql"])
+        source, key = database.source, ""
     else:
         database.connection.executescript(ACCOUNTS["sqlite"])
         source, key = database.source, ""
@@ -95,7 +110,7 @@ def rich_table(stage: Stage, database: AnyTable, mode: str = "") -> None:
     assert len(database.sql("SELECT id FROM births")) == ROWS + 1
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_rich_table(stage: Stage, database: AnyTable) -> None:
     """defaults, triggers, identity and generated columns, foreign keys and row-level security"""
     rich_table(stage, database)
@@ -179,11 +194,13 @@ class Load:
 
 def changes_of_schema(database: AnyTable, turn: int) -> list[str]:
     changes = [f"ALTER TABLE accounts ADD mail{turn} text", f"UPDATE accounts SET mail{turn} = 'mail' || id",
-               "ALTER TABLE accounts ADD scrap integer DEFAULT 5", "ALTER TABLE accounts RENAME scrap TO junk",
+               "ALTER TABLE accounts ADD scrap integer DEFAULT 5", "ALTER TABLE accounts RENAME COLUMN scrap TO junk",
                "ALTER TABLE accounts DROP COLUMN junk"]
     if isinstance(database, PostgresTable):
         changes.append(f"ALTER TABLE accounts ALTER n TYPE {('bigint', 'integer')[turn % 2]}")
         changes += [REPLACE_ACCOUNTS] * (turn == CHANGES - 1)
+    if isinstance(database, MysqlTable):
+        changes.append(f"ALTER TABLE accounts MODIFY n {('bigint', 'integer')[turn % 2]} NOT NULL DEFAULT 0")
     return changes
 
 
@@ -213,7 +230,8 @@ def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "")
     changes = list(itertools.chain(*(changes_of_schema(database, turn) for turn in range(CHANGES))))
     theirs = f"UPDATE accounts SET theirs = theirs + 1 WHERE id < {ROWS}"
     # The other writer waits for the table, so that it cannot be the loser of a deadlock.
-    lock = "BEGIN; LOCK accounts IN EXCLUSIVE MODE" if isinstance(database, PostgresTable) else "BEGIN IMMEDIATE"
+    lock = {PostgresTable: "BEGIN; LOCK accounts IN EXCLUSIVE MODE",
+            MysqlTable: "LOCK TABLES accounts WRITE"}.get(type(database), "BEGIN IMMEDIATE")
     steps = [f"{lock}; {step}; COMMIT" if step.startswith("UPDATE") else step
              for change in changes for step in (change, theirs)]
     load = under_load(stage, node, steps, database.sql)
@@ -230,7 +248,7 @@ def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "")
     assert client.call("HMGET", "m:1", f"mail{CHANGES - 1}", "junk") == [b"mail1", None]
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_schema_changes(stage: Stage, database: AnyTable) -> None:
     """columns change under write-behind, beside another writer, and no cell changes that no client has changed"""
     schema_changes(stage, database, BEHIND)

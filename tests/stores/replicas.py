@@ -39,7 +39,7 @@ def check_promotion(scene: Stage, database: Database, sync: str) -> None:
     check_arrival(replica, database)
 
 
-@with_each("own", "postgres")
+@with_each("own", "postgres", "mysql")
 def test_promotion(scene: Stage, database: Database) -> None:
     """after FAILOVER the new master sends the entries that its master could not, and drops the keys without one"""
     check_promotion(scene, database, "stream")
@@ -92,7 +92,7 @@ def test_equal_replicas(scene: Stage) -> None:
     assert syncs_of(master) == (3, 0) and "CRITICAL" not in redis.log()
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_fencing(scene: Stage, database: Database) -> None:
     """of two servers with one name, the later sends nothing and says so; RETRY turns that around"""
     first, early = scene.serve(database, BEHIND)

@@ -7,7 +7,7 @@ from tests.harness.resp import is_error
 from tests.harness.slots import tag_of
 from tests.maps.stage import fill, lines, names, run
 
-from .databases import AnyTable, Database, PostgresTable
+from .databases import AnyTable, Database, RemoteTable, ServerTable
 from .stage import BEHIND, MAP, THROUGH, Stage, StoreNode, map_of, script, with_each
 
 
@@ -64,7 +64,7 @@ def test_moved(scene: Stage) -> None:
     assert store.loaded() == [own] and store.batches == []
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_text_stays_text(scene: Stage, database: AnyTable) -> None:
     """keys and values that look like SQL, arrays or paths come back as they were written"""
     texts = ["'; DROP TABLE texts; --", "' OR ''='", '"a","b"', "{a,b}", "NULL", "\\", "\\x41", "$1", "%", "../../x",
@@ -77,10 +77,10 @@ def test_text_stays_text(scene: Stage, database: AnyTable) -> None:
     assert client.call("MGET", b"m:\0\xff", "m:NULL") == [None, b"NULL"]
 
 
-def test_passwords(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_passwords(scene: Stage, database: RemoteTable) -> None:
     """no reply, log line or command line shows a password, also when the login fails"""
-    database: PostgresTable = scene.database("postgres")
-    password = database.server.password
+    password, address = database.server.password, database.server.address()
     node, client = scene.serve(database, THROUGH, "--enable-protected-configs", "yes", "--slowlog-log-slower-than", 0)
     monitor = scene.connect(node)
     monitor.ok("MONITOR")
@@ -88,7 +88,7 @@ def test_passwords(scene: Stage) -> None:
     shown = []
     for secret, reply in ((password, "1"), (password + "x", "STORE *password*")):
         client.expect(f"MAP.SET {MAP} store-password-file", "OK", "", "store-address",
-                      f"{database.server.address()} password={secret}")
+                      address.replace("@", f":{secret}@") if "@" in address else f"{address} password={secret}")
         client.expect("GET m:a", reply)
         shown += [client.text(line) for line in (f"MAP.GET {MAP}", f"MAP.STORE {MAP}", "SLOWLOG GET -1", "CONFIG GET *",
                                                  "INFO everything")]
@@ -100,7 +100,7 @@ def test_passwords(scene: Stage) -> None:
     assert not [text for text in [*shown, node.log()] if password in text]
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_check_config(scene: Stage, database: AnyTable) -> None:
     """--check-config names a wrong address, password, table or column"""
     def check(fields: str) -> tuple[int, str]:
@@ -114,13 +114,13 @@ def test_check_config(scene: Stage, database: AnyTable) -> None:
              (database.fields(columns="id,body,until"), "until"), (database.source, "table"),
              (database.fields("people", "id,name"), "strip-prefix")]
     assert check(database.fields("people", "id,name") + " strip-prefix yes")[0] == 0
-    if isinstance(database, PostgresTable):
+    if isinstance(database, ServerTable):
         (secret := pathlib.Path(scene.folder, "secret")).write_text("not it\n", encoding="ascii")
         wrong += [(good.replace(str(database.server.password_file), str(secret)), "password"),
-                  (good.replace("dbname=postgres", "dbname=elsewhere"), "elsewhere")]
-        closed = str(scene.free_port())
-        status, said = check(good.replace(f"port={database.server.port}", f"port={closed}"))
-        assert status == 0 and "is away" in said and closed in said, said
+                  (good.replace(database.server.address(), database.server.address("elsewhere")), "elsewhere")]
+        closed = scene.free_port()
+        status, said = check(database.fields_at(closed))
+        assert status == 0 and "is away" in said and str(closed) in said, said
     else:
         wrong.append((good.replace("app.db", "other.db"), "other.db"))
     for fields, name in wrong:

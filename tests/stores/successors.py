@@ -12,7 +12,7 @@ from tests.maps.stage import DURABLE, fields_of
 from tests.replicas import sentinel
 
 from .clusters import group_with_backup
-from .databases import Database, PostgresTable
+from .databases import Database, RemoteTable
 from .replicas import follow
 from .stage import BEHIND, MAP, MAY_HAPPEN, THROUGH, Stage, StoreNode, map_of, script, with_each
 
@@ -38,7 +38,7 @@ def check_outdated(node: StoreNode, database: Database, rows: dict[str, str]) ->
     assert database.rows() == rows
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_killed_master_returns(scene: Stage, database: Database) -> None:
     """it overwrites no row of its successor, and does not fence it, also after another restart"""
     old, client = scene.serve(database, BEHIND, *DURABLE)
@@ -80,11 +80,11 @@ def test_replica_returns(scene: Stage) -> None:
 
 
 @contextlib.contextmanager
-def cut_off_master(scene: Stage, table: PostgresTable) -> Iterator[tuple[StoreNode, StoreNode]]:
+def cut_off_master(scene: Stage, table: RemoteTable) -> Iterator[tuple[StoreNode, StoreNode]]:
     """During the block the master reaches neither its replica nor the database, and has two entries."""
     relay = Relay()
     scene.endings.callback(relay.close)
-    fields = table.fields().replace(f"port={table.server.port}", f"port={relay.listen(table.server.port)}")
+    fields = table.fields_at(relay.listen(table.server.port))
     old, client = scene.serve_maps(map_of(fields, BEHIND))
     replica = cast(StoreNode, scene.server(map_of(table.fields(), BEHIND), "--save", "",
                                            "--replicaof", HOST, relay.listen(old.port)))
@@ -96,9 +96,9 @@ def cut_off_master(scene: Stage, table: PostgresTable) -> Iterator[tuple[StoreNo
         yield old, replica
 
 
-def test_cut_master_returns(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_cut_master_returns(scene: Stage, table: RemoteTable) -> None:
     """a master that was cut off finds its successor, and stands back"""
-    table = scene.database("postgres")
     with cut_off_master(scene, table) as (old, replica):
         promote_and_write(scene, replica)
     old.await_store(state="fenced")
@@ -107,9 +107,9 @@ def test_cut_master_returns(scene: Stage) -> None:
     replica.await_store(state="up", outbox_keys=0)
 
 
-def test_cut_master_misses_successor(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_cut_master_misses_successor(scene: Stage, table: RemoteTable) -> None:
     """it sends nothing old either if the successor has come and gone"""
-    table = scene.database("postgres")
     with cut_off_master(scene, table) as (old, replica):
         promote_and_write(scene, replica)
         replica.terminate()
@@ -117,16 +117,16 @@ def test_cut_master_misses_successor(scene: Stage) -> None:
     check_outdated(old, table, {"a": "new", "b": "new"})
 
 
-def test_cut_without_failover(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_cut_without_failover(scene: Stage, table: RemoteTable) -> None:
     """if its replica is still its replica, it sends its entries"""
-    table = scene.database("postgres")
     with cut_off_master(scene, table) as (old, _):
         pass
     old.await_store(state="up", outbox_keys=0)
     assert table.rows() == {"a": "old"}
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_newcomer_waits(scene: Stage, database: Database) -> None:
     """a new server that starts beside its predecessor becomes the writer when that one stops"""
     first, client = scene.serve(database, THROUGH)
@@ -140,9 +140,9 @@ def test_newcomer_waits(scene: Stage, database: Database) -> None:
     late.expect("INCR m:n", "3")
 
 
-def test_under_sentinel(scene: Stage) -> None:
+@with_each("postgres", "mysql")
+def test_under_sentinel(scene: Stage, table: RemoteTable) -> None:
     """real Sentinels promote a replica; the old master returns, and changes no row before they make it a replica"""
-    table = scene.database("postgres")
     old, client = scene.serve(table, BEHIND, *DURABLE)
     heir = follow(scene, old)
     watchers = sentinel.supervise(scene, debians_redis(), old, {heir: 100})

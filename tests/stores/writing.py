@@ -42,7 +42,7 @@ def test_expiry_column(scene: Stage, database: Database) -> None:
     script(client, "SET m:unloaded 2 PXAT 1 -> OK \n GET m:unloaded -> None")
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_no_expiry_column(scene: Stage, database: Table) -> None:
     """without the column a TTL stays in the cache, and a time in the past only evicts"""
     _, client = scene.serve_maps(map_of(database.fields(columns="id,body"), THROUGH))
@@ -50,7 +50,7 @@ def test_no_expiry_column(scene: Stage, database: Table) -> None:
     assert database.rows() == {"a": "1"} and database.expiry("a") == -1
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_hashes(scene: Stage, database: Table) -> None:
     """a row is a hash; a write is an upsert that does not cascade; only DEL deletes the row"""
     database.sql("INSERT INTO people VALUES (1, 'Ann', NULL, NULL); INSERT INTO pets VALUES (1)")
@@ -77,7 +77,7 @@ def test_hashes(scene: Stage, database: Table) -> None:
     assert database.sql("SELECT id FROM people UNION SELECT owner FROM pets") == []
 
 
-@with_each("sqlite", "postgres")
+@with_each("sqlite", "postgres", "mysql")
 def test_own_sql(scene: Stage, database: Table) -> None:
     """a statement of the operator replaces the store's own"""
     database.put({"a": 1})

@@ -123,25 +123,33 @@ set_tests_properties(compressed_values compressed_caches differ_with_compression
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
-# cobnut-store with PostgreSQL, SQLite and HTTP, and store.h.
+# cobnut-store with PostgreSQL, MariaDB, SQLite and HTTP, and store.h.
 add_test(NAME store_program COMMAND ${suite} store_program --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Maps with a store, through outages, restarts and migrations; all scenarios: `make stores`.
-set(long_stores all_nodes_stop atomic_migration_away away_at_start_own away_at_start_postgres away_at_start_sqlite
-    away_postgres away_sqlite cache_alone_own cache_alone_postgres cache_alone_sqlite check_config_postgres
-    conditional_deletes cut_master_misses_successor each_loaded_once expiry_column_own expiry_column_postgres
-    failover_own failover_postgres fence_before_slots fence_comes_first fencing_postgres forced_failover hashes_postgres
-    killed_master_returns_postgres kills_under_load log_postgres log_sqlite long_timeout map_load_own map_load_postgres
-    migration_by_keys_away new_rows_postgres nginx_caching nginx_forbidden_keys nginx_gzip nginx_paths nginx_rate_limit
-    nginx_retry_after no_expiry_column_postgres no_expiry_column_sqlite old_release outbox_bytes outbox_fills_postgres
-    outbox_fills_sqlite own_sql_postgres own_sql_sqlite partial_sync program_killed_postgres promotion_postgres
-    refused_load refused_stop refused_through_own refused_through_postgres released_version_sqlite reload revoked_grant
-    rich_table_postgres row_expiry_own row_expiry_postgres rows_refer_to_rows_postgres schema_changes_postgres
-    schema_changes_session_pooler schema_changes_transaction_pooler set_aside_own set_aside_postgres silent
-    slot_taken_by_force slow_postgres slow_puts slow_sqlite start_without_map successor_has_gone_own
-    sync_replaces_entries text_stays_text_postgres through_failure_postgres transactions_own transactions_postgres
-    ttl_leaves_value_postgres two_maps_session_pooler two_maps_transaction_pooler under_sentinel unheard_victory
+set(long_stores all_nodes_stop atomic_migration_away away_at_start_mysql away_at_start_own away_at_start_postgres
+    away_at_start_sqlite away_mysql away_postgres away_sqlite cache_alone_mysql cache_alone_own cache_alone_postgres
+    cache_alone_sqlite check_config_postgres column_lists_postgres columns_change_mysql conditional_deletes
+    cut_master_misses_successor_mysql cut_master_misses_successor_postgres cut_master_returns_mysql
+    cut_without_failover_mysql each_loaded_once expiry_column_mysql expiry_column_own expiry_column_postgres
+    failover_mysql failover_own failover_postgres fence_before_slots fence_comes_first fencing_mysql fencing_postgres
+    forced_failover hashes_mysql hashes_postgres killed_master_returns_mysql killed_master_returns_postgres
+    kills_under_load locked_row_mysql log_mysql log_postgres log_sqlite long_timeout map_load_mysql map_load_own
+    map_load_postgres migration_by_keys_away new_rows_mysql new_rows_postgres newcomer_waits_mysql nginx_caching
+    nginx_forbidden_keys nginx_gzip nginx_paths nginx_rate_limit nginx_retry_after no_expiry_column_mysql
+    no_expiry_column_postgres no_expiry_column_sqlite old_release one_key_in_a_hundred_mysql other_cells_stay_mysql
+    outbox_bytes outbox_fills_mysql outbox_fills_postgres outbox_fills_sqlite own_sql_mysql own_sql_postgres
+    own_sql_sqlite partial_sync passwords_mysql program_killed_mysql program_killed_postgres promotion_mysql
+    promotion_postgres refused_load refused_stop refused_through_mysql refused_through_own refused_through_postgres
+    released_version_sqlite reload revoked_grant_mysql revoked_grant_postgres rich_table_mysql rich_table_postgres
+    row_expiry_mysql row_expiry_own row_expiry_postgres rows_refer_to_rows_mysql rows_refer_to_rows_postgres
+    schema_changes_mysql schema_changes_postgres schema_changes_session_pooler schema_changes_transaction_pooler
+    set_aside_mysql set_aside_own set_aside_postgres silent slot_taken_by_force slow_mysql slow_postgres slow_puts
+    slow_sqlite start_without_map successor_has_gone_own sync_replaces_entries text_stays_text_mysql
+    text_stays_text_postgres through_failure_mysql through_failure_postgres transactions_mysql transactions_own
+    transactions_postgres ttl_leaves_value_mysql ttl_leaves_value_postgres two_maps_session_pooler
+    two_maps_transaction_pooler under_sentinel_mysql under_sentinel_postgres unheard_victory what_loads_mysql
     what_loads_own what_loads_sqlite writes_own writes_postgres)
 add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
