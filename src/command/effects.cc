@@ -389,7 +389,7 @@ void Effects::append(Record record, Subject subject) {
   record.is_log_only = is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
-  ASSERT(subject.entry != nullptr || !record.is_whole());  // P1
+  ASSERT(subject.entry != nullptr || !record.is_whole());  // A1
   if (record.kind == Record::Kind::kValue) {
     append_value_record(records_.text(), record, *subject.entry);
   } else {

@@ -9,14 +9,14 @@ void Keyspace::keep_places(bool keeps) {
   look_for_listeners();
 }
 
-// P2. The key may be gone already, or be new and have no place.
+// A2. The key may be gone already, or be new and have no place.
 void Keyspace::note_change_of_place(const Mutation& mutation) {
   if (mutation.made) return;
   if (const Found found = stored(mutation.db, mutation.key))
     found.entry->set_place(found->place().changed());
 }
 
-// Without memory for a larger block, the key stays without a place (P3).
+// Without memory for a larger block, the key stays without a place (A3).
 void Keyspace::place(int db, Found& found, LogPlace place) {
   if (!found->has_room_for_place()) {
     Table& t = *table(db);

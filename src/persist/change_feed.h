@@ -1,13 +1,13 @@
 // The one listener that writes down what commands change. It appends their records to a stream
 // (log/log_stream.h), from which the data log and the thread of replication read.
 //
-//   F1  It listens while the stream has a reader. So the log and the replicas can each be on
+//   E1  It listens while the stream has a reader. So the log and the replicas can each be on
 //       without the other, and nothing is recorded while both are off.
-//   F2  Readers come and go while all shards are held. So a reader gets every change from one
+//   E2  Readers come and go while all shards are held. So a reader gets every change from one
 //       moment on, and what is in memory at that moment is all that happened before.
-//   F3  It never waits for a reader. If one is too far behind, commands that write pause
+//   E3  It never waits for a reader. If one is too far behind, commands that write pause
 //       (clients/holds.h) until it has caught up.
-//   F4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
+//   E4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
 //       counts as a copy, because nothing has changed.
 //
 // Any thread, except where it says otherwise.
@@ -38,7 +38,7 @@ class ChangeFeed final : private ChangeListener {
 
   LogStream& stream() { return stream_; }
   uint64_t appended() const { return stream_.appended(); }
-  // More waits for some reader than its limit allows. Unlike the pause of F3, this also holds while
+  // More waits for some reader than its limit allows. Unlike the pause of E3, this also holds while
   // the log refuses commands that write.
   bool is_full() const { return stream_.has_reader_behind(stream_.appended()); }
 

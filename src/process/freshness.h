@@ -1,6 +1,6 @@
-// Whether the keys of a followed map are fresh enough to be served (rule F4 of src/store/FOLLOW.md).
-// The follower extends the time, and each request compares it with its own clock. So the gate shuts
-// by itself when the follower, the store or the whole process stalls.
+// Whether the keys of a followed map are fresh enough to be served (rule F4 of
+// src/store/FOLLOW.md). The follower extends the time, and each request compares it with its own
+// clock. So the gate shuts by itself when the follower, the store or the whole process stalls.
 //
 // One thread writes, and any reads. Times are monotonic. A role is a ReplicationState::epoch.
 #pragma once

@@ -350,8 +350,8 @@ void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
     const bool is_reason = std::ranges::count(outdated::kAll, entry.refusal) > 0;
     return set_outbox_entry_aside(server_, key, entry.refusal + (is_reason ? "." : ""), effects);
   }
-  if (entry.answer != Answer::kStored || entry.lacks_defaults ||
-      context_.store.source.follows)  // F6
+  const bool may_hide_commit = context_.store.source.follows;  // F6
+  if (entry.answer != Answer::kStored || entry.lacks_defaults || may_hide_commit)
     context_.forget(shard, key, effects);
   remove_outbox_entry(server_, key, effects);
 }

@@ -20,7 +20,8 @@ void Sweep::look_at(const std::string& key, const OutboxEntry& entry, size_t sha
   const int64_t retry_ms = entry.trouble.retry_ms;
   if (entry.set_aside.empty()) oldest_ms_ = std::min(oldest_ms_, entry.since_ms);
   if (retry_ms > now_ms_) return note_retry(retry_ms);
-  if (retry_ms != 0 || (takes_new_ && entry.set_aside.empty() && entry.since_number <= last_number_))
+  if (retry_ms != 0 ||
+      (takes_new_ && entry.set_aside.empty() && entry.since_number <= last_number_))
     steps_.push_back({key, static_cast<uint32_t>(shard), entry.trouble.failures, entry.order});
 }
 

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 """Checks the pages of src/ against the tree, and that comments name only what a reader can find.
 
-- A rule cited in a comment, I7 or B4, is defined, and only once: I in the table of src/README.md, O in that of
-  src/store/README.md, the others by a line of the comment that opens a header: the number, two blanks, and what always
-  holds.
+- A rule cited in a comment, I7 or B4, is defined, and only once: in the table of one of RULE_PAGES, or by a line of the
+  comment that opens a header: the number, two blanks, and what always holds.
 - A .md file named in a comment exists, and no comment cites a section of another document by its number.
 - The table of src/LAYERS.md orders the folders of src/ as tools/lint/layers.py does.
 - The C++ that a page of src/ shows stands in the file that it names, and other files that it names in backquotes exist.
@@ -17,7 +16,7 @@ import files
 from layers import LAYERS
 
 RULES = "src/README.md"
-STORE_RULES = "src/store/README.md"
+RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_program/follow/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
 # Whose letter no rule has, a word such as L1 or X86 is a citation only where it stands in parentheses.
 IN_PARENTHESES = re.compile(r"\(([A-Z]\d{1,2})\)")
@@ -25,8 +24,8 @@ IN_PARENTHESES = re.compile(r"\(([A-Z]\d{1,2})\)")
 
 def definitions() -> Iterator[tuple[str, str]]:
     """(rule, the file that defines it) for all rules that a comment may cite."""
-    for page in (RULES, STORE_RULES):
-        for rule in re.findall(r"^\| ([IO]\d+) \|", files.read(page), re.MULTILINE):
+    for page in RULE_PAGES:
+        for rule in re.findall(r"^\| ([A-Z]\d+) \|", files.read(page), re.MULTILINE):
             yield rule, page
     for path in files.ours("src/*.h"):
         opening = re.match(r"(//.*\n)*", files.read(path))

@@ -26,7 +26,7 @@ void take_row_back(Keys& keys, const Key& key);
 // What a request has just seen of this key may not last. So the key leaves memory, and the clients
 // that track or watch it hear of that, also if it is absent (F2).
 void invalidate_key(Server& server, const Key& key);
-// The same because the row has changed, so its load is outdated too (F1). False: the key was absent.
+// The same because the row has changed, so its load is outdated too (F1). False: it was absent.
 bool drop_row(Shard& shard, const Key& key, Event event = Event::kInvalidated);
 
 }  // namespace cobnut

@@ -1,9 +1,10 @@
-// Limits the life of what clients write into followed maps, since no report of the store may come to
-// correct it. In a map that loads, a written key without an outbox entry leaves when its request ends
-// (rule F6 of src/store/FOLLOW.md). In a map that the application fills, the follower is told (F5).
+// Limits the life of what clients write into followed maps, since no report of the store may come
+// to correct it. In a map that loads, a written key without an outbox entry leaves when its request
+// ends (rule F6 of src/store/FOLLOW.md). In a map that the application fills, the follower is told
+// (F5).
 //
-// It goes by the keys that a command names, and needs no record of changes. So the hits of a map that
-// only reads do not pay for one. Owner: the thread that holds the shards of the request.
+// It goes by the keys that a command names, and needs no record of changes. So the hits of a map
+// that only reads do not pay for one. Owner: the thread that holds the shards of the request.
 #pragma once
 
 #include <cstdint>

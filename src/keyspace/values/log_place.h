@@ -5,10 +5,10 @@
 // An entry has no room for the name of a file. So each shard numbers its whole records, and the
 // entry keeps the low bits of that number. LogPlaces knows which numbers lie in which file.
 //
-//   P1  Each whole record that the log gets is counted, in the order of the log. A reader counts
+//   A1  Each whole record that the log gets is counted, in the order of the log. A reader counts
 //       them in the same way, so the n-th number of a file is its n-th whole record of this shard.
-//   P2  A key gets its place while its record is made. Each later change marks it as changed.
-//   P3  No place is always right: the next compaction copies such a key.
+//   A2  A key gets its place while its record is made. Each later change marks it as changed.
+//   A3  No place is always right: the next compaction copies such a key.
 //
 // Owner: the thread that holds the shard.
 #pragma once

@@ -1,5 +1,5 @@
-// Reads what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's client
-// tracking. It yields a push key by key, since Redis may put millions into one. Pure.
+// Reads what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's
+// client tracking. It yields a push key by key, since Redis may put millions into one. Pure.
 #pragma once
 
 #include <cstdint>

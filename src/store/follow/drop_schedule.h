@@ -1,7 +1,8 @@
 // The keys that are to be dropped at a later time, in the order of these times. Until a key is
 // dropped, the map can be no fresher than that key. So a drop that is late shuts the gate (F4).
 //
-// Cost: about 60 bytes for each key, or 110 by add_once(), plus its name. Times are monotonic. Pure.
+// Cost: about 60 bytes for each key, or 110 by add_once(), plus its name. Times are monotonic.
+// Pure.
 #pragma once
 
 #include <cstdint>

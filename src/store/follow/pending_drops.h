@@ -1,5 +1,5 @@
-// The keys that the follower is about to drop. They are sorted by shard, so that it enters each shard
-// once for many of them. Owner: the follower's thread.
+// The keys that the follower is about to drop. They are sorted by shard, so that it enters each
+// shard once for many of them. Owner: the follower's thread.
 #pragma once
 
 #include <cstdint>

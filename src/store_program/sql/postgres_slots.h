@@ -1,4 +1,4 @@
-// Keeps loads on the server whose changes this program reports. That is P5 of follow/README.md.
+// Keeps loads on the server whose changes this program reports (P5).
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // server that made the marks has counted them: for each of its shards, from the beginning of the
 // file. After damage they are counted from the end.
 //
-// At a start it also counts them for today's shards, and gives the keys their places (P1).
+// At a start it also counts them for today's shards, and gives the keys their places (A1).
 #pragma once
 
 #include <cstddef>
