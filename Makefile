@@ -189,10 +189,11 @@ maps:           ## maps beside every other feature, and Django and RQ during a f
 	@$(call BUILD,build,cobnut clock_shift disk_faults)
 	@tests/run maps $(MAPS)
 
-stores:         ## maps with PostgreSQL, SQLite and other stores, through outages, kills and failovers; STORES=--help
+stores:         ## maps with PostgreSQL, MariaDB and other stores, through outages, kills and failovers; STORES=--help
 	@tools/setup run test stores
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut disk_faults)
+	@$(if $(STORES),,tests/run store_program)
 	@tests/run stores $(STORES)
 
 chart:          ## the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help

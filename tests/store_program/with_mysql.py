@@ -78,7 +78,7 @@ def test_one_row_fails(stage: MysqlStage) -> None:
     """a second unique column, a trigger, a view's check and a row that cannot be read end no session"""
     stage.sql("CREATE TABLE t (id int PRIMARY KEY, body text UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b');"
               "CREATE VIEW small AS SELECT * FROM t WHERE id < 9 WITH CHECK OPTION;"
-              "CREATE VIEW v AS SELECT id, (SELECT body FROM t u WHERE u.id <= t.id) AS body FROM t;"
+              "CREATE VIEW v AS SELECT id, IF(exp(id * 500) > 0, body, NULL) AS body FROM t;"
               + trigger_sql("odd", "BEFORE INSERT ON t", raise_sql("NEW.body = 'odd'", "not so")))
     client = stage.start()
     client.ok("FENCE users")
@@ -88,8 +88,9 @@ def test_one_row_fails(stage: MysqlStage) -> None:
     fails(stage.start(table="small", save="INSERT INTO small VALUES ($1, $2)").call("SET", 9, "v"), "FAILED", "CHECK")
     reader = stage.start(table="v", read_only="yes")
     good, bad = reader.call("MGET", 1, 2)
-    fails(bad, "FAILED", "1242")
-    assert good == b"a" and reader.call("SCAN", 0) == [b"0", [b"1", b"2"]] and not stage.describe()
+    fails(bad, "ERR", "out of range")
+    assert good == b"a" and not stage.describe()
+    assert (page := reader.call("SCAN", 0)) == [b"0", [b"1", b"2"]], page
 
 
 def test_engines(stage: MysqlStage) -> None:

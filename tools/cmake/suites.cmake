@@ -123,8 +123,11 @@ set_tests_properties(compressed_values compressed_caches differ_with_compression
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
-# cobnut-store with PostgreSQL, MariaDB, SQLite and HTTP, and store.h.
-add_test(NAME store_program COMMAND ${suite} store_program --binary $<TARGET_FILE:cobnut>)
+# cobnut-store with PostgreSQL, MariaDB, SQLite and HTTP, and store.h; all scenarios: `make stores`.
+set(long_store_program mysql_hosts mysql_key_parts_use_index mysql_killed mysql_late_batch mysql_server_defaults
+    mysql_silent_handshake mysql_tls)
+add_test(NAME store_program COMMAND ${suite} store_program --except ${long_store_program}
+         --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(store_program PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Maps with a store, through outages, restarts and migrations; all scenarios: `make stores`.
