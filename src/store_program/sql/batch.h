@@ -1,8 +1,9 @@
 // Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
 //
 // A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
-// NULL column that the write does not name, and would run the INSERT triggers. For a remote database one
-// query finds the rows first, so that all statements can travel in one pipeline and in their order.
+// NULL column that the write does not name, and would run the INSERT triggers. For a remote
+// database one query finds the rows first, so that all statements are known before the first is
+// sent. PostgreSQL then gets them in one pipeline.
 // Consecutive INSERTs share a statement there, if the dialect allows it for the table.
 #pragma once
 

@@ -30,7 +30,7 @@ struct KeyColumns {
 
   // Appends a parameter for each column. It points to `key`, or into `texts`. REQUIRES: fits(key).
   void bind(const std::string& key, Parameters& parameters, ParameterTexts& texts) const;
-  // Replaces the key columns with which each row begins by one cell: its key, or NULL if it has none.
+  // Replaces the key columns that begin each row by one cell: its key, or NULL if it has none.
   void join(std::span<Cells> rows) const;
 
   // The place of a row in the order of these columns. A row that has no key has a place too.

@@ -174,7 +174,8 @@ class Mysql final : public Database {
     return failure;
   }
 
-  // Keys travel in lists of a few sizes, so that few statements are prepared. A list that is too long repeats its last key.
+  // Keys travel in lists of a few sizes, so that few statements are prepared. The last key fills
+  // the rest of its list.
   MaybeFailure run(Call& call) {
     const Sql& sql = *call.sql;
     if (!sql.takes_keys) return execute(sql.text, call.parameters, call);
