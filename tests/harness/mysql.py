@@ -146,7 +146,8 @@ class Mysql:
         modes += f", {'tx' if IS_MARIADB else 'transaction'}_isolation = 'READ-COMMITTED'"  # locks no gaps
         return subprocess.Popen([CLIENT, "--no-defaults", f"--socket={self.socket}", "--user=root", "--batch", "--raw",
                                  "--unbuffered", "--skip-column-names", "--default-character-set=utf8mb4",
-                                 f"--init-command={modes}, time_zone = '+00:00'", database], env={}, encoding="utf-8",
+                                 f"--init-command={modes}, time_zone = '+00:00'", database],
+                                env={"HOME": str(self.folder)}, encoding="utf-8",
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def sql(self, statements: str, database: str = DATABASE) -> list[str]:

@@ -230,8 +230,8 @@ def schema_changes(stage: Stage, database: AnyTable, write: str, mode: str = "")
     changes = list(itertools.chain(*(changes_of_schema(database, turn) for turn in range(CHANGES))))
     theirs = f"UPDATE accounts SET theirs = theirs + 1 WHERE id < {ROWS}"
     # The other writer waits for the table, so that it cannot be the loser of a deadlock.
-    lock = {PostgresTable: "BEGIN; LOCK accounts IN EXCLUSIVE MODE",
-            MysqlTable: "LOCK TABLES accounts WRITE"}.get(type(database), "BEGIN IMMEDIATE")
+    lock = ("BEGIN; LOCK accounts IN EXCLUSIVE MODE" if isinstance(database, PostgresTable) else
+            "LOCK TABLES accounts WRITE" if isinstance(database, MysqlTable) else "BEGIN IMMEDIATE")
     steps = [f"{lock}; {step}; COMMIT" if step.startswith("UPDATE") else step
              for change in changes for step in (change, theirs)]
     load = under_load(stage, node, steps, database.sql)
