@@ -204,6 +204,11 @@ class Effects final : public MutationListener {
   // A record of the outbox, whose word 1 is its key. The log gets it, whatever the key's map says.
   // `put`: that key, if the record makes an entry. Replies about the key depend on that.
   void write_outbox(std::span<const Bytes> words, const Key* put = nullptr);
+  // The number of the first change that has made an entry since begin(). It is `next` if none has.
+  uint64_t first_outbox_number(uint64_t next) {
+    if (outbox_puts_.empty()) first_outbox_number_ = next;
+    return first_outbox_number_;
+  }
   // The reply to the request that runs now waits for a write-through, for at most so long.
   void add_ticket(std::shared_ptr<WriteTicket> ticket, int64_t timeout_ms) {
     tickets_.all.push_back(std::move(ticket));
@@ -282,6 +287,7 @@ class Effects final : public MutationListener {
   bool has_outbox_records_ = false;
   uint16_t keyless_format_ = 0;
   std::vector<Key> outbox_puts_;
+  uint64_t first_outbox_number_ = 0;
   std::vector<Moved> moved_in_;
   Tickets tickets_;
   using WeakerReply = std::pair<const Request*, Awaits>;

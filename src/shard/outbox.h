@@ -62,7 +62,8 @@ struct OutboxEntry {
   MapNumber map = kNoMap;  // whose store sends it; kNoMap: there is none
   uint64_t order = 0;      // of sending: the number of its first change, or of its deletion
   int64_t since_ms = 0;    // monotonic: since when the store lacks a change of the key
-  // The same as the number of a change. A deletion keeps it, so no key evades all sweeps.
+  // The same as a number: that of the first change of its batch or transaction, so that a sweep
+  // takes these together. A deletion keeps it, so no key evades all sweeps.
   uint64_t since_number = 0;
   std::vector<TicketPointer> tickets;
   WriteTrouble trouble;

@@ -101,6 +101,11 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
     swept_ms_ = now_ms;
     swept_number_ = last_number;
   }
+  // A transaction that has begun holds one of these shards until it has made all its entries.
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    if (server_.shards[i]->outbox.may_have_entries())
+      context_.with_own_shard(i, [](Shard&, MapNumber, Effects*) {});
+  }
   for (size_t i = 0; i < server_.shards.size(); i++) {
     if (!server_.shards[i]->outbox.may_have_entries()) continue;
     for (std::string from(prefix_of_map(store.name)); plan_slice(i, role, from);) continue;

@@ -117,3 +117,13 @@ def test_key_leaves_in_transaction(scene: Stage) -> None:
         store.put({key: 10})
         replies = client.call_all(lines(text.format(f"m:{key}")))
         assert store.rows()[key] == ("10" if "STORE" in str(replies) else "11"), (text, replies)
+
+
+def test_sweep_during_script(scene: Stage) -> None:
+    """a sweep that begins inside a script takes all of its writes, in their order"""
+    store = scene.own_store()
+    node, client = scene.serve(store, BEHIND)
+    client.expect("GET m:none", "None")
+    client.call("EVAL", "for n = 1, 40 do redis.call('SET', 'm:' .. n, 1) for _ = 1, 300000 do end end", 0)
+    node.await_sent()
+    assert [[int(words[1]) for words in batch] for batch in store.batches] == [list(range(1, 41))]

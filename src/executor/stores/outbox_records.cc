@@ -111,11 +111,12 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
   const Store* const store = server.stores.of(map);
   shard.fetches.cancel(key.bytes);  // O3, also for a key that is not in memory
+  const uint64_t first_number = effects != nullptr ? effects->first_outbox_number(number) : number;
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     const bool is_first = entry.number == 0 || !entry.set_aside.empty();
     if (is_first) {
       entry.since_ms = shard.keyspace.clock_ms();
-      entry.since_number = number;
+      entry.since_number = first_number;
       entry.trouble = {};
     }
     if (is_first || (change != nullptr && change->kind == RowChange::Kind::kDelete))
