@@ -63,12 +63,12 @@ constexpr char kPlanOnceSql[] =
     "SELECT set_config('plan_cache_mode', 'force_generic_plan', true),"
     " set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)";
 
-std::optional<KeyColumn::Spelling> spelling_of(Bytes output_function) {
-  if (output_function == "bpcharout") return KeyColumn::kPadded;
-  if (output_function == "byteaout") return KeyColumn::kHex;
+std::optional<PublishedColumn::Spelling> spelling_of(Bytes output_function) {
+  if (output_function == "bpcharout") return PublishedColumn::kPadded;
+  if (output_function == "byteaout") return PublishedColumn::kHex;
   for (const Bytes same :
        {"int2out", "int4out", "int8out", "uuid_out", "textout", "varcharout", "citextout"}) {
-    if (output_function == same) return KeyColumn::kSame;
+    if (output_function == same) return PublishedColumn::kSame;
   }
   return std::nullopt;
 }
@@ -166,7 +166,7 @@ MaybeFailure Catalog::find_read_tables() {
 // With publish_via_partition_root, the rows of a partition arrive as those of an ancestor.
 MaybeFailure Catalog::add_relations(const TableAndKey& followed) {
   const std::string table = qualified_name(followed.table);
-  KeyColumns columns;
+  PublishedKey columns;
   for (const std::string& name : followed.key) {
     const size_t type = connection_.send_once(kKeyColumnSql, {table, name});
     if (auto failure = finish()) return failure;

@@ -13,13 +13,14 @@ constexpr size_t kHeldTransactionsMax = 100'000;
 constexpr size_t kPushedKeyBytesMax = 64 * 1024;  // a longer key covers all keys
 
 // Returns false if the text is malformed.
-bool append_key_part(std::string& key, Bytes text, KeyColumn::Spelling spelling) {
-  if (spelling == KeyColumn::kHex) {
+bool append_key_part(std::string& key, Bytes text, PublishedColumn::Spelling spelling) {
+  if (spelling == PublishedColumn::kHex) {
     const auto bytes = text.starts_with("\\x") ? from_hex(text.substr(2)) : std::nullopt;
     if (bytes) key += *bytes;
     return bytes.has_value();
   }
-  key += spelling == KeyColumn::kPadded ? text.substr(0, text.find_last_not_of(' ') + 1) : text;
+  key +=
+      spelling == PublishedColumn::kPadded ? text.substr(0, text.find_last_not_of(' ') + 1) : text;
   return true;
 }
 
@@ -108,7 +109,7 @@ void PgoutputReader::read_relation(WireReader& in) {
   }
   std::vector<KeyLayout>& layouts = layouts_[followed->first];
   layouts.clear();
-  for (const KeyColumns& columns : followed->second) {
+  for (const PublishedKey& columns : followed->second) {
     KeyLayout& layout = layouts.emplace_back();
     for (const auto& [name, spelling] : columns) {
       const size_t position = std::ranges::find(names, name) - names.begin();

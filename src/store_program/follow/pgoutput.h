@@ -15,15 +15,15 @@
 
 namespace cobnut::store_program {
 
-struct KeyColumn {
+struct PublishedColumn {
   // How PostgreSQL's text of a value differs from the key.
   enum Spelling : uint8_t { kSame, kPadded, kHex };
   std::string name;
   Spelling spelling = kSame;
 };
 // The columns in which a row names a key. Without any, a change of the row covers all keys.
-using KeyColumns = std::vector<KeyColumn>;
-using FollowedRelations = std::map<uint32_t, std::vector<KeyColumns>>;  // by OID
+using PublishedKey = std::vector<PublishedColumn>;
+using FollowedRelations = std::map<uint32_t, std::vector<PublishedKey>>;  // by OID
 
 // These hold for all unreported transactions together. The one that exceeds them covers all keys.
 struct HeldLimits {
@@ -55,7 +55,7 @@ class PgoutputReader {
   using Tuple = std::vector<Cell>;
   struct KeyPart {
     size_t position;  // in a tuple; beyond it if the relation lacks the column
-    KeyColumn::Spelling spelling;
+    PublishedColumn::Spelling spelling;
   };
   using KeyLayout = std::vector<KeyPart>;
 

@@ -35,7 +35,7 @@ std::string row_of(const std::string& part) {
 }
 
 PgoutputReader make_reader() {
-  const KeyColumns key = {{"a", KeyColumn::kPadded}, {"b", KeyColumn::kHex}};
+  const PublishedKey key = {{"a", PublishedColumn::kPadded}, {"b", PublishedColumn::kHex}};
   PgoutputReader reader({{kRelation, {key}}}, kLimits);
   ASSERT(reader.read(relation_message()).ok());
   return reader;
