@@ -21,12 +21,14 @@ def pass_bound() -> None:
 def test_drops(scene: Stage) -> None:
     """F1, F2: a reported key leaves memory and near caches and fails WATCH, also if it was absent; others stay"""
     store = scene.scripted(a=1, b=1)
-    node, client = scene.follow(store)
+    node, client = scene.follow(store, "", "--notify-keyspace-events", "Ee")
     near = scene.near_cache(node, "m:a", "m:b", "m:new")
     by_prefix = scene.near_cache(node, "m:a", "m:b", "m:new", mode="BCAST NOLOOP")
     watchers = [scene.watcher(node, key) for key in ("m:a", "m:b", "m:new")]
+    (subscriber := scene.connect(node)).call("SUBSCRIBE", "__keyevent@0__:evicted")
     store.commit({"a": 2, "new": 2})
     script(client, SYNC)
+    assert subscriber.read()[-1] == b"m:a"
     assert node.in_memory() == near.kept() == by_prefix.kept() == ["m:b"]
     assert list(map(commits, watchers)) == [False, True, False]
     client.expect("MGET m:a m:b m:new", "[2 1 2]")
@@ -268,6 +270,15 @@ def test_hot_row(scene: Stage) -> None:
         store.requests.clear()
         script(client, line)
         assert len(store.loaded()) == 5
+
+
+def test_failed_load(scene: Stage) -> None:
+    """a near cache does not keep the miss that hides a failed load"""
+    store = scene.scripted(a=1)
+    node, _ = scene.follow(store, "store-on-error miss")
+    near = scene.near_cache(node)
+    store.intercept = lambda words: b"-ERR not now\r\n" if words[0] == b"MGET" else None
+    assert near.get("m:a") == "None" and near.kept() == []
 
 
 def test_pushes_pass_a_waiting_read(scene: Stage) -> None:

@@ -194,6 +194,7 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
 void IncomingKeys::hear(const Effects& effects) {
   for (const Effects::Change& change : effects.changes()) {
     const Event event = change.event;
+    if (event == Event::kOutdated) continue;  // a store may report millions of absent keys
     const bool is_of_members =
         event == Event::kHexpired || event == Event::kSexpired || event == Event::kZexpired;
     // A key goes with its last member, and no command of the source has asked for that.

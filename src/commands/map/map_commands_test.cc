@@ -140,7 +140,7 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
        R"("table", "", "columns", "", "strip-prefix", "no", "load", "", "save", "", "delete", "", )"
        R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"
        R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
-       R"("keys-to-sort", :0])"},
+       R"("follow", "no", "follow-tables", "", "max-stale", "10s", "keys-to-sort", :0])"},
       {"map.del b*", ":1"},
       {"map.del b*", ":0"},
       {"ttl b1", ":300"},

@@ -188,6 +188,9 @@ void StoreGate::look_at_absent(Store& store, const Key& key) {
   const bool shows_rows = (spec.flags & (kReadonly | kRests)) || spec.route == Route::kQueued;
   StoreAsSource source(store, !store.source.follows || (shows_rows && only_reads()));
   FetchGate::Asked asked = fetches_.ask(source, shard.fetches, key.bytes, now_ms_);
+  // No report will correct the absence that `store-on-error miss` shows, so nobody may keep it.
+  if (!asked.error.empty() && store.source.follows && store.misses_on_error.load())
+    outdated_.emplace_back(key.bytes);
   if (!asked.error.empty()) return refuse_load(store, asked.error);
   if (asked.answer != nullptr)
     take_answer(key, std::move(asked.answer), unsent != nullptr ? &unsent->row : nullptr);
