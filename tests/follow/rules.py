@@ -90,8 +90,8 @@ def test_large_push(scene: Stage) -> None:
     with store.holding("PONG") as hold:
         waiter = scene.begin(node, f"MAP.SYNC {MAP}")
         hold.wait()
-        store.report(names("", 100_000)[1:])
-    assert waiter.read() == b"OK"
+        store.report(names("", 3000)[1:] + names("absent" * 50, 4000))
+    assert (reply := waiter.read()) == b"OK", reply
     script(client, f"{SYNC} \n SET plain 1 -> OK")
     assert node.in_memory() == ["m:0"]
     assert 0 < int(node.info("persistence")["aof_current_size"]) < 1_000_000

@@ -13,13 +13,13 @@ ALL = None  # stands for the push that covers all keys
 class Stream(StoreClient):
     """It has asked the last store of the stage for its changes, and has not read the answer."""
 
-    def __init__(self, stage: Stage, timeout_ms: int = 0) -> None:
+    def __init__(self, stage: Stage, timeout_ms: int = 0, mode: str = "BCAST") -> None:
         super().__init__(stage.socket)
         stage.endings.callback(self.close)
         if timeout_ms:
             self.ok(f"TIMEOUT {timeout_ms}")
         assert (b"proto", 3) in self.call("HELLO", 3)
-        self.send_requests([["CLIENT", "TRACKING", "ON", "BCAST"]])
+        self.send_requests([["CLIENT", "TRACKING", "ON", *mode.split()]])
 
     def accepted(self) -> "Stream":
         assert (reply := self.read()) == b"OK", reply

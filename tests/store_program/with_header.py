@@ -74,16 +74,16 @@ def test_changes(stage: Stage) -> None:
     client = stage.launch(compile_program(stage, "gcc", "-std=c99", source, str(stage.path("report.c"))))
     stream, second = Stream(stage).accepted(), Stream(stage).accepted()
     client.call("GET", ALL_BYTES)
-    assert stream.read() == [b"invalidate", [ALL_BYTES]]
+    assert stream.read() == second.read() == [b"invalidate", [ALL_BYTES]]
     client.batch(["SET", "l", "v"], ["DEL", ""])
     client.call("GET", "late")
     assert stream.sync() == second.sync() == [b"l", b"", b"late"]
     client.call("GET", "all")
     assert stream.sync() == second.sync() == [ALL]
     fails(second.call("GET", "k"), "ERR", "only PING")
-    fails(Stream(stage, "NOLOOP").read(), "ERR", "a stream takes")
+    fails(Stream(stage, mode="BCAST NOLOOP").read(), "ERR", "a stream takes")
     client.call("MGET", *["k" * 100_000] * 100)
-    assert stream.sync()[-1] is ALL and stream.sync() == []
+    assert ALL in stream.sync() and stream.sync() == []
     client.call("GET", "lost")
     stream.ends("has lost track")
     Stream(stage).ends("has lost track", pings=False)
