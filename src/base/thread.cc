@@ -1,5 +1,6 @@
 #include "base/thread.h"
 
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -12,7 +13,15 @@ struct Start {
   std::function<void()> body;
 };
 
+// jemalloc 5.3 gives a thread its arena at the first allocation, and crashes if it cannot map one.
+// By then clients may have used up the address space, so each thread allocates when it starts.
+void take_arena() {
+  void* volatile block = malloc(1);
+  free(block);
+}
+
 void* run(void* argument) {
+  take_arena();
   const std::unique_ptr<Start> start(static_cast<Start*>(argument));
   pthread_setname_np(pthread_self(), start->name.c_str());
   start->body();
