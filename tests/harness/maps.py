@@ -86,8 +86,8 @@ def await_limits(server: Server) -> None:
     """A transaction or script may overfill a map. Eviction in the background then has to catch up."""
     until(f"{server.name} counts the keys of {CACHE}* right, and has at most {CACHE_KEYS}",
           lambda: count_keys(server, CACHE) == stats(server, CACHE)["keys"] <= CACHE_KEYS)
-    # A replica does not evict. If only it has a log, the place in each entry may take it to the next size of blocks.
-    is_replica = server.info("replication")["role"] == "slave"
-    step = 64 if is_replica and server.info("persistence")["aof_enabled"] == "1" else 0
+    # A replica does not evict, and the same values may weigh more there. A string from a full sync has no room to grow,
+    # so its next APPEND doubles its block.
+    times = 3 if server.info("replication")["role"] == "slave" else 1
     until(f"{PAGE}* is within its limit at {server.name}",
-          lambda: (page := stats(server, PAGE))["bytes"] <= page["max-bytes"] + step * page["keys"])
+          lambda: (page := stats(server, PAGE))["bytes"] <= times * page["max-bytes"])
