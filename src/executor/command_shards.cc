@@ -7,6 +7,7 @@
 #include "executor/admission/request_keys.h"
 #include "executor/shard_entry.h"
 #include "executor/waits/key_waits.h"
+#include "keyspace/upkeep.h"
 #include "shard/late_entry.h"
 #include "shard/ordered_entry.h"
 
