@@ -5,6 +5,8 @@
 #include <cmath>
 #include <cstring>
 
+#include "base/stable_hash.h"
+
 namespace cobnut::hll {
 namespace {
 
@@ -14,29 +16,6 @@ constexpr uint64_t kHashSeed = 0xadc83b19;  // Redis's: an element must raise th
 constexpr size_t kZeroMax = 64;             // registers of one byte
 constexpr size_t kSameMax = 4;
 constexpr unsigned kSameValueMax = 32;
-
-// MurmurHash64A (Appleby, in the public domain).
-uint64_t murmur64(Bytes bytes) {
-  constexpr uint64_t kFactor = 0xc6a4a7935bd1e995;
-  constexpr int kShift = 47;
-  uint64_t hash = kHashSeed ^ (bytes.size() * kFactor);
-  const auto mix = [](uint64_t word) {
-    word *= kFactor;
-    word ^= word >> kShift;
-    return word * kFactor;
-  };
-  const char* at = bytes.data();
-  size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) hash = (hash ^ mix(load_as<uint64_t>(at))) * kFactor;
-  if (left > 0) {
-    uint64_t word = 0;
-    memcpy(&word, at, left);
-    hash = (hash ^ word) * kFactor;
-  }
-  hash ^= hash >> kShift;
-  hash *= kFactor;
-  return hash ^ hash >> kShift;
-}
 
 // -- dense registers: four of them in three bytes
 
@@ -194,7 +173,7 @@ std::string empty() {
 }
 
 Rank rank_of(Bytes element) {
-  const uint64_t hash = murmur64(element);
+  const uint64_t hash = murmur64(element, kHashSeed);
   const uint64_t others = hash >> kIndexBits | uint64_t{1} << kHashBits;  // ends the zeros
   return {static_cast<uint32_t>(hash & (kRegisters - 1)),
           static_cast<uint8_t>(std::countr_zero(others) + 1)};
