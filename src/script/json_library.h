@@ -1,4 +1,9 @@
 // What the two halves of `cjson` share: its settings, which each cjson.new() has for itself.
+//
+// Scripts rely on what lua-cjson does, so this is not the parser of JSON documents. lua-cjson takes
+// strings that are no UTF-8, numbers such as 0x10 and nan, and names the character of a mistake.
+// simdjson does none of that. lua-cjson itself is not linked, since SCRIPT KILL cannot stop it and
+// its buffers escape the memory limit of scripts. json_fuzz.cc compares the two.
 #pragma once
 
 #include "script/lua.h"
