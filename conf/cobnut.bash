@@ -51,6 +51,11 @@ _cobnut_flags="
   --stream-node-max-bytes
   --stream-node-max-entries
   --hll-sparse-max-bytes
+  --json-shared-names
+  --bf-error-rate
+  --bf-initial-size
+  --bf-expansion-factor
+  --bf-kind
   --maxmemory
   --maxmemory-policy
   --maxmemory-clients
@@ -335,6 +340,11 @@ _cobnut() {
     --stream-node-max-bytes) words="4kb" ;;
     --stream-node-max-entries) words="100" ;;
     --hll-sparse-max-bytes) words="3000" ;;
+    --json-shared-names) words="yes no" ;;
+    --bf-error-rate) words="0.01" ;;
+    --bf-initial-size) words="100" ;;
+    --bf-expansion-factor) words="2" ;;
+    --bf-kind) words="redis valkey" ;;
     --maxmemory) words="0" ;;
     --maxmemory-policy) words="volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random noeviction volatile-lrm allkeys-lrm" ;;
     --maxmemory-eviction-tenacity) words="10" ;;
@@ -514,7 +524,7 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags

@@ -168,24 +168,49 @@ constexpr Fact kFacts[] = {
     {"dbsize", "0"},
 };
 
-void check_log(const std::string& files) {
+// From format 5 on, a database of its own has JSON documents and Bloom filters.
+constexpr const char* kModuleValues[] = {
+    "select 6", R"(json.set doc $ '{"a":[1,2.5,"x"],"b":true}')",
+    "bf.insert redis capacity 2 items a b c",
+    "bf.insert valkey capacity 2 seed 0123456789abcdefghijklmnopqrstuv items a b c", "select 0"};
+constexpr const char* kModuleChanges[] = {"select 6",
+                                          "json.numincrby doc $..* 1",
+                                          "json.toggle doc b",
+                                          "json.arrinsert doc a 0 7 8",
+                                          "json.arrtrim doc a 1 -1",
+                                          R"(json.strappend doc a[3] '"y"')",
+                                          "json.del doc a[1]",
+                                          "bf.add valkey d",
+                                          "bf.add new a"};
+constexpr Fact kModuleFacts[] = {{"select 6", "OK"},
+                                 {"json.get doc", R"({"a":[8,3.5,"xy"],"b":false})"},
+                                 {"bf.mexists redis a c d", "[1, 1, 0, ]"},
+                                 {"bf.mexists valkey a d e", "[1, 1, 0, ]"},
+                                 {"bf.mexists new a b", "[1, 0, ]"}};
+
+void check_facts(Connection& client, std::span<const Fact> facts) {
+  for (const Fact& fact : facts) {
+    CAPTURE(std::string(fact.request));
+    CHECK(client.run(words_of(fact.request)).line() == std::string(fact.reply));
+  }
+}
+
+void check_log(const std::string& files, bool has_modules = false) {
   CAPTURE(files);
   const Folder folder;
   std::filesystem::copy(files, folder.path + "/log");
   ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
-  for (const Fact& fact : kFacts) {
-    CAPTURE(std::string(fact.request));
-    CHECK(client.run(words_of(fact.request)).line() == std::string(fact.reply));
-  }
+  check_facts(client, kFacts);
+  if (has_modules) check_facts(client, kModuleFacts);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
   int versions = 0;
   for (const auto& entry : std::filesystem::directory_iterator(COBNUT_SOURCES "/tests/logs")) {
     if (!entry.is_directory()) continue;
-    check_log(entry.path());
+    check_log(entry.path(), std::stoi(entry.path().filename()) >= data_log::kModuleFormat);
     versions++;
   }
   CHECK(versions > 0);
@@ -198,16 +223,18 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
+    run_all(client, kModuleValues);
     run_all(client, kFirst);
     client.run({"BGREWRITEAOF"});
     REQUIRE(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));
     run_all(client, kSecond);
     REQUIRE(client.run({"BACKUP", "begins a new file"}).text() == "OK");
     run_all(client, kThird);
+    run_all(client, kModuleChanges);
     REQUIRE(client.run({"BACKUP", "all"}).text() == "OK");
   }
   const std::string files = folder.path + "/backups/all";
-  check_log(files);
+  check_log(files, true);
   if (const char* const kept = getenv("COBNUT_KEEP_LOG")) std::filesystem::copy(files, kept);
 }
 

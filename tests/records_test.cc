@@ -108,6 +108,7 @@ TEST_CASE("records: redis-server understands them") {
     // redis-server 7.0 has neither deadlines of members nor keys that eviction spares.
     if (sets_member_deadline(request[0]) || request[0] == "bless" || request[0] == "stick")
       continue;
+    if (request[0].starts_with("json.") || request[0].starts_with("bf.")) continue;  // nor modules
     server.client.db = static_cast<int>(asker.below(3));
     if (asker.one_in(20)) server.now_ms += asker.between(1, 1500);
     server.run(request);

@@ -10,7 +10,7 @@ void Notifications::follow_options() {
   options_.reset();
   for (const char option : published_.current().notify_keyspace_events) {
     if (option != 'A') options_.set(static_cast<unsigned char>(option));
-    for (const char each : option == 'A' ? Bytes("g$lshzxet") : Bytes())
+    for (const char each : option == 'A' ? Bytes("g$lshzxetd") : Bytes())
       options_.set(static_cast<unsigned char>(each));
   }
   const bool on = has('K') || has('E');

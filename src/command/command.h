@@ -32,11 +32,12 @@ struct Client {
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
   bool asking = false;         // ASKING: it may use a slot that is being imported
   bool no_touch = false;
-  bool local = true;        // connected from this machine
-  bool monitor = false;     // after MONITOR: it may not use keys any more
-  bool in_script = false;   // the command is called by a script
-  bool over_limit = false;  // maxmemory does not stop it
-  bool replays = false;     // it repeats what was allowed once (replay.h): nor do other limits
+  bool local = true;           // connected from this machine
+  bool monitor = false;        // after MONITOR: it may not use keys any more
+  bool in_script = false;      // the command is called by a script
+  bool over_limit = false;     // maxmemory does not stop it
+  bool replays = false;        // it repeats what was allowed once (replay.h): nor do other limits
+  bool speaks_valkey = false;  // its JSON commands mean what they mean to valkey-json
   // For EXEC and scripts: a command that would wait is answered as if its time were over.
   bool never_waits = false;
   bool has_one_key = false;  // MAP.FCALL calls its function, which may use only KEYS[1]

@@ -182,6 +182,7 @@ class Effects final : public MutationListener {
   void end_transaction() { joins_ &= --transactions_ > 0; }
 
   // -- for commands and their rows: Keys::effects() has the object, or nullptr
+  bool wants_records() const { return with_records_; }  // else the next functions do nothing
   // A request that repeats the change of `key`, which is its word `key_word`. Called after the
   // change; as a lookup, it voids what was found before. Several calls for one key are several
   // records.

@@ -16,11 +16,11 @@ constexpr bool lower_case(std::string_view name) {
   return !name.empty();
 }
 
-// The groups in which Redis 7.2 has commands that write.
+// The groups in which Redis 7.2 or its modules have commands that write.
 constexpr bool redis_writes_in(std::string_view group) {
-  constexpr std::string_view kGroups[] = {"bitmap",      "generic",    "geo",       "hash",
-                                          "hyperloglog", "list",       "scripting", "server",
-                                          "set",         "sorted-set", "stream",    "string"};
+  constexpr std::string_view kGroups[] = {"bitmap", "generic",   "geo",    "hash", "hyperloglog",
+                                          "list",   "scripting", "server", "set",  "sorted-set",
+                                          "stream", "string",    "json",   "bf"};
   return std::ranges::find(kGroups, group) != std::end(kGroups);
 }
 

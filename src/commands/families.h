@@ -50,6 +50,14 @@ extern const std::span<const CommandSpec> kZsetExpiryCommands;
 // commands/geo
 extern const std::span<const CommandSpec> kGeoCommands;
 extern const std::span<const CommandSpec> kGeoSearchCommands;
+// commands/json
+extern const std::span<const CommandSpec> kJsonReadCommands;
+extern const std::span<const CommandSpec> kJsonSetCommands;
+extern const std::span<const CommandSpec> kJsonScalarCommands;
+extern const std::span<const CommandSpec> kJsonArrayCommands;
+// commands/bloom
+extern const std::span<const CommandSpec> kBloomCommands;
+extern const std::span<const CommandSpec> kBloomReadCommands;
 // commands
 extern const std::span<const CommandSpec> kKeyCommands;
 extern const std::span<const CommandSpec> kBlessCommands;

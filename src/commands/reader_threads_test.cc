@@ -26,6 +26,11 @@ namespace {
 // K stands for the key. A request with ~ draws at random, so only the size of its reply is
 // compared. For that, all members of a key have the same length.
 constexpr const char* kSharingSamples[] = {
+    "bf.card K",
+    "bf.debug K",
+    "bf.exists K 101",
+    "bf.info K",
+    "bf.mexists K 101 999",
     "bitcount K",
     "bitcount K 1 -2 bit",
     "bitfield_ro K get u8 3",
@@ -52,6 +57,16 @@ constexpr const char* kSharingSamples[] = {
     "hscan K 0",
     "hstrlen K 101",
     "hvals K",
+    "json.arrindex K $..a 2",
+    "json.arrlen K $..a",
+    "json.debug memory K",
+    "json.get K $.a[?@=~$.s]",
+    "json.mget K h:json $.a",
+    "json.objkeys K",
+    "json.objlen K",
+    "json.resp K a",
+    "json.strlen K s",
+    "json.type K $.*",
     "lindex K -2",
     "llen K",
     "lrange K 1 -1",
@@ -97,6 +112,10 @@ std::string numbers(int count, int times = 1) {
   return text;
 }
 
+std::string json_with(const std::string& text) {
+  return "json.set K $ " + in_quotes(R"({"a":[1,2,"xy"],"s":"x.","t":")" + text + "\"}");
+}
+
 struct HotKey {
   std::string name;
   std::vector<std::string> requests;  // that make it
@@ -122,6 +141,9 @@ std::vector<HotKey> hot_keys() {
       {"h:zset-pack", {"zadd K" + numbers(5, 2)}, "listpack"},
       {"h:zset", {"zadd K" + numbers(200, 2), "zexpire K 9000 members 1 101"}, "skiplist"},
       {"h:stream", {"xadd K 1-1 f v"}, "stream"},
+      {"h:json", {json_with("short")}, "raw"},
+      {"h:json-branch", {json_with(std::string(17'000, 'j'))}, "raw"},
+      {"h:bloom", {"bf.madd K" + numbers(200)}, "raw"},
   };
 }
 
@@ -220,7 +242,10 @@ class HotKeys {
 TEST_CASE("reader: each command that shares has a sample, and a row that allows it") {
   const TestServer node;
   std::set<std::string> sampled;
-  for (const char* line : kSharingSamples) sampled.insert(words_for(line, "k")[0]);
+  for (const char* line : kSharingSamples) {
+    const std::vector<std::string> words = words_for(line, "k");
+    sampled.emplace(command_table().resolve(std::vector<Bytes>(words.begin(), words.end()))->name);
+  }
   for (const CommandSpec& spec : command_table().rows()) {
     INFO(std::string(spec.name));
     const bool shares = (spec.flags & kShares) != 0;

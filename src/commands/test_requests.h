@@ -16,6 +16,12 @@ using Words = std::vector<std::string>;
 
 inline constexpr const char* kRequests[] = {
     "append $string $text",
+    "bf.add $bloom $text",
+    "bf.insert $bloom capacity 2 nonscaling items $members",
+    "bf.insert $bloom capacity 2 tightening 0.7 items $members",
+    "bf.loadchunk $bloom 3 xy",
+    "bf.madd $bloom $members",
+    "bf.reserve $bloom 0.05 3 expansion $count",
     "bitfield $string set u8 $count $int incrby i5 $count $int overflow sat incrby u3 2 5",
     "bitop and $string $string $string",
     "bitop not $string $string",
@@ -81,6 +87,22 @@ inline constexpr const char* kRequests[] = {
     "incrbyfloat $string $float",
     "increx $string byint $int px $ms enx",
     "increx $string byfloat $float ubound 100 saturate",
+    "json.arrappend $json $path $value $int",
+    "json.arrinsert $json $path $count $value",
+    "json.arrpop $json $path $int",
+    "json.arrtrim $json $path $int $int",
+    "json.clear $json $path",
+    "json.del $json $path",
+    "json.forget $json $path",
+    "json.merge $json $path $value",
+    "json.mset $json $ $value $json $path $value",
+    "json.numincrby $json $path $int",
+    "json.nummultby $json $path $float",
+    "json.numpowby $json $path $count",
+    "json.set $json $ $value",
+    "json.set $json $path $value fpha fp16",
+    "json.strappend $json $path $quoted",
+    "json.toggle $json $path",
     "linsert $list before $member $member",
     "lmove $list $list left right",
     "lmove $list $list right right",
@@ -136,7 +158,8 @@ inline constexpr const char* kRequests[] = {
     "smove $set $set $member",
     "sort $set alpha store $list",
     "sort $list by nosort get # store $list",
-    "spersist $set members 6 m0 m1 m2 m3 m4 m5",
+    "spersist $set members 12 m0 m1 m2 m3 m4 m5 m6 m7 m8 m9 m10 m11",
+    "spexpire $set 9000 members 6 m0 m1 m2 m3 m4 m5",
     "spexpire $set $ms members $n_members",
     "spexpireat $set $time_ms members $n_members",
     "spop $set",
@@ -195,7 +218,8 @@ inline constexpr const char* kRequests[] = {
     "zinterstore $zset 2 $zset $set",
     "zmpop 2 $zset $zset max count $count",
     "zmpop 1 $zset min",
-    "zpersist $zset members 6 m0 m1 m2 m3 m4 m5",
+    "zpersist $zset members 12 m0 m1 m2 m3 m4 m5 m6 m7 m8 m9 m10 m11",
+    "zpexpire $zset 9000 members 6 m0 m1 m2 m3 m4 m5",
     "zpexpire $zset $ms members $n_members",
     "zpexpireat $zset $time_ms members $n_members",
     "zpopmax $zset",
@@ -237,7 +261,8 @@ class Asker {
     return kind + std::to_string(below(count));
   }
   std::string key(std::string_view kind) {
-    constexpr const char* kKinds[] = {"string", "list", "set", "zset", "hash", "stream", "log"};
+    constexpr const char* kKinds[] = {"string", "list", "set",  "zset", "hash",
+                                      "stream", "log",  "json", "bloom"};
     const bool any = kind == "any" || one_in(40);  // sometimes of the wrong type
     return named(any ? kKinds[below(std::size(kKinds))] : std::string(kind).c_str(), 4);
   }
@@ -292,6 +317,13 @@ inline Words Asker::words_for(std::string kind) {
   if (kind == "member") return member();
   if (kind == "field") return field();
   if (kind == "text") return {text()};
+  constexpr const char* kPaths[] = {"$",    "a",    "$.b.a",   "$.c",
+                                    "$..a", "$..*", "$.a[-1]", "$.a[?@>1]"};
+  constexpr const char* kValues[] = {R"({"a":[1,2.001,3],"b":{"a":"x","b":true},"c":null})",
+                                     R"({"a":5,"c":[false]})", R"([[],"y"])"};
+  if (kind == "path") return {kPaths[below(std::size(kPaths))]};
+  if (kind == "value") return {kValues[below(std::size(kValues))]};
+  if (kind == "quoted") return {'"' + text() + '"'};
   if (kind == "id") return {id()};
   if (kind == "dump") return {dump()};
   if (kind == "group") return {named("g", 2)};

@@ -131,7 +131,8 @@ TEST_CASE("bad flags") {
         "--rename-command: takes two values: a command and its new name, or \"\"");
   CHECK(flag_error({"--test-memory", "100"}) ==
         "--test-memory: there is no memory test; memtest86+ and memtester are made for it");
-  CHECK(flag_error({"--loadmodule", "x.so"}) == "--loadmodule: there are no modules; leave it out");
+  CHECK(flag_error({"--loadmodule", "x.so"}) ==
+        "--loadmodule: no module can be loaded; leave it out");
   CHECK(flag_error({"--cluster-enabled", "yes", "--port", "55536"}) ==
         "--port 55536: the cluster bus needs this port + 10000: lower it, or set cluster-port");
   CHECK(flag_error({"--cluster-enabled", "yes", "--replicaof", "10.0.0.1", "1"}) ==

@@ -58,6 +58,8 @@ std::string store_problem(const MapDefinition& map) {
   if (!store.password_file.empty() && has_authorization(parse_header_lines(store.headers).value()))
     return "store-password-file sets the header Authorization, so store-headers must not have it";
   if (store.kind == "sqlite" && !store.password_file.empty()) return "SQLite takes no password";
+  if (store.value_type == StoreValueType::kJson && store.has_hashes())
+    return "value-type json needs one column as the value, such as columns = \"id, body\"";
   return follow_problem(store);
 }
 

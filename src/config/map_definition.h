@@ -25,6 +25,7 @@ struct MapSize {
 };
 
 enum class StoreWrite : uint8_t { kNone, kThrough, kBehind };
+enum class StoreValueType : uint8_t { kString, kJson };
 enum class StoreOnError : uint8_t { kError, kMiss };
 
 // Where the rows of a map are (docs/STORES.md). Another source is another store.
@@ -35,6 +36,7 @@ struct StoreSource {
   std::string load_sql, save_sql, delete_sql;
   std::string writer;  // the name under which a server outside of a cluster fences
   bool strips_prefix = false;
+  StoreValueType value_type = StoreValueType::kString;
   StoreWrite write = StoreWrite::kNone;
   bool follows = false;  // the store reports its changes (docs/FOLLOW.md)
   std::string follow_tables;

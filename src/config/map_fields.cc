@@ -144,6 +144,7 @@ using Map = MapDefinition;
 
 // ---- stores
 
+constexpr std::array<Bytes, 2> kValueTypeNames = {"string", "json"};
 constexpr std::array<Bytes, 3> kStoreWriteNames = {"none", "through", "behind"};
 constexpr std::array<Bytes, 2> kStoreOnErrorNames = {"error", "miss"};
 constexpr int64_t kStoreTimeMaxMs = 3'600'000;
@@ -351,6 +352,18 @@ constexpr MapField kMapFields[] = {
      .allowed = "a duration from 1s to 1d",
      .doc = "With follow, a read shows each commit that is older than this, or gets an error.",
      .is_short_time = true},
+    {.name = "value-type",
+     .read =
+         [](Map& map, Bytes text) {
+           return read_enumerator(kValueTypeNames, text, map.store.value_type);
+         },
+     .text =
+         [](const Map& map) {
+           return enumerator_text<StoreValueType>(kValueTypeNames, map.store.value_type);
+         },
+     .allowed = "string or json",
+     .doc = "Whether the value of a row is a string or a JSON document.",
+     .guarded = true},
 };
 
 }  // namespace

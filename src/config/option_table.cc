@@ -46,6 +46,8 @@ std::span<const Option> option_table() {
     std::vector<Option> all;
     for (const std::span<const Option> rows : {effective_rows(), persistence_rows(), backup_rows()})
       all.insert(all.end(), rows.begin(), rows.end());
+    all.insert(std::ranges::find(all, "memory", &Option::table), type_rows().begin(),
+               type_rows().end());
     add_topic(all, "security", user_rows());
     add_topic(all, "replication", replication_rows());
     add_topic(all, "cluster", cluster_rows());

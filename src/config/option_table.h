@@ -53,6 +53,7 @@ struct Option {
   OptionUnit unit = OptionUnit::kNone;
   int64_t min = 0;                      // of numbers
   uint64_t max = INT64_MAX;             // of numbers
+  bool excludes_bounds = false;         // of fractions: neither `min` nor `max` will do
   int64_t Options::*percent = nullptr;  // of sizes: "75%" of the memory will do, and is kept here
   bool power_of_two = false;            // of sizes: only such ones
   std::span<const Bytes> names;         // of enums, and of texts of which only these are known
@@ -94,6 +95,7 @@ const Option* find_option(Bytes name);   // by redis.conf name, any case; nullpt
 // The rows that have an effect, and the other ones of Redis and Valkey. option_table() is all of
 // them. It gives those about users, replication, clusters and TLS the table of their topic.
 std::span<const Option> effective_rows();
+std::span<const Option> type_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> backup_rows();
 std::span<const Option> user_rows();

@@ -142,8 +142,11 @@ struct Setter {
   Outcome operator()(double Options::*field) const {
     const std::optional<double> value = parse_double(text);
     if (!value) return refuse("argument couldn't be parsed into a number");
-    if (!(*value >= static_cast<double>(option.min) && *value <= static_cast<double>(option.max)))
-      return out_of_range(option);
+    const auto min = static_cast<double>(option.min), max = static_cast<double>(option.max);
+    if (option.excludes_bounds && !(*value > min && *value < max))
+      return refuse("argument must be above " + format_double(min) + " and below " +
+                    format_double(max));
+    if (!(*value >= min && *value <= max)) return out_of_range(option);
     options.*field = *value;
     return std::nullopt;
   }
@@ -288,6 +291,9 @@ std::string option_allowed(const Option& option) {
     return option.min <= 0 ? size : size + ", at least " + std::to_string(option.min);
   }
   if (!option.is_number()) return "text";
+  if (option.excludes_bounds)
+    return "a number above " + std::to_string(option.min) + " and below " +
+           std::to_string(option.max);
   if (option.is_real())
     return "a number from " + std::to_string(option.min) + " to " + std::to_string(option.max);
   std::string text = option.unit == OptionUnit::kSeconds        ? "seconds"

@@ -19,6 +19,7 @@ enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
 enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class ScriptKeys : int { kAll, kDeclared };
+enum class BloomKind : int { kRedis, kValkey };
 enum class NewChannels : int { kAll, kNone };
 enum class TlsAuth : int { kNo, kYes, kOptional };
 enum class TlsUser : int { kCommonName, kUri, kOff };  // what in a certificate names a user
@@ -104,6 +105,11 @@ struct Options {
   int64_t stream_node_max_bytes = 4096;   // 0: no limit
   int64_t stream_node_max_entries = 100;  // 0: no limit
   int64_t hll_sparse_max_bytes = 3000;
+  bool json_shared_names = true;
+  double bf_error_rate = 0.01;
+  int64_t bf_initial_size = 100;
+  int64_t bf_expansion_factor = 2;  // 0: filters do not grow
+  BloomKind bf_kind = BloomKind::kRedis;
 
   // memory
   uint64_t maxmemory = 0;         // bytes; 0: no limit

@@ -28,7 +28,7 @@ constexpr Directive kDirectives[] = {
      .why = "Redis ignores it, too: write list-max-listpack-size",
      .refused = false},
     {.name = "lua-replicate-commands", .why = "Redis ignores it, too", .refused = false},
-    {.name = "loadmodule", .why = "there are no modules"},
+    {.name = "loadmodule", .why = "no module can be loaded"},
     {.name = "sentinel", .why = "there is no Sentinel mode"},
     {.name = "gopher-enabled", .why = "there is no Gopher", .refused = false},
     {.name = "test-memory",

@@ -105,7 +105,7 @@ struct Directive {
   bool refused = true;  // false: it does nothing
 };
 const Directive* find_directive(Bytes name);
-// "there are no modules; delete the line"
+// "no module can be loaded; delete the line"
 std::string refusal(const Directive& directive, Setting::Syntax syntax);
 
 }  // namespace cobnut

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/modules.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
@@ -62,7 +63,7 @@ std::string unknown_option(const std::string& name, Setting::Syntax syntax) {
   const std::string near = did_you_mean(name, flag ? NameForm::kFlag : NameForm::kShort);
   if (!near.empty()) return shown + near;
   if (name.find('.') != std::string::npos)
-    return shown + ": it belongs to a module, and there are no modules; delete the line";
+    return shown + ": it belongs to a module, and no module can be loaded; delete the line";
   return shown + (flag ? "; --help all lists them" : "; delete the line");
 }
 
@@ -119,6 +120,14 @@ void read_line(Bytes line, const std::string& place, ConfigReading& reading) {
   read_words(to_lower(split->front()), {split->begin() + 1, split->end()}, kSyntax, place, reading);
 }
 
+bool is_built_in(Bytes module_path) {
+  const std::string file = to_lower(module_path.substr(module_path.rfind('/') + 1));
+  const auto is_named = [&](Bytes part) { return file.find(part) != std::string::npos; };
+  return std::ranges::any_of(kBuiltInModules, [&](const BuiltInModule& module) {
+    return std::ranges::any_of(module.files, is_named);
+  });
+}
+
 // "100mb" where that is exact, as Redis writes sizes.
 std::string memory_text(Bytes digits) {
   const uint64_t bytes = parse_uint(digits).value_or(0);
@@ -153,6 +162,11 @@ void read_words(const std::string& name, const std::vector<std::string>& values,
   }
   if (equal_ignore_case(name, kMapDirective))
     return read_map_words(values, std::move(written), reading);
+  if (equal_ignore_case(name, "loadmodule") && !values.empty() && is_built_in(values[0])) {
+    written.text += " " + values[0];
+    return reading.notes.push_back(written.message(
+        "has no effect, nor have its arguments: JSON and Bloom filters are built in"));
+  }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {
     reading.problems.push_back(place + (place.empty() ? "" : ": ") + unknown_option(name, syntax));

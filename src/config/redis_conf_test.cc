@@ -109,7 +109,7 @@ TEST_CASE("what would promise safety is refused in each line, with what to write
           "tls-cluster yes\ntls-port 6380\naclfile /a\nuser a on\nloadmodule x\n"
           "maxmemory-policy allkeys-lru\nprt 1\nmaxmemory-policy volatile-ttl\nmaxmemory 50%\n") ==
       "r.conf:4: replicaof 10.0.0.1 65536: is refused: Invalid master port\n"
-      "r.conf:9: loadmodule: there are no modules; delete the line\n"
+      "r.conf:9: loadmodule: no module can be loaded; delete the line\n"
       "r.conf:11: unknown option prt: did you mean port?\n"
       "r.conf:7: aclfile /a: the configuration defines users too (r.conf:8: user a): keep them all "
       "in one place\n"
@@ -126,7 +126,8 @@ TEST_CASE("lines that other formats write so") {
         "r.conf:4: timeout 0 # never: a comment needs a line of its own\n"
         "r.conf:5: bind ::1 # here: a comment needs a line of its own\n"
         "r.conf:6: requirepass...: write requirepass, a blank and the value\n"
-        "r.conf:7: unknown option search.on-oom: it belongs to a module, and there are no modules; "
+        "r.conf:7: unknown option search.on-oom: it belongs to a module, and no module can be "
+        "loaded; "
         "delete the line");
 }
 

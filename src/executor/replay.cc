@@ -139,6 +139,7 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
+  if (is_module_type(loaded.value.type)) server_.module_keys.note_key();
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != Written::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};

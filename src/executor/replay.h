@@ -59,6 +59,9 @@ class Replay {
   // From now on run_request() also takes what Redis wrote before 7.0: EVAL, EVALSHA, SCRIPT LOAD
   // and SCRIPT FLUSH.
   void accept_scripts() { accepts_scripts_ = true; }
+  // Valkey passes on JSON commands as its clients wrote them, and some differ from Redis's. Records
+  // of Cobnut mean the same either way.
+  void set_speaks_valkey(bool speaks) { client_.speaks_valkey = speaks; }
   // Subscribers get the message after the notifications of all changes before it.
   void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
 

@@ -94,6 +94,20 @@ enum class Event : uint8_t {
   kXclaim,
   kXautoclaim,
   kXreadgroup,
+  kJsonSet,
+  kJsonMset,
+  kJsonMerge,
+  kJsonDel,
+  kJsonClear,
+  kJsonToggle,
+  kJsonNumincrby,
+  kJsonNummultby,
+  kJsonNumpowby,
+  kJsonStrappend,
+  kJsonArrappend,
+  kJsonArrinsert,
+  kJsonArrpop,
+  kJsonArrtrim,
   kInvalidated,  // its row may have changed in its store. It is announced as an eviction
   // These two are not announced.
   kLoaded,    // from a store

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <iterator>
 
+#include "base/modules.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "metrics/map_figures.h"
@@ -14,13 +15,14 @@ namespace {
 using Facts = MetricFacts;
 using Value = MetricValue;
 
-// INFO's headings in order. Modules has no rows; those with a function have a line for each
-// command, error, map or database.
+// INFO's headings in order. Those with a function have a line for each module, command,
+// error, map or database.
 struct Section {
   std::string_view name;
   std::string (*lines)(const Facts&) = nullptr;
   bool usual = true;  // shown when no section is asked for
 };
+std::string module_lines(const Facts&);
 std::string command_lines(const Facts& facts);
 std::string error_lines(const Facts& facts);
 std::string latency_lines(const Facts& facts);
@@ -35,7 +37,7 @@ constexpr Section kSections[] = {
     {"Stats"},
     {"Replication", replica_lines},
     {"CPU"},
-    {"Modules"},
+    {"Modules", module_lines},
     {"Commandstats", command_lines, false},
     {"Errorstats", error_lines},
     {"Latencystats", latency_lines, false},
@@ -61,6 +63,15 @@ std::string text_of(const MetricValue& value, int digits) {
   char buffer[64];
   const int size = snprintf(buffer, sizeof buffer, "%.*f", digits, std::get<double>(value));
   return {buffer, static_cast<size_t>(size)};
+}
+
+std::string module_lines(const Facts&) {
+  std::string lines;
+  for (const BuiltInModule& module : kBuiltInModules) {
+    lines += "module:name=" + std::string(module.name) + ",ver=" + std::to_string(kModuleVersion) +
+             ",api=1,filters=0,usedby=[],using=[],options=[]\r\n";
+  }
+  return lines;
 }
 
 std::string command_lines(const Facts& facts) {

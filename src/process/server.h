@@ -35,6 +35,7 @@
 #include "process/lifecycle.h"
 #include "process/loop_waker.h"
 #include "process/maps.h"
+#include "process/module_keys.h"
 #include "process/replication.h"
 #include "process/saver.h"
 #include "process/set_dueling.h"
@@ -90,6 +91,7 @@ struct Server {
   Saving saving;
   AppendOnlyLogState data_log;
   ReplicationState replication;
+  alignas(64) ModuleKeys module_keys{replication};  // apart from the counts, which change often
   BackupState backups{data_log};
   SideDataList side_data;
   GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "config/options.h"
 #include "keyspace/maps/map_table.h"
+#include "keyspace/values/value_types.h"
 #include "metrics/store_facts.h"
 #include "process/freshness.h"
 #include "shard/fetches.h"
@@ -37,6 +38,9 @@ class Store {
   const StoreSource source;
   bool writes() const { return source.write != StoreWrite::kNone; }
   const bool has_hashes = source.has_hashes(), has_expiry = source.has_expiry();
+  const Type type = has_hashes                                   ? Type::kHash
+                    : source.value_type == StoreValueType::kJson ? Type::kJson
+                                                                 : Type::kString;
   const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
   bool takes_over(uint64_t role) const { return writes() && taken_over.load() != role; }
   // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).

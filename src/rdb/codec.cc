@@ -1,5 +1,6 @@
 #include "rdb/codec.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "base/assert.h"
@@ -10,10 +11,19 @@ namespace cobnut::rdb {
 namespace {
 
 constexpr const Codec* kCodecs[] =  // by Type
-    {&kStringCodec, &kListCodec, &kSetCodec, &kZsetCodec, &kHashCodec, &kStreamCodec};
+    {&kStringCodec, &kListCodec,   &kSetCodec,  &kZsetCodec,
+     &kHashCodec,   &kStreamCodec, &kJsonCodec, &kBloomCodec};
 static_assert(std::size(kCodecs) == kTypeCount, "each Type needs a codec");
 
-const Codec* codec_that_reads(uint8_t type) {
+const Codec* codec_of_module(Reader ahead) {
+  const uint64_t id = ahead.length();
+  for (const Codec* codec : kCodecs)
+    if (std::ranges::count(codec->module_ids, id) > 0) return codec;
+  return nullptr;
+}
+
+const Codec* codec_that_reads(uint8_t type, const Reader& in) {
+  if (static_cast<ValueType>(type) == ValueType::kModule) return codec_of_module(in);
   if (type >= kTypesEnd) return nullptr;
   for (const Codec* codec : kCodecs)
     if (codec->reads & uint64_t{1} << type) return codec;
@@ -45,7 +55,7 @@ void append_value_body(std::string& to, const Entry& entry) {
   to = out.take();
 }
 
-bool is_known_type(uint8_t type) { return codec_that_reads(type) != nullptr; }
+bool is_known_type(uint8_t type, const Reader& in) { return codec_that_reads(type, in) != nullptr; }
 
 std::optional<Bytes> checked_payload(Bytes payload, bool may_lack_sum) {
   if (payload.size() < kFooterBytes) return std::nullopt;
@@ -67,7 +77,7 @@ bool load(Bytes body, const Options& options, Loaded& loaded) {
 }
 
 bool load(Reader& in, uint8_t type, const Options& options, Loaded& loaded) {
-  const Codec* const codec = codec_that_reads(type);
+  const Codec* const codec = codec_that_reads(type, in);
   return codec != nullptr && codec->load(in, static_cast<ValueType>(type), options, loaded);
 }
 

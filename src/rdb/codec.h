@@ -9,6 +9,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 
 #include "config/options.h"
@@ -43,7 +44,8 @@ class Loaded {
 // The functions are references, so that a codec without one of them does not compile.
 struct Codec {
   Type type;
-  uint64_t reads;  // a bit for each ValueType
+  uint64_t reads = 0;                         // a bit for each ValueType
+  std::span<const uint64_t> module_ids = {};  // that it reads after ValueType::kModule
   // Writes the value type and the value. False: all members are due, nothing is there.
   bool (&save)(Writer& out, const Entry& entry, int64_t now_ms);
   // Mixes in the value as Redis's DEBUG DIGEST does.
@@ -59,6 +61,8 @@ extern const Codec kSetCodec;
 extern const Codec kZsetCodec;
 extern const Codec kHashCodec;
 extern const Codec kStreamCodec;
+extern const Codec kJsonCodec;
+extern const Codec kBloomCodec;
 
 constexpr uint64_t reads(std::initializer_list<ValueType> types) {
   uint64_t bits = 0;
@@ -73,7 +77,8 @@ std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes traile
 // The value type and the value, uncompressed, with the members that are due. load() reads it.
 void append_value_body(std::string& to, const Entry& entry);
 
-bool is_known_type(uint8_t type);  // whether load() reads it
+// Whether load() reads a value of this type, at whose beginning `in` stands.
+bool is_known_type(uint8_t type, const Reader& in);
 
 // The part of a payload before its version and checksum, when both are right. `may_lack_sum`: a sum
 // of 0 says that there is none (Redis 8.8).

@@ -10,6 +10,7 @@
 #include "rdb/crc64.h"
 #include "rdb/format.h"
 #include "rdb/hash_templates.h"
+#include "rdb/module_fields.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -105,7 +106,7 @@ class FileParser {
     next_.name = in_.text(&name_);
     if (in_.failed()) return Ok{};
     const bool has_template = refers_to_template(static_cast<ValueType>(type));
-    if (!has_template && !is_known_type(type)) return unknown_type();
+    if (!has_template && !is_known_type(type, in_)) return unknown_type();
     if (!(has_template ? read_templated_hash() : read_key_(next_, in_)))
       return Error{shown_key() + " can't be read"};
     next_ = {.db = next_.db};
@@ -136,18 +137,19 @@ class FileParser {
   Error unknown_type() {
     std::string what = "a value of type " + std::to_string(next_.type);
     if (next_.type == kTypeArray) what = "an array";
-    if (next_.type == kTypeModule || next_.type == kTypeModule2)
-      what = "a value of the module type " + module_type();
+    if (next_.type == kTypeOldModule || static_cast<ValueType>(next_.type) == ValueType::kModule) {
+      const uint64_t id = in_.length();
+      what = "a value of the module type " + module_type(id) + " in version " +
+             std::to_string(id & kModuleVersionMask);
+    }
     return Error{shown_key() + " holds " + what +
                  ", which this server does not have: delete the key on the server that wrote the "
                  "file, and save again"};
   }
 
-  // An id has the name of its type, 9 letters of 6 bits each, and a version of 10 bits.
-  std::string module_type() {
+  static std::string module_type(uint64_t id) {
     constexpr Bytes kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     constexpr unsigned kLetterBits = 6, kNameLetters = 9;
-    const uint64_t id = in_.length();
     std::string name;
     for (unsigned i = 1; i <= kNameLetters; i++)
       name += kLetters[id >> (64 - i * kLetterBits) & 63];
@@ -157,9 +159,9 @@ class FileParser {
   // Each field of a module's data begins with its kind, so the data can be skipped without the
   // module.
   Status skip_module_data() {
-    enum Field : uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
-    std::string module = module_type();
-    for (uint64_t field = in_.length(); field != kEnd; field = in_.length()) {
+    using enum ModuleField;
+    std::string module = module_type(in_.length());
+    for (auto field = in_.fixed<ModuleField>(); field != kEnd; field = in_.fixed<ModuleField>()) {
       if (field == kSigned || field == kUnsigned) {
         in_.length();
       } else if (field == kFloat || field == kDouble) {
@@ -239,6 +241,7 @@ class FileParser {
     const Bytes name = in_.text(&name_buffer);
     const Bytes value = in_.text(&value_buffer);
     if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
+    facts_.is_of_valkey |= name == "valkey-ver";
     if (name == kNoEvictFact) {
       next_.stays = true;
     } else if (name == kMapTtlFact) {

@@ -47,6 +47,7 @@ struct FileFacts {
   std::vector<std::string> libraries;  // of functions: their codes
   std::map<std::string, std::string, std::less<>> side_facts;  // by what follows kSideFactPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
+  bool is_of_valkey = false;
   Origin origin;
 };
 

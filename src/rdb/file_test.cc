@@ -245,7 +245,7 @@ TEST_CASE("file: a value that has no place here is named with its key") {
         std::string::npos);
   // The name of a vector set's type, as redis-server 8.8 writes it.
   const std::string module("\x81\xbd\xe7\x2d\xa2\xbb\x1e\xb4\x00", 9);
-  CHECK(read_keys(head + "\x07\x01v" + module).find("of the module type vectorset,") !=
+  CHECK(read_keys(head + "\x07\x01v" + module).find("of the module type vectorset in version 0,") !=
         std::string::npos);
   CHECK(read_keys(head + "\xf3\x01").find("a part of type 243,") != std::string::npos);
 }

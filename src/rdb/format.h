@@ -16,7 +16,8 @@ enum class ValueType : uint8_t {
   kSet = 2,
   kZset = 3,  // scores as text
   kHash = 4,
-  kZset2 = 5,  // scores as binary doubles
+  kZset2 = 5,   // scores as binary doubles
+  kModule = 7,  // module_fields.h
   kHashZipmap = 9,
   kListZiplist = 10,
   kSetIntset = 11,
@@ -70,7 +71,7 @@ enum class Opcode : uint8_t {
   kEnd = 255,             // then the CRC-64 of all before it, or 0
 };
 // Values that this server has no place for.
-constexpr uint8_t kTypeModule = 6, kTypeModule2 = 7, kTypeArray = 28;
+constexpr uint8_t kTypeOldModule = 6, kTypeArray = 28;
 constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a file
 
 // Facts that other servers read past. This one belongs to the next key: eviction spares it.

@@ -127,6 +127,7 @@ void Applier::execute(LoopPort& me) {
 
 void Applier::apply_slice(std::span<Shard* const> shards) {
   if (is_over()) return;
+  replay_.set_speaks_valkey(speaks_valkey());
   advance_clocks(shards);
   Effects effects;
   effects.begin(server_.change_listeners, shards);

@@ -59,6 +59,10 @@ class Applier final : private MultiShardJob {
   // Why nothing more can be applied, as there is no such database here; empty: it can. offset() is
   // that before it. REQUIRES: is_idle().
   const std::string& problem() const { return problem_; }
+  // Whether the stream comes from Valkey, perhaps through other replicas. It stays so after a
+  // promotion, since the backlog still has those commands.
+  void set_speaks_valkey(bool speaks) { speaks_valkey_.store(speaks); }
+  bool speaks_valkey() const { return speaks_valkey_.load(); }
 
  private:
   // A slice is longer if that keeps the cost of entering all shards below a quarter of it.
@@ -102,6 +106,7 @@ class Applier final : private MultiShardJob {
 
   // who holds the shards
   Replay replay_;
+  std::atomic<bool> speaks_valkey_{false};
   StreamPart part_;
   size_t next_ = 0;  // request of part_
   int db_ = 0;       // that the master has selected

@@ -290,6 +290,8 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
 // ---- CLIENT LIST and CLIENT KILL
 
 void ChangeSender::on_replicas_changed() {
+  parts_.server.module_keys.set_older_replica(std::ranges::any_of(
+      replicas_.links(), [](const auto& link) { return link->peer().is_older_cobnut(); }));
   list_replicas();
   on_news_();
 }

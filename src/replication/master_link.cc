@@ -12,6 +12,7 @@
 #include "loop/sockets.h"
 #include "loop/tls.h"
 #include "rdb/origin.h"
+#include "replication/peer.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut::replication {
@@ -229,7 +230,8 @@ void MasterLink::ask(Stage stage) {
       if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
       return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
     case Stage::kCapabilities:
-      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"});
+      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
+                   kModulesCapability});
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:
@@ -269,10 +271,12 @@ void MasterLink::answered(const std::string& line) {
     case Stage::kAuth:
       if (is("+")) return ask(Stage::kPort);
       return fail("Unable to AUTH to MASTER: " + line);
+    case Stage::kVersion:
+      takes_version_ = is("+");
+      return ask(Stage::kNodeId);
     case Stage::kPort:
     case Stage::kAddress:
     case Stage::kCapabilities:
-    case Stage::kVersion:
     case Stage::kOwnId:
       return ask(static_cast<Stage>(static_cast<uint8_t>(stage_) + 1));
     case Stage::kNodeId:
@@ -314,8 +318,13 @@ void MasterLink::check_id(Bytes reached_id) {
 }
 
 void MasterLink::psync_answered(const std::string& line) {
-  const std::vector<std::string> words = split_words(line);
+  std::vector<std::string> words = split_words(line);
   if (words.empty()) return fail("it answered PSYNC by blanks");
+  if (line.starts_with('+')) {
+    const bool names_make = words.back() == kRedisMake || words.back() == kValkeyMake;
+    home_.applier().set_speaks_valkey(names_make ? words.back() == kValkeyMake : takes_version_);
+    if (names_make) words.pop_back();
+  }
   if (master_.takes_over && !line.starts_with('+'))
     return fail("Failover target rejected psync request: " + line);
   if (words[0] == "+FULLRESYNC" && words.size() == 3) {

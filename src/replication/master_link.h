@@ -144,6 +144,7 @@ class MasterLink final : private PeerSocket::Owner {
   Master master_;
   Options options_;  // as they were at the last tick
   Stage stage_ = Stage::kWaits;
+  bool takes_version_ = false;  // REPLCONF version, which Valkey knows and Redis does not
   std::unique_ptr<Connecting> connecting_;
   PeerSocket* socket_ = nullptr;
   std::unique_ptr<ListedPeer> listed_;  // while there is a socket

@@ -40,6 +40,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     if (equal_ignore_case(value, "eof")) knows_eof = true;
     if (equal_ignore_case(value, "psync2")) knows_continue = true;
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;
+    if (equal_ignore_case(value, kModulesCapability)) knows_modules = true;
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
     says_version = true;
@@ -54,6 +55,10 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     return "ERR Unrecognized REPLCONF option: " + std::string(name);
   }
   return {};
+}
+
+std::string ReplicaPeer::end_of_psync_reply() const {
+  return (knows_modules ? " " + std::string(make_of_stream) : "") + "\r\n";
 }
 
 rdb::Deadlines ReplicaPeer::deadlines() const {

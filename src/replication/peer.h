@@ -7,9 +7,15 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "process/module_keys.h"
 #include "rdb/writer.h"
 
 namespace cobnut::replication {
+
+// A Cobnut replica with this `capa` has JSON and Bloom filters. The reply to its PSYNC ends with
+// the make of server whose JSON commands the stream may hold, since replicas pass those on.
+constexpr Bytes kModulesCapability = "cobnut-modules";
+constexpr Bytes kRedisMake = "redis", kValkeyMake = "valkey";
 
 struct ReplicaPeer {
   enum class Kind : uint8_t {
@@ -24,11 +30,15 @@ struct ReplicaPeer {
   std::string user = "default";  // that it has logged in as
   Kind kind = Kind::kOlder;
   bool says_version = false;
+  bool knows_modules = false;
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
   bool knows_continue = false;   // that its master may have got a new id
   bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
   // Of the data, only what is named: redis-cli --replica wants nothing at all.
   bool filters = false, wants_functions = true;
+  // The master sets these two.
+  Bytes make_of_stream = kRedisMake;
+  const ModuleKeys* module_keys = nullptr;
 
   // The words of a REPLCONF: names and values in turn, each of which is kept. Returns the error
   // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.
@@ -38,6 +48,11 @@ struct ReplicaPeer {
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
   // Whether it knows HPEXPIREAT and HPERSIST.
   bool knows_field_deadlines() const { return kind != Kind::kOlder; }
+  bool is_older_cobnut() const { return kind == Kind::kCobnut && !knows_modules; }
+  bool would_lose_keys() const {  // I38
+    return is_older_cobnut() && module_keys != nullptr && module_keys->were_made();
+  }
+  std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
   Bytes header() const;  // what its snapshot begins with
 

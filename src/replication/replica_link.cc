@@ -38,7 +38,7 @@ bool ReplicaLink::open(Loop& loop, const ConnectedSocket& connected) {
 void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset) {
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
-  text_ += peer_.knows_continue ? "+CONTINUE " + id + "\r\n" : "+CONTINUE\r\n";
+  text_ += peer_.knows_continue ? "+CONTINUE " + id + peer_.end_of_psync_reply() : "+CONTINUE\r\n";
   state_ = State::kOnline;
   send();
 }
@@ -48,7 +48,8 @@ void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
-  if (!by_sync_) text_ += "+FULLRESYNC " + id + " " + std::to_string(offset) + "\r\n";
+  if (!by_sync_)
+    text_ += "+FULLRESYNC " + id + " " + std::to_string(offset) + peer_.end_of_psync_reply();
   if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kEofMarkBytes);
   send();
 }
@@ -98,6 +99,7 @@ void ReplicaLink::send() {
 
 // False: there is nothing to write, or the socket takes nothing now.
 bool ReplicaLink::write_some() {
+  if (peer_.would_lose_keys()) return close("it lacks JSON and Bloom filters: upgrade it"), false;
   if (text_at_ == text_.size()) fill();
   if (stream_.closing()) return false;
   if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())
@@ -140,7 +142,7 @@ bool ReplicaLink::is_level() const {
 }
 
 bool ReplicaLink::try_send() {
-  if (reader_->is_lost()) return false;
+  if (reader_->is_lost() || peer_.would_lose_keys()) return false;
   iovec pieces[kPiecesMax];
   const size_t count = reader_->next(pieces);
   int error = 0;  // send() fails too, and closes the link

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "resp/request_encoder.h"
+#include "types/json/pack.h"
 
 namespace cobnut::store {
 namespace {
@@ -48,6 +49,13 @@ std::vector<std::string> texts_of(const StoreReply& reply, const std::string& pr
 bool is_unknown_command(const Failed& failed) {
   return failed && failed->kind == Failure::kRefused &&
          failed->cause.starts_with("unknown command");
+}
+
+Failed refusal_of_document(Bytes text) {
+  json::Buffer packed(json::kDocumentBytesMax);
+  const Result<uint32_t> depth = json::pack(text, {}, packed);
+  if (depth.ok()) return std::nullopt;
+  return StoreFailure{Failure::kRefused, "the value is no JSON document: " + depth.error()};
 }
 
 }  // namespace
@@ -90,6 +98,8 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* res
                                  : value.is(Reply::kText) || value.is(Reply::kNull);
     if (!fits || !expiry.is(Reply::kInteger) || expiry.integer < -2) return broken(kUnexpected);
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
+    if (store_.type == Type::kJson) (*results)[i].failed = refusal_of_document(value.text);
+    if ((*results)[i].failed) continue;
     (*results)[i].row = has_hashes
                             ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
                             : Row{Row::Kind::kString, {std::string(value.text)}, expiry.integer};

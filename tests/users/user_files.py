@@ -54,11 +54,11 @@ def test_rules_of_other_servers(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")
         flags = ["--dir", folder, "--aclfile", "users.acl"]
-        kept = "+@all -module|load -@array +hotkeys -json.set -get"
+        kept = "+@all -module|load -@array +hotkeys -ts.add -get"
         file.write_text(f"user default on nopass sanitize-payload ~* &* alldbs +@all\n"
                         f"user app on >pw ~* alldbs {kept} (alldbs -@all +hotkeys|get)\n")
         with scene.running(flags) as node:
-            assert "have no effect: @array, hotkeys, hotkeys|get, json.set, module|load\n" in node.log(), node.log()
+            assert "have no effect: @array, hotkeys, hotkeys|get, module|load, ts.add\n" in node.log(), node.log()
             admin, app = node.client(), node.client("app")
             app.ok("SET k 1")
             app.expect("GET k", "NOPERM*")

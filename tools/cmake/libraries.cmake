@@ -39,6 +39,7 @@ macro(cobnut_headers)
 endmacro()
 
 cobnut_modules(JEMALLOC jemalloc)
+cobnut_modules(JSON simdjson>=3 re2)
 cobnut_modules(MICROHTTPD libmicrohttpd)
 cobnut_modules(OPENSSL openssl>=3)
 cobnut_modules(UV libuv)

@@ -42,6 +42,8 @@ LIBRARIES = [
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),
     (r"liblzf/.*", r"src/rdb/.*", "only src/rdb compresses"),
     (r"zstd\.h|zdict\.h", r"src/compression/dictionary\.cc", "only compression/dictionary.cc knows zstd"),
+    (r"simdjson\.h", r"src/types/json/pack\.cc", "only types/json/pack.cc knows simdjson"),
+    (r"re2/.*", r"src/types/json/path/patterns\.cc", "only types/json/path/patterns.cc knows RE2"),
     (r"boost/.*", r"src/base/fiber\.cc", "only base/fiber.cc switches stacks"),
     (r"lua5\.1/.*", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
     (r"postgresql/.*|mariadb/.*|sqlite3\.h|curl/.*", r"src/store_program/.*", "the server links no driver of a store"),

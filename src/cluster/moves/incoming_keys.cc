@@ -57,6 +57,7 @@ bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
 
 IncomingKeys::IncomingKeys(const ServerHost& host, const SlotSet& slots)
     : host_(host), server_(host.server()), slots_(slots), replay_(server_) {
+  replay_.set_speaks_valkey(true);  // the source is Valkey or Cobnut
   run_with_all_shards(server_, [this] {
     server_.change_listeners.add(*this);
     for (ShardMaps* maps : maps_of_slots(server_, slots_)) maps->pause_idling();

@@ -13,7 +13,8 @@ constexpr Step kAclSteps[] = {
     {"ACL CAT",
      "[\"keyspace\", \"read\", \"write\", \"set\", \"sortedset\", \"list\", \"hash\", \"string\", "
      "\"bitmap\", \"hyperloglog\", \"geo\", \"stream\", \"pubsub\", \"admin\", \"fast\", \"slow\", "
-     "\"blocking\", \"dangerous\", \"connection\", \"transaction\", \"scripting\"]"},
+     "\"blocking\", \"dangerous\", \"connection\", \"transaction\", \"scripting\", \"json\", "
+     "\"bloom\"]"},
     {"ACL CAT nosuch", "-ERR Unknown category 'nosuch'"},
     {"ACL CAT string x",
      "-ERR unknown subcommand or wrong number of arguments for 'CAT'. Try ACL HELP."},

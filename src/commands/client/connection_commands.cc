@@ -9,6 +9,7 @@
 #include "commands/client/client_names.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
+#include "commands/module_types.h"
 #include "commands/values.h"
 #include "executor/multi.h"
 #include "process/cluster_errors.h"
@@ -137,7 +138,7 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk("role");
   cx.reply.bulk(cx.server.replication.is_replica.load() ? "replica" : "master");
   cx.reply.bulk("modules");
-  cx.reply.array(0);
+  reply_modules(cx.reply);
   if (zone.empty()) return;
   cx.reply.bulk("availability_zone");
   cx.reply.bulk(zone);

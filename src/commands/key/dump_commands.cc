@@ -7,6 +7,7 @@
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
+#include "commands/module_types.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "process/server.h"
@@ -83,6 +84,12 @@ void cmd_restore(Context& cx, Args args) {
     return cx.reply.ok();
   }
   if (!value_fits_map(cx, cx.keys.db(), key, loaded.value)) return;
+  if (is_module_type(loaded.value.type)) {
+    const Value& value = loaded.value;
+    const size_t bytes =
+        value.collection == nullptr ? value.bytes.size() : value.collection->bytes();
+    if (!may_store_module_value(cx, key, bytes)) return;
+  }
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
   if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;

@@ -118,9 +118,16 @@ const Lines kStream = lines_of(
     "XGROUP DELCONSUMER k g c; XGROUP DESTROY k g; XGROUP SETID k g %i ENTRIESREAD %n; "
     "XSETID k %i; XSETID k %i ENTRIESADDED %n MAXDELETEDID %i; XDELEX k DELREF IDS 1 %i; "
     "XACKDEL k g ACKED IDS 1 %i; XTRIM k MAXLEN %n ACKED");
+const Lines kJson = lines_of(
+    "JSON.GET k $..*; JSON.SET k $..[%n] [%f]; JSON.DEL k $..[%n:%n]; JSON.ARRINSERT k $..* %n {}; "
+    "JSON.ARRTRIM k $ %n %n; JSON.ARRPOP k $.* %n; JSON.NUMPOWBY k $..* %f; JSON.RESP k; "
+    "JSON.ARRINDEX k $ %f %n %n; JSON.MSET k $[%n] {} k $[0].a %n; JSON.CLEAR k $[%n]");
+const Lines kBloom = lines_of(
+    "BF.MADD k %e %e %n; BF.MEXISTS k %e %n; BF.INFO k; BF.DEBUG k; BF.SCANDUMP k %n; "
+    "BF.LOADCHUNK k %n %e");
 const std::vector<std::pair<std::string, const Lines*>> kScripts = {
-    {"string", &kString}, {"list", &kList}, {"set", &kSet},
-    {"hash", &kHash},     {"zset", &kZset}, {"stream", &kStream}};
+    {"string", &kString}, {"list", &kList},     {"set", &kSet},        {"hash", &kHash},
+    {"zset", &kZset},     {"stream", &kStream}, {"ReJSON-RL", &kJson}, {"MBbloom--", &kBloom}};
 const std::vector<std::string> kElements = {
     "a",
     "b",
@@ -153,6 +160,8 @@ const std::vector<std::string> kIds = {"0",
 
 // What makes values of every type in every encoding; nothing between two of them.
 const Lines kMade = lines_of(
+    "JSON.SET k $ [1,[2.5,null],{}]; ; BF.INSERT k CAPACITY 2 ITEMS a b c; ; "
+    "BF.INSERT k CAPACITY 2 SEED 0123456789abcdefghijklmnopqrstuv ITEMS a b c; ; "
     "SET k hello; ; SET k 12345; ; PFADD k a b c d e f g; ; PFADD k a b c; "
     "PFDEBUG TODENSE k; ; RPUSH k a b c 1 2 300 70000 5000000000; ; "
     "CONFIG SET list-max-listpack-size 2; RPUSH k a b c d e1 e2 e3; ; "

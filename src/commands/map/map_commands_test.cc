@@ -75,12 +75,14 @@ constexpr MapTtlCase kMapTtlCases[] = {
 std::set<std::string> commands_by_ttl(const std::string& ttl_on, bool restarts) {
   struct Writes final : MutationListener {
     void on_mutation(const Mutation& change) override {
+      if (change.made) made.emplace(change.key.bytes);
       if (change.kind == Mutation::Kind::kPut && change.members.empty() &&
-          !(passes_new_keys && change.made) && change.db == 0)
+          !(passes_new_keys && made.contains(std::string(change.key.bytes))) && change.db == 0)
         keys.emplace_back(change.key.bytes);
     }
     bool passes_new_keys = false;
     Words keys;
+    std::set<std::string> made;  // by this request
   } writes;
   writes.passes_new_keys = restarts;
   TestServer server(1);
@@ -92,6 +94,7 @@ std::set<std::string> commands_by_ttl(const std::string& ttl_on, bool restarts) 
   std::set<std::string> commands;
   for (int step = 0; step < 6000; step++, server.now_ms++) {
     const Words request = asker.request();
+    writes.made.clear();
     server.run(request);
     for (const std::string& key : std::exchange(writes.keys, {})) {
       const Found found = found_in(server, key);
@@ -140,7 +143,8 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
        R"("table", "", "columns", "", "strip-prefix", "no", "load", "", "save", "", "delete", "", )"
        R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"
        R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
-       R"("follow", "no", "follow-tables", "", "max-stale", "10s", "keys-to-sort", :0])"},
+       R"("follow", "no", "follow-tables", "", "max-stale", "10s", "value-type", "string", )"
+       R"("keys-to-sort", :0])"},
       {"map.del b*", ":1"},
       {"map.del b*", ":0"},
       {"ttl b1", ":300"},

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/modules.h"
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/introspection.h"
@@ -142,12 +143,15 @@ void cmd_command_count(Context& cx, Args) {
 // -- COMMAND LIST
 
 struct ListFilter {
-  std::optional<Bytes> category, pattern;
-  bool of_module = false;  // there are no modules
+  std::optional<Bytes> category, pattern, module;
 };
 
 bool matches(const ListFilter& filter, const CommandSpec& spec) {
-  if (filter.of_module) return false;
+  if (filter.module) {
+    return std::ranges::any_of(kBuiltInModules, [&](const BuiltInModule& module) {
+      return equal_ignore_case(module.name, *filter.module) && module.group == spec.group;
+    });
+  }
   if (filter.pattern) return glob_match(*filter.pattern, spec.name, true);
   if (!filter.category) return true;
   return std::ranges::any_of(acl_categories(spec), [&](Bytes category) {
@@ -161,7 +165,7 @@ void cmd_command_list(Context& cx, Args args) {
     if (args.size() != 5 || !equal_ignore_case(args[2], "filterby"))
       return cx.reply.error(err::kSyntax);
     if (equal_ignore_case(args[3], "module")) {
-      filter.of_module = true;
+      filter.module = args[4];
     } else if (equal_ignore_case(args[3], "aclcat")) {
       filter.category = args[4];
     } else if (equal_ignore_case(args[3], "pattern")) {

@@ -223,6 +223,12 @@ TEST_CASE("replica stream: random commands make the same keys elsewhere") {
     if (one != nullptr) MESSAGE("DEBUG DIGEST says " << test.digest());
   }
   for (const char* name : kKnown) unknown.erase(name);
+  // The modules of both Redis and Valkey have these, except that only Redis's filters have chunks.
+  for (const char* name :
+       {"bf.add", "bf.insert", "bf.loadchunk", "bf.madd", "bf.reserve", "json.arrappend",
+        "json.arrinsert", "json.arrtrim", "json.del", "json.forget", "json.numincrby", "json.set",
+        "json.strappend", "json.toggle"})
+    unknown.erase(name);
   for (const std::string& name : unknown) CHECK_MESSAGE(false, name << " is new to Redis 7.0");
 }
 

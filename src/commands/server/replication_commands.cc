@@ -172,6 +172,14 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
   if (takes_over(args)) wanted.add_all();
 }
 
+// I38
+bool would_lose_keys(const Context& cx) {
+  replication::ReplicaPeer peer{.module_keys = &cx.server.module_keys};
+  if (const auto& said = cx.session->info().replconf; said != nullptr)
+    peer.say(std::vector<Bytes>(said->begin(), said->end()));
+  return peer.would_lose_keys();
+}
+
 // PSYNC and SYNC. The connection goes to the replication thread when the replies to earlier
 // requests have left.
 void cmd_psync(Context& cx, Args args) {
@@ -181,6 +189,7 @@ void cmd_psync(Context& cx, Args args) {
   }
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
+  if (would_lose_keys(cx)) return cx.reply.error(ModuleKeys::kRefusal);
   if (args.size() >= 3 && !integer_argument(cx, args[2])) {
     return log::warning("replication",
                         "Replica %s asks for synchronization but with a wrong offset",

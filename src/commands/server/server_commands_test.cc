@@ -16,7 +16,10 @@ namespace {
 constexpr Step kServerSteps[] = {
     {"TIME x", "-ERR wrong number of arguments for 'time' command"},
     {"INFO nosuch", "\"\""},
-    {"INFO Modules", "\"# Modules\\x0d\\x0a\""},
+    {"INFO Modules",
+     R"("# Modules\x0d\x0a)"
+     R"(module:name=ReJSON,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a)"
+     R"(module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a")"},
     {"INFO cluster", "\"# Cluster\\x0d\\x0acluster_enabled:0\\x0d\\x0a\""},
     {"CONFIG", "-ERR wrong number of arguments for 'config' command"},
     {"CONFIG NOSUCH", "-ERR unknown subcommand 'NOSUCH'. Try CONFIG HELP."},

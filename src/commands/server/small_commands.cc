@@ -1,4 +1,4 @@
-// MODULE, as a server without modules answers it, and LOLWUT.
+// MODULE, which lists what is built in, and LOLWUT.
 #include <algorithm>
 #include <string>
 
@@ -8,15 +8,16 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "commands/module_types.h"
 #include "process/server.h"
 
 namespace cobnut {
 namespace {
 
-void cmd_module_list(Context& cx, Args) { cx.reply.array(0); }
+void cmd_module_list(Context& cx, Args) { reply_modules(cx.reply); }
 
 void cmd_module_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {"LIST", "    The modules that are loaded: none."};
+  constexpr Bytes kLines[] = {"LIST", "    The modules that are built in."};
   reply_help(cx, kLines);
 }
 

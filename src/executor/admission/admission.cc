@@ -15,6 +15,7 @@
 #include "executor/admission/map_limits.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
+#include "rdb/format.h"
 
 namespace cobnut {
 namespace {
@@ -175,6 +176,19 @@ Bytes queue_has_memory(const AdmissionRequest& q) {
   return q.server.write_guards.any() ? write_error(q) : Bytes();
 }
 
+// The command itself asks too, but by then half of its transaction may have run.
+Bytes replicas_know_type(const AdmissionRequest& q) {
+  if (!q.server.module_keys.are_refused()) return {};
+  bool makes_key = false;
+  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
+    constexpr auto kOfModule = static_cast<char>(rdb::ValueType::kModule);
+    makes_key |= (spec.flags & kTakesPayload)
+                     ? args[3].starts_with(kOfModule)
+                     : (spec.flags & kDenyOom) && is_module_type(spec.type);
+  });
+  return makes_key ? ModuleKeys::kRefusal : Bytes();
+}
+
 // In RESP2, messages can't be told from replies.
 Bytes is_free_of_messages(const AdmissionRequest& q) {
   const Session& session = *q.request.session;
@@ -272,6 +286,7 @@ constexpr Check kChecks[] = {
     {kOnce, kNeedingMemory, has_memory},
     {kOnce, ways({kQueue}), queue_has_memory},
     {kOnce, kWriting, takes_writes},
+    {kOnce, ways({kQueue, kTransaction}), replicas_know_type},
     {kEachCommand, ways({kRead}), is_free_of_messages},
     {kOnce, ways({kRead, kScript}), data_are_fresh},
     {kOnce, ways({kTransaction}), queue_gets_fresh_data},

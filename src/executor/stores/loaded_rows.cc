@@ -6,6 +6,8 @@
 #include "executor/admission/admission.h"
 #include "keyspace/scopes.h"
 #include "types/hash/hash_builder.h"
+#include "types/json/document.h"
+#include "types/json/pack.h"
 
 namespace cobnut {
 namespace {
@@ -18,6 +20,11 @@ constexpr CommandSpec kLoadRow{.name = "load",
                                .keys = {1, -1, 1},
                                .route = Route::kKeys,
                                .record = record_value};
+
+bool is_document(const Server& server, const Key& key) {
+  const Store* const store = server.stores.of_key(0, key.bytes);
+  return store != nullptr && store->type == Type::kJson;
+}
 
 bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row& row,
              int64_t expiry_ms) {
@@ -35,8 +42,18 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
     if (may_be_of_map) keyspace.set_map_ttl(0, key, true);
     return done == Written::kOk;
   };
-  if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
   const Options& options = server.options.current();
+  // The loader has checked the text. Only an unsent change from before `value-type` may be no JSON.
+  json::Buffer packed;
+  if (row.kind == Row::Kind::kString && is_document(server, key) &&
+      json::pack(row.texts[0], {.naming = {options.json_shared_names, key.position}}, packed)) {
+    const Value document = json::value_of(packed.bytes(), keyspace.heap());
+    if (put(document)) return true;
+    if (document.collection != nullptr) keyspace.heap().discard(document.collection);
+    return false;
+  }
+  if (packed.failed()) return false;
+  if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
   HashBuilder hash(keyspace.heap(),
                    {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
                     .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
@@ -58,6 +75,7 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
   std::vector<Bytes> words = {kLoadRow.name};
   std::vector<Position> positions;
   for (const Key& key : names) {
+    if (server.module_keys.are_refused() && is_document(server, key)) return ModuleKeys::kRefusal;
     words.push_back(key.bytes);
     positions.push_back(key.position);
   }
@@ -74,6 +92,7 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_
   Reply reply(nothing, 2);
   const Client client;
   Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
+  if (is_document(server, key)) server.module_keys.note_key();
   if (effects != nullptr) effects->begin_command(0);
   const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   if (effects != nullptr) effects->end_command(cx, {});

@@ -10,6 +10,8 @@
 #include "command/key_access.h"
 #include "executor/stores/outbox_records.h"
 #include "types/hash/hash.h"
+#include "types/json/document.h"
+#include "types/json/print.h"
 
 namespace cobnut {
 namespace {
@@ -49,6 +51,8 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
 Row row_of(const Entry& entry, int64_t now_ms) {
   TextBuffer buffer;
   if (entry.type() == Type::kString) return {Row::Kind::kString, {std::string(entry.text(buffer))}};
+  if (entry.type() == Type::kJson)
+    return {Row::Kind::kString, {json::text_of(json::root_of(entry))}};
   char digits[kIntTextMax];
   Row row{Row::Kind::kHash};
   HashView(entry, now_ms).for_each([&](const HashField& field) {
@@ -67,7 +71,8 @@ void keep_expiry(RowChange& change, const RowChange* unsent, int64_t of_key_ms) 
 // The key is gone. Nothing: its row stays as it is.
 std::optional<RowChange> removal_of(const Context& cx, const Store& store,
                                     const RowChange* unsent) {
-  if (cx.spec.key_flags.has(KeyFlags::kDeletes)) return RowChange{RowChange::Kind::kDelete};
+  if (cx.spec.key_flags.has(KeyFlags::kDeletes) || cx.spec.type == Type::kJson)
+    return RowChange{RowChange::Kind::kDelete};
   if (cx.spec.type == Type::kHash) {  // its last field has gone
     RowChange emptied{.row = {Row::Kind::kHash}};
     if (store.has_expiry) keep_expiry(emptied, unsent, kNoExpiry);
@@ -88,8 +93,8 @@ std::optional<RowChange> change_of(Context& cx, const Store& store, const Key& k
       changed.expiry == ChangedKey::Expiry::kGiven && found->client_expiry_ms() != kNoExpiry;
   if (gives_ttl && !store.has_expiry) cx.server.maps.warn_of_unstored_ttl(key.bytes);
   // A key of another type was there before the store, and no write to it is admitted.
-  const Type type = store.has_hashes ? Type::kHash : Type::kString;
-  if (found->type() != type || (!changed.value_changed && !store.has_expiry)) return std::nullopt;
+  if (found->type() != store.type || (!changed.value_changed && !store.has_expiry))
+    return std::nullopt;
   RowChange change{.row = row_of(*found.entry, cx.keys.now_ms())};
   if (!store.has_expiry || !found->has_expiry()) return change;
   if (gives_ttl) change.row.expiry_ms = found->expiry_ms();

@@ -19,7 +19,12 @@ bool brings_string(const Stores& stores, const KeyAccess& access, Keys& keys) {
     return args[3].empty() || static_cast<rdb::ValueType>(args[3][0]) == rdb::ValueType::kString;
   if (const Found source = keys.peek(Key(args[1]))) return source->type() == Type::kString;
   const Store* const of_source = stores.of_key(keys.db(), args[1]);
-  return of_source == nullptr || !of_source->has_hashes;
+  return of_source == nullptr || of_source->type == Type::kString;
+}
+
+const char* values_of(const Store& store) {
+  if (store.type == Type::kJson) return "JSON documents, which only JSON commands may write";
+  return store.has_hashes ? "hashes, which only commands for hashes may write" : "strings";
 }
 
 // Why the store cannot follow this write; empty: it can.
@@ -30,17 +35,13 @@ std::string refusal_by_store(const Stores& stores, const Store& store, const Key
   if (spec.flags & kMovesKey)
     return "ERR " + to_upper(spec.name) +
            " is not allowed for a key of a map that writes to a store";
-  const bool has_hashes = store.has_hashes;
-  bool fits = spec.type == (has_hashes ? Type::kHash : Type::kString);
+  bool fits = spec.type == store.type;
   if (spec.flags & (kCopiesKey | kTakesPayload)) {
-    fits = !has_hashes && brings_string(stores, access, keys);
+    fits = store.type == Type::kString && brings_string(stores, access, keys);
   } else if (spec.type == Type::kEnd) {
     fits = !access.of_row.has(KeyFlags::kOw);  // SORT stores a list
   }
-  if (!fits) {
-    return std::string("WRONGTYPE the store of this map holds only ") +
-           (has_hashes ? "hashes, which only commands for hashes may write" : "strings");
-  }
+  if (!fits) return std::string("WRONGTYPE the store of this map holds only ") + values_of(store);
   if (!(spec.flags & kGivesMemberTtl)) return {};
   return "ERR a field of a map that writes to a store cannot have a TTL";
 }

@@ -10,7 +10,10 @@
 
 namespace cobnut {
 
-enum class Type : uint8_t { kString, kList, kSet, kZset, kHash, kStream, kEnd };
+enum class Type : uint8_t { kString, kList, kSet, kZset, kHash, kStream, kJson, kBloom, kEnd };
+
+// Redis and Valkey have these types as modules, and Cobnut before 0.3.0 lacks them.
+constexpr bool is_module_type(Type type) { return type == Type::kJson || type == Type::kBloom; }
 
 struct TypeRow {
   Type type;
@@ -26,6 +29,8 @@ inline constexpr TypeRow kTypeRows[] = {
     {Type::kZset, "zset", "sortedset", 3, Event::kZexpired},
     {Type::kHash, "hash", "hash", 4, Event::kHexpired},
     {Type::kStream, "stream", "stream", 6},
+    {Type::kJson, "ReJSON-RL", "json", 5},
+    {Type::kBloom, "MBbloom--", "bloom", 5},
 };
 
 // The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND
@@ -41,6 +46,7 @@ enum class Encoding : uint8_t {
   kQuicklist,
   kSkiplist,
   kStream,
+  kModule,  // of all module types. Only strings are kRaw
   kEnd,
 };
 
@@ -54,6 +60,7 @@ inline constexpr EncodingRow kEncodingRows[] = {
     {Encoding::kListpack, "listpack"}, {Encoding::kHashtable, "hashtable"},
     {Encoding::kIntset, "intset"},     {Encoding::kQuicklist, "quicklist"},
     {Encoding::kSkiplist, "skiplist"}, {Encoding::kStream, "stream"},
+    {Encoding::kModule, "raw"},
 };
 
 constexpr size_t kTypeCount = static_cast<size_t>(Type::kEnd);

@@ -156,9 +156,10 @@ class Importer {
     FileBytes& file = **opened;
     size_t begin = 0;
     if (begins_as_dump(file)) {
-      auto end = load_dump_part(server_, file);
-      if (!end.ok()) return Error{path + ": " + end.error()};
-      begin = *end;
+      Result<rdb::FileFacts> dump = load_dump_part(server_, file);
+      if (!dump.ok()) return Error{path + ": " + dump.error()};
+      begin = dump->bytes;
+      replay_.set_speaks_valkey(dump->is_of_valkey);
     }
     Status added = add_requests(file, begin, is_last);
     if (!file.problem().empty()) added = Error{file.problem()};

@@ -78,6 +78,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
   const Found old = keyspace.peek(file_key.db, key);
   if (old && !how.replaces) return false;
+  if (is_module_type(loaded.value.type)) server.module_keys.note_key();
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) != Written::kOk)
     return false;
@@ -161,7 +162,7 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   for (const std::string& module : facts->skipped_modules) {
     log::warning("save",
                  "the auxiliary data of the module type %s are left out, because this "
-                 "server has no modules",
+                 "server lacks the module",
                  module.c_str());
   }
   server.compression.end_loading();
@@ -209,10 +210,8 @@ Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool
   return facts.ok() ? check_database(facts->origin.db, databases) : Error{facts.error()};
 }
 
-Result<size_t> load_dump_part(Server& server, rdb::FileInput& file) {
-  auto facts = load_bytes(server, file, {}, rdb::Follows::kOtherData);
-  if (!facts.ok()) return Error{facts.error()};
-  return facts->bytes;
+Result<rdb::FileFacts> load_dump_part(Server& server, rdb::FileInput& file) {
+  return load_bytes(server, file, {}, rdb::Follows::kOtherData);
 }
 
 }  // namespace cobnut

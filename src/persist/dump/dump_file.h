@@ -51,7 +51,7 @@ Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHo
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const LoadHow& how);
 // Reads all of a file without storing anything: whether load_dump() would take it.
 Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on);
-// The same for the beginning of a file that goes on with other data. Returns where these begin.
-Result<size_t> load_dump_part(Server& server, rdb::FileInput& file);
+// The same for the beginning of a file that goes on with other data, at FileFacts::bytes.
+Result<rdb::FileFacts> load_dump_part(Server& server, rdb::FileInput& file);
 
 }  // namespace cobnut

@@ -207,9 +207,16 @@ def hello_rule(words, ours, theirs):
         return rules.same(words, ours, theirs)
     known = [option_values(reply) for reply in (ours, theirs)]
     names = [list(one) for one in known]
-    own = (b"server", b"version", b"id")
+    own = (b"server", b"version", b"id", b"modules")
     return type(ours) is type(theirs) and names[0] == names[1] and all(
         rules.identical(known[0][name], known[1][name]) for name in names[0] if name not in own)
+
+
+def acl_rule(words, ours, theirs):
+    """The reference runs without modules, so it lacks their categories."""
+    if isinstance(ours, list) and [word.upper() for word in words[1:]] == [b"CAT"]:
+        ours = type(ours)(name for name in ours if name not in (b"json", b"bloom"))
+    return rules.any_order(words, ours, theirs)
 
 
 def debug_rule(words, ours, theirs):
@@ -239,5 +246,5 @@ RULES = {
     b"HELLO": hello_rule,
     b"LATENCY": latency_rule,
     b"SLOWLOG": latency_rule,
-    b"ACL": rules.any_order,
+    b"ACL": acl_rule,
 }

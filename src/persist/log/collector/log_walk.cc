@@ -8,6 +8,8 @@
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "persist/log/collector/value_parts.h"
+#include "types/json/document.h"
+#include "types/json/print.h"
 
 namespace cobnut::data_log {
 namespace {
@@ -237,9 +239,11 @@ void LogWalk::keep(int db, const Entry& entry, const Census::Spot& spot, uint64_
   spot.marks->set(spot.index, at_from_[static_cast<size_t>(db)], is_used);
 }
 
-// Of the record of a value. A large collection takes more in memory than in the log.
+// Of the record of a value. A large collection takes more in memory than in the log, and a JSON
+// document less.
 uint64_t LogWalk::estimate(const Entry& entry) const {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
+  if (entry.type() == Type::kJson) return others + json::estimate_text_size(json::root_of(entry));
   const Collection* const collection = entry.collection();
   if (collection == nullptr) return others + entry.plain_size();
   const double share =
@@ -261,7 +265,8 @@ void LogWalk::copy(int db, Found found, Area to) {
                       *found.entry);
   const uint64_t bytes = records.size() - before;
   counts_.living += bytes;
-  if (const Collection* const collection = found->collection()) {
+  if (const Collection* const collection = found->collection();
+      collection != nullptr && found->type() != Type::kJson) {
     collection_bytes_ += collection->bytes();
     collection_record_bytes_ += bytes;
   }

@@ -33,6 +33,8 @@
 // back to a server that knows format 1 alone. Format 3 adds the records of the outbox
 // (executor/stores/outbox_records.h), and Record::Kind::kRename. Format 4 adds Record::has_map_ttl.
 // A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
+// Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
+// with its marks has format 5 then.
 #pragma once
 
 #include <compare>
@@ -50,7 +52,8 @@ constexpr uint16_t kSecondFormat = 2;
 constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kMapTtlFormat = 4;
-constexpr uint16_t kFormat = 4;  // the newest that this server knows
+constexpr uint16_t kModuleFormat = 5;
+constexpr uint16_t kFormat = 5;  // the newest that this server knows
 constexpr size_t kUnit = 8;      // bytes
 
 struct FileHeader {

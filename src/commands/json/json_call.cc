@@ -1,0 +1,117 @@
+#include "commands/json/json_call.h"
+
+#include <algorithm>
+
+#include "base/errors.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "process/server.h"
+#include "types/json/document.h"
+#include "types/json/pack.h"
+
+namespace cobnut {
+
+void JsonCall::refuse_arity() {
+  refuse("ERR wrong number of arguments for '" + std::string(cx.spec.name) + "' command");
+}
+
+void JsonCall::refuse_kind(json::Kind wanted, json::Node found) {
+  refuse("WRONGTYPE wrong type of path value - expected " + std::string(kind_name(wanted)) +
+         " but found " + std::string(kind_name(found.kind())));
+}
+
+// ---- arguments
+
+int64_t JsonCall::integer(size_t word, int64_t if_absent) {
+  const std::optional<int64_t> number = word < args.size() ? parse_int(args[word]) : if_absent;
+  if (!number) refuse("Couldn't parse as integer");
+  return number.value_or(0);
+}
+
+JsonFormat JsonCall::format(Bytes name, Bytes name_of_text) {
+  const bool expands = equal_ignore_case(name, "expand"),
+             is_text = equal_ignore_case(name, name_of_text);
+  if (!expands && !is_text && !equal_ignore_case(name, "expand1")) refuse("ERR wrong reply format");
+  if (cx.reply.resp() == 2 && !cx.client.replays)
+    refuse("ERR FORMAT argument is not supported on RESP2");
+  return is_text ? JsonFormat::kText : expands ? JsonFormat::kExpand : JsonFormat::kExpandScalars;
+}
+
+JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key, json::FloatWidth width) {
+  const json::PackHow how{(cx.spec.flags & kWrite) ? naming(key) : json::Naming(), depth_max(),
+                          width};
+  values_.cut(0);
+  uint32_t deepest = 0;
+  for (const Bytes text : texts) {
+    Result<uint32_t> depth = json::pack(text, how, values_);
+    if (!depth.ok()) return refuse("ERR " + depth.error()), JsonValues();
+    deepest = std::max(deepest, *depth);
+  }
+  return {values_.bytes(), deepest};
+}
+
+json::Node JsonCall::root_of(const Entry* entry) {
+  if (entry == nullptr) return {};
+  if (entry->type() != Type::kJson) return refuse(err::kJsonOtherType), json::Node();
+  const json::Node root = json::root_of(*entry);
+  allow_for(root.whole_size());
+  return root;
+}
+
+json::Naming JsonCall::naming(const Key& key) const {
+  return {cx.server.options.current().json_shared_names, key.position};
+}
+
+// ---- replies
+
+size_t JsonCall::reply_bytes_max() const {
+  return static_cast<size_t>(cx.server.options.current().proto_max_bulk_len);
+}
+
+void JsonCall::refuse_long_reply() {
+  refuse("ERR the reply is longer than proto-max-bulk-len, or than the memory that is left");
+}
+
+bool JsonCall::may_reply(const json::Matches& matches) {
+  for (const json::Place* match : matches) reply_bytes_ += match->value.whole_size();
+  if (reply_bytes_ > reply_bytes_max()) refuse_long_reply();
+  return !failed();
+}
+
+void JsonCall::reply_text(const json::Buffer& text) {
+  if (text.failed()) refuse_long_reply();
+  if (!failed()) cx.reply.bulk(text.bytes());
+}
+
+void JsonCall::reply_value(json::Node value, JsonFormat format) {
+  using enum json::Kind;
+  Reply& reply = cx.reply;
+  if (!value) return reply.null();
+  if (format == JsonFormat::kText ||
+      (format == JsonFormat::kExpandScalars && value.is_container())) {
+    json::Buffer text;
+    json::print(text, value);
+    return text.failed() ? reply.error(err::kOutOfMemory) : reply.bulk(text.bytes());
+  }
+  const bool is_resp = format == JsonFormat::kResp, is_object = value.is(kObject);
+  if (value.is(kNull)) return reply.null();
+  if (value.is(kString)) return reply.bulk(value.text());
+  if (value.is(kInteger) && value.integer() <= INT64_MAX)
+    return reply.integer(static_cast<int64_t>(value.integer()));
+  if (value.is_number()) return reply.real(value.real());
+  if (value.is(kBoolean))
+    return is_resp ? reply.simple(value.boolean() ? "true" : "false")
+                   : reply.boolean(value.boolean());
+  if (is_resp) {
+    reply.array(1 + size_t{value.count()} * (is_object ? 2 : 1));
+    reply.simple(is_object ? "{" : "[");
+  } else {
+    is_object ? reply.map(value.count()) : reply.array(value.count());
+  }
+  each_child(value, [&](const json::Child& child) {
+    if (is_object) reply.bulk(child.name());
+    return reply_value(child.value, format), true;
+  });
+}
+
+}  // namespace cobnut

@@ -1,0 +1,103 @@
+// What the function of a JSON command gets. A function that meets an error leaves it in the call
+// and returns, and run_json() replies with it. So a function replies only when nothing can fail.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "command/command.h"
+#include "types/json/path/path.h"
+#include "types/json/print.h"
+
+namespace cobnut {
+
+// Redis's words, also where they lack a code.
+namespace err {
+constexpr Bytes kJsonOtherType = "Existing key has wrong Redis type";
+constexpr Bytes kJsonNoKey = "ERR could not perform this operation on a key that doesn't exist";
+constexpr Bytes kJsonNoPath = "ERR Path does not exist";
+constexpr Bytes kJsonNoArray = "ERR Path does not exist or not an array";
+constexpr Bytes kJsonNoObject = "ERR Path does not exist or not an object";
+}  // namespace err
+
+struct JsonValues {
+  Bytes packed;  // one after another
+  uint32_t depth = 0;
+
+  json::Node first() const { return json::Node(packed.begin()); }
+};
+
+// How values are replied: FORMAT.
+enum class JsonFormat : uint8_t {
+  kText,
+  kExpand,         // as maps, arrays and scalars of RESP3
+  kExpandScalars,  // containers stay text
+  kResp,           // JSON.RESP
+};
+
+class JsonCall : public json::Work {
+ public:
+  JsonCall(Context& its_cx, const Args& its_args)
+      : Work(!its_cx.client.replays), cx(its_cx), args(its_args) {}
+
+  Context& cx;
+  const Args& args;
+
+  void refuse(Bytes error) { fail(std::string(error)); }
+  void refuse_arity();
+  void refuse_kind(json::Kind wanted, json::Node found);
+
+  // -- arguments. After a mistake the call has failed, and the result means nothing.
+  json::Path path(size_t word) {  // the legacy root, if the request is shorter
+    json::Path parsed = json::parse_path(word < args.size() ? args[word] : ".", *this);
+    parsed.is_of_valkey = cx.client.speaks_valkey;
+    return parsed;
+  }
+  int64_t integer(size_t word, int64_t if_absent = 0);
+  JsonFormat format(Bytes name, Bytes name_of_text);
+  // The result is void after the next call.
+  JsonValues values(std::span<const Bytes> texts, const Key& key,
+                    json::FloatWidth width = json::kFloat64);
+  JsonValues value(size_t word) { return values(args.words().subspan(word, 1), args.key()); }
+
+  // The document of an entry, which adds to the budget. Nothing: it is absent, or of another type.
+  json::Node root_of(const Entry* entry);
+  json::Naming naming(const Key& key) const;
+  uint32_t depth_max() const {
+    return cx.client.replays ? json::kForeignDepthMax : json::kDepthMax;
+  }
+
+  // -- replies
+  size_t reply_bytes_max() const;
+  void refuse_long_reply();
+  bool may_reply(const json::Matches& matches);  // as values; false: the call has failed
+  void reply_text(const json::Buffer& text);
+  void reply_value(json::Node value, JsonFormat format);
+
+ private:
+  json::Buffer values_;
+  size_t reply_bytes_ = 0;
+};
+
+template <void (*kFunction)(JsonCall&)>
+void run_json(Context& cx, Args args) {
+  JsonCall call(cx, args);
+  kFunction(call);
+  if (call.failed()) cx.reply.error(call.error());
+}
+
+// Fills in what the rows of all JSON commands have in common.
+constexpr CommandSpec json_row(CommandSpec row) {
+  if (row.keys.first == 0) row.keys = {1, 1, 1};
+  row.route = Route::kKeys;
+  row.acl = "@json";
+  row.group = "json";
+  row.since = "8.0.0";
+  row.complexity = "O(N) where N is the size of the values that the path visits";
+  return row;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,75 @@
+#include "commands/json/json_records.h"
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+
+#include "types/json/path/path.h"
+#include "types/json/print.h"
+
+namespace cobnut {
+namespace {
+
+using EditKind = json::Edit::Kind;
+
+// valkey-json takes / and ~ in a name for the syntax of a JSON pointer.
+bool append_name(std::string& path, Bytes name) {
+  path.append("[\"").append(name).append("\"]");
+  return !name.empty() && !json::needs_escapes(name) && name.find_first_of("/~") == Bytes::npos;
+}
+
+// False: a name cannot stand in a record.
+bool append_path(std::string& path, const json::Place& place) {
+  if (place.parent == nullptr) return path = "$", true;
+  if (!append_path(path, *place.parent)) return false;
+  if (place.parent->value.is(json::Kind::kObject)) return append_name(path, place.name());
+  path += "[" + std::to_string(place.index) + "]";
+  return true;
+}
+
+// An edit may move or remove the places below it, and those beside it. So the deepest containers
+// come first. In each, values change before any of them moves, and removals go from the back. New
+// members keep their order.
+auto turn_of(const json::Edit* edit) {
+  const bool is_removal = edit->kind == EditKind::kRemove;
+  const bool is_inside = edit->kind >= EditKind::kAdd && !is_removal;
+  return std::tuple(~(edit->place->depth + is_inside), is_removal, is_inside,
+                    is_removal ? ~edit->place->index : 0, edit);
+}
+
+// Adds the name of the command and what follows its path.
+void complete(std::pmr::vector<Bytes>& words, const json::Edit& edit, json::Work& work) {
+  constexpr Bytes kCommands[] = {"JSON.SET",       "JSON.STRAPPEND", "JSON.SET",
+                                 "JSON.ARRINSERT", "JSON.ARRTRIM",   "JSON.DEL"};
+  const auto add = [&](const std::string& word) { words.push_back(work.keep(word)); };
+  words[0] = kCommands[static_cast<size_t>(edit.kind)];
+  if (edit.kind == EditKind::kInsert && edit.index == edit.place->value.count()) {
+    words[0] = "JSON.ARRAPPEND";
+  } else if (edit.count > 0) {
+    add(std::to_string(edit.index));
+  }
+  if (edit.kind == EditKind::kTrim) add(std::to_string(edit.index + edit.count - 1));
+  json::each_in_run(edit.values, false,
+                    [&](const json::Child& each) { return add(text_of(each.value)), true; });
+}
+
+}  // namespace
+
+JsonRecords records_of(const json::Change& change, Bytes key, json::Work& work) {
+  constexpr size_t kFramingBytes = 32;
+  std::pmr::vector<const json::Edit*> edits(work.memory());
+  for (const json::Edit& edit : change.edits()) edits.push_back(&edit);
+  std::ranges::sort(edits, {}, turn_of);
+  JsonRecords records(work.memory());
+  size_t bytes = 0;
+  for (std::string path; const json::Edit* edit : edits) {
+    if (bytes > change.size() || !append_path(path, *edit->place)) return {};
+    if (edit->kind == EditKind::kAdd && !append_name(path, edit->name)) return {};
+    if (path.size() > json::kPathBytesMax) return {};
+    complete(records.emplace_back() = {{}, key, work.keep(path)}, *edit, work);
+    bytes += kFramingBytes + key.size() + path.size() + edit->values.size();
+  }
+  return records;
+}
+
+}  // namespace cobnut

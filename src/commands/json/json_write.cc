@@ -1,0 +1,126 @@
+#include "commands/json/json_write.h"
+
+#include "command/arguments.h"
+#include "commands/json/json_records.h"
+#include "commands/module_types.h"
+#include "types/json/writer.h"
+
+namespace cobnut {
+
+bool may_store_document(JsonCall& call, const Key& key, size_t bytes) {
+  // With other shared names, a replica may need more bytes than its master.
+  const size_t bytes_max = call.cx.client.replays
+                               ? json::kTextPerPackedByte * json::kDocumentBytesMax
+                               : json::kDocumentBytesMax;
+  if (bytes > bytes_max)
+    call.refuse("ERR the document would take more than " + std::to_string(bytes_max) + " bytes");
+  return !call.failed() && may_store_module_value(call.cx, key, bytes);
+}
+
+bool may_apply(JsonCall& call, const Key& key, const json::Change& change) {
+  if (change.depth() > call.depth_max())
+    call.refuse("ERR recursion limit exceeded: a document nests at most " +
+                std::to_string(call.depth_max()) + " deep");
+  return !call.failed() && (!change.grows() || may_store_document(call, key, change.size()));
+}
+
+json::Matches JsonWrite::matches() {
+  if (!root) call_.refuse(err::kJsonNoKey);
+  json::Matches found = json::select(path, root, call_);
+  if (call_.failed()) found.clear();
+  json::drop_repeats(found);
+  return found;
+}
+
+// The records are made first, since they name places of the old document. Redis would remove a key
+// whose root a JSON.DEL empties, so that outcome is recorded whole.
+bool JsonWrite::commit(Event event) {
+  if (!may_apply(call_, key_, change)) return false;
+  if (change.edits().empty()) return true;
+  if (!wants_records()) return apply(event);
+  if (change.empties_root()) return apply(event) && (record_whole(), true);
+  if (has_plain_words && path.is_plain) return apply(event) && (record_own_words(), true);
+  const JsonRecords records = records_of(change, key_.bytes, call_);
+  if (!apply(event)) return false;
+  if (records.empty()) record_whole();
+  for (const auto& words : records) call_.cx.keys.effects()->write(call_.cx.keys, key_, words);
+  return true;
+}
+
+bool JsonWrite::put(Bytes document, Event event) {
+  if (!may_store_document(call_, key_, document.size()) || !store(document, event)) return false;
+  if (wants_records()) has_plain_words ? record_own_words() : record_whole();
+  return true;
+}
+
+void JsonWrite::remove_key() { call_.cx.keys.remove(key_, found_, Event::kJsonDel); }
+
+bool JsonWrite::apply(Event event) {
+  Keys& keys = call_.cx.keys;
+  json::Buffer flat;
+  if (!change.apply(static_cast<json::Document*>(found_->collection()), flat))
+    return flat.failed() ? written(call_.cx, Written::kNoMemory) : store(flat.bytes(), event);
+  if (root.is_branch() && root.whole_size() < json::kPackedBytesMax / 2) {
+    json::write_flat(flat, root);
+    Found found = found_;  // without memory it stays a Document
+    if (!flat.failed())
+      keys.at(key_).reform(
+          keys.db(), key_, found,
+          {.type = Type::kJson, .encoding = Encoding::kModule, .bytes = flat.bytes()});
+  }
+  keys.at(key_).committed(keys.db(), key_, event);
+  return true;
+}
+
+bool JsonWrite::store(Bytes document, Event event) {
+  Keys& keys = call_.cx.keys;
+  CollectionHeap& heap = keys.at(key_).heap();
+  const Value value = json::value_of(document, heap);
+  if (written(call_.cx, keys.put(key_, found_, value, Keyspace::kKeepExpiry, event))) return true;
+  if (value.collection != nullptr) heap.discard(value.collection);
+  return false;
+}
+
+bool JsonWrite::wants_records() const {
+  const Effects* const effects = call_.cx.keys.effects();
+  return effects != nullptr && effects->wants_records();
+}
+
+void JsonWrite::record_own_words() {
+  const std::span<const Bytes> request = call_.args.words();
+  std::pmr::vector<Bytes> words(request.begin(), request.end(), call_.memory());
+  words[0] = call_.cx.spec.name;  // the administrator may have renamed it
+  call_.cx.keys.effects()->write(call_.cx.keys, key_, words);
+}
+
+void JsonWrite::record_whole() {
+  Keys& keys = call_.cx.keys;
+  const std::string text = json::text_of(json::root_of(*keys.peek(key_).entry));
+  keys.effects()->write(keys, key_, {"JSON.SET", key_.bytes, "$", text});
+}
+
+// ---- results
+
+json::Node JsonResults::add_integer(json::Integer number) {
+  char* const packed = call_.allocate(json::kScalarRoom);
+  json::put_integer(packed, number);
+  return add(json::Node(packed)), last_;
+}
+
+json::Node JsonResults::add_double(double number) {
+  char* const packed = call_.allocate(json::kScalarRoom);
+  json::put_double(packed, number);
+  return add(json::Node(packed)), last_;
+}
+
+void JsonResults::reply_all(JsonFormat format) {
+  call_.cx.reply.array(values_.size());
+  for (const json::Node value : values_) call_.reply_value(value, format);
+}
+
+void JsonResults::reply(const json::Path& path, Bytes error) {
+  if (!path.is_legacy) return reply_all(JsonFormat::kExpand);
+  last_ ? call_.reply_value(last_, JsonFormat::kExpand) : call_.refuse(error);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,84 @@
+// A write to the document of one key. The command adds edits to `change`, and commit() checks the
+// limits, stores the outcome and records it. A write that is refused changes nothing.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "command/effects.h"
+#include "commands/json/json_call.h"
+#include "types/json/change.h"
+
+namespace cobnut {
+
+class JsonWrite {
+ public:
+  JsonWrite(JsonCall& call, const Key& key, const json::Path& its_path)
+      : call_(call),
+        key_(key),
+        found_(call.cx.keys.edit(key)),
+        path(its_path),
+        root(call.root_of(found_.entry)),
+        change(root, call.naming(key), call) {}
+  explicit JsonWrite(JsonCall& call) : JsonWrite(call, call.args.key(), call.path(2)) {}
+
+  // Each place once. There are none if the call has failed, which it does for an absent key.
+  json::Matches matches();
+
+  // These return false if the call has failed, or an error is replied.
+  bool commit(Event event);
+  bool put(Bytes document, Event event);  // in place of commit(): all of it, also of a new key
+  void remove_key();
+
+ private:
+  bool store(Bytes document, Event event);
+  bool apply(Event event);
+  bool wants_records() const;
+  void record_own_words();
+  void record_whole();
+
+  JsonCall& call_;
+  const Key key_;
+  const Found found_;
+
+ public:
+  const json::Path path;
+  const json::Node root;  // void after a change
+  json::Change change;
+  // The request means the same to Redis, Valkey and every Cobnut, if its path is plain.
+  bool has_plain_words = false;
+};
+
+// The limits alone. False: as for commit().
+bool may_store_document(JsonCall& call, const Key& key, size_t bytes);
+bool may_apply(JsonCall& call, const Key& key, const json::Change& change);
+
+// What a write has made of each match. A match of another kind has no value.
+class JsonResults {
+ public:
+  explicit JsonResults(JsonCall& call) : call_(call), values_(call.memory()) {}
+
+  void add(json::Node value = {}) { values_.push_back(value), last_ = value ? value : last_; }
+  json::Node add_integer(json::Integer number);
+  json::Node add_double(double number);
+  json::Node last() const { return last_; }
+  std::span<const json::Node> all() const { return values_; }
+
+  void reply_all(JsonFormat format);
+  // A legacy path gets only the last value, or else the error.
+  void reply(const json::Path& path, Bytes error);
+
+ private:
+  JsonCall& call_;
+  std::pmr::vector<json::Node> values_;
+  json::Node last_;
+};
+
+// A JSON command writes its records itself. With `record` set, a key that goes is always a DEL.
+constexpr CommandSpec json_write_row(CommandSpec row) {
+  row.flags |= kWrite;
+  row.record = record_value;
+  return json_row(row);
+}
+
+}  // namespace cobnut

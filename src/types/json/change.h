@@ -1,0 +1,96 @@
+// One change of a document, at any number of places. Its edits are first collected, and nothing is
+// written. The caller then looks at size() and depth(), and applies all of them in one pass, or
+// none. Places may lie inside each other, and an edit inside a value that goes has no effect.
+//
+// REQUIRES: no place gets two edits, except an object that gets members of different names. New
+// values have no branches, lie outside of the document, and outlive the Change.
+//
+// Cost: a copy of the packed document, or of one leaf in each branch on the way to a place.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "types/json/buffer.h"
+#include "types/json/document.h"
+#include "types/json/work.h"
+
+namespace cobnut::json {
+
+struct Edit {
+  enum class Kind : uint8_t { kReplace, kExtend, kAdd, kInsert, kTrim, kRemove };
+  Kind kind;
+  const Place* place;
+  Bytes values = {};              // one after another
+  Bytes name = {};                // kAdd
+  uint32_t index = 0, count = 0;  // of the elements that are inserted, or that stay
+};
+
+class Change {
+ public:
+  Change(Node root, const Naming& naming, Work& work)
+      : root_(root), naming_(naming), work_(work), edits_(work.memory()), patches_(work.memory()) {}
+
+  void replace(const Place& place, Bytes value);
+  void extend(const Place& string, Node suffix);
+  void add(const Place& object, Bytes name, Bytes value);  // REQUIRES: it lacks the name
+  void insert(const Place& array, uint32_t index, Bytes values, uint32_t count);
+  void trim(const Place& array, uint32_t index, uint32_t count);  // only these elements stay
+  void remove(const Place& place);                                // REQUIRES: it is not the root
+  void note_depth(uint32_t depth) { depth_ = std::max(depth_, depth); }  // that a new value reaches
+
+  std::span<const Edit> edits() const { return edits_; }
+  uint32_t depth() const { return depth_; }
+  bool grows() const { return growth_ > 0; }
+  size_t size() const { return root_.whole_size() + growth_; }  // afterwards, at most
+  // Whether remove() was called for every child of the root.
+  bool empties_root() const { return root_removals_ > 0 && root_removals_ == root_.count(); }
+
+  // True: the document has changed where it is. False: it is as before, and `out` has the new one
+  // without branches, or has failed. `document`: nullptr for a blob. All places are void then.
+  bool apply(Document* document, Buffer& out);
+
+ private:
+  // Replaces some bytes in one run of a container.
+  struct Patch {
+    const char* container;  // nullptr: the bytes are those of the root
+    Bytes old;
+    Bytes name = {}, bytes = {};
+    uint32_t run = 0;
+    int32_t added = 0;      // children
+    uint32_t order = 0;     // among the patches
+    bool extends = false;   // `old` is a string, and `bytes` follow its text
+    bool descends = false;  // `old` is a container with patches of its own
+  };
+  using Patches = std::span<const Patch>;
+
+  void note(Edit edit, size_t growth);
+  void add_patches(const Edit& edit);
+  void patch(const Place* container, Patch patch);
+  void patch_at_end(const Place& container, Patch patch);
+  void cut_elements(const Place& array, uint32_t first, uint32_t end);
+
+  Patches patches_of(const char* container) const;
+  void rewrite(Node container, Buffer& out);
+  void rewrite_branch(Node container, Buffer& out);
+  int64_t rewrite_run(Bytes run, Patches patches, Buffer& out);
+  void free_branches(const Patch& patch);
+
+  const Node root_;
+  const Naming naming_;
+  Work& work_;
+  std::pmr::vector<Edit> edits_;
+  std::pmr::vector<Patch> patches_;
+  Document* document_ = nullptr;
+  size_t growth_ = 0;
+  uint32_t depth_ = 0, root_removals_ = 0;
+};
+
+// Merges a patch into the values at these places, by RFC 7396. If the edits for two of them
+// collide, the earlier place wins.
+void merge(Change& change, std::span<const Place* const> places, Node patch, Work& work);
+
+}  // namespace cobnut::json

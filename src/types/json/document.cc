@@ -1,0 +1,232 @@
+#include "types/json/document.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "types/json/writer.h"
+
+namespace cobnut::json {
+namespace {
+
+bool needs_branch(Node value) { return value.is_container() && value.size() > kPackedBytesMax; }
+
+size_t size_in_leaf(const Child& child) {
+  return child.packed_name().size() +
+         (needs_branch(child.value) ? kHeadBytesMax : child.value.size());
+}
+
+template <typename T>
+char* block_of(T* items) {
+  return reinterpret_cast<char*>(items);
+}
+
+}  // namespace
+
+Node root_of(const Entry& entry) {
+  const auto* const document = static_cast<const Document*>(entry.collection());
+  return document == nullptr ? Node(entry.stored().begin()) : document->root();
+}
+
+Value value_of(Bytes packed, CollectionHeap& heap) {
+  const Node root(packed.begin());
+  if (!needs_branch(root))
+    return {.type = Type::kJson, .encoding = Encoding::kModule, .bytes = packed};
+  return {
+      .type = Type::kJson, .encoding = Encoding::kModule, .collection = new Document(heap, root)};
+}
+
+Document::Document(CollectionHeap& heap, Node container) : Collection(heap, sizeof(Document)) {
+  put_branch(root_, container);
+}
+
+Collection* Document::copy(CollectionHeap& to) const {
+  Buffer flat;
+  write_flat(flat, root());
+  ASSERT(!flat.failed());
+  return new Document(to, Node(flat.data()));
+}
+
+// ---- making branches
+
+char* Document::put_branch(char* to, Node container) {
+  auto* const branch = new (allocate(sizeof(Branch)))
+      Branch{.is_object = container.is(Kind::kObject), .next = branches_};
+  if (branches_ != nullptr) branches_->previous = branch;
+  branches_ = branch;
+  std::vector<Leaf> leaves;
+  cut_leaves(*branch, container.run(0), leaves);
+  splice_leaves(*branch, 0, 0, leaves);
+  index_leaves(*branch, 0);
+  *to = static_cast<char>(branch->is_object ? kObjectBranchTag : kArrayBranchTag);
+  memcpy(to + 1, static_cast<const void*>(&branch), sizeof(void*));
+  return to + kHeadBytesMax;
+}
+
+// A leaf that is only a little too large stays whole. Insertions at one place would otherwise cut
+// off a leaf of one element each.
+void Document::cut_leaves(Branch& branch, Bytes children, std::vector<Leaf>& to) {
+  const uint32_t count_max = branch.is_object ? kLeafMembers : kLeafElements;
+  size_t size = 0, count = 0;
+  each_in_run(children, branch.is_object, [&](const Child& child) {
+    const auto before = static_cast<size_t>(child.begin - children.data());
+    const size_t more = size_in_leaf(child), rest = children.size() - before;
+    const bool is_full = count >= count_max || size + more > kLeafBytes;
+    if (count > 0 && is_full && (rest >= size / 2 || size > 2 * kLeafBytes)) {
+      to.push_back(make_leaf(branch, children.substr(0, before)));
+      children.remove_prefix(before);
+      size = count = 0;
+    }
+    size += more;
+    count++;
+    return true;
+  });
+  if (count > 0) to.push_back(make_leaf(branch, children));
+}
+
+Leaf Document::make_leaf(Branch& branch, Bytes children) {
+  Leaf leaf;
+  each_in_run(children, branch.is_object, [&](const Child& child) {
+    leaf.size += static_cast<uint32_t>(size_in_leaf(child));
+    if (child.value.is_branch()) leaf.whole_bytes += child.value.branch()->whole_bytes;
+    return ++leaf.count, true;
+  });
+  if (leaf.count == 0) return leaf;
+  char* to = leaf.data = allocate(leaf.size);
+  const char* copied = children.begin();
+  if (leaf.size < children.size()) {
+    each_in_run(children, branch.is_object, [&](const Child& child) {
+      if (!needs_branch(child.value)) return true;
+      to = put_branch(put_bytes(to, {copied, child.value.begin()}), child.value);
+      leaf.whole_bytes += Node(to - kHeadBytesMax).branch()->whole_bytes;
+      return copied = child.value.end(), true;
+    });
+  }
+  put_bytes(to, {copied, children.end()});
+  leaf.whole_bytes += leaf.size;
+  branch.count += leaf.count;
+  branch.whole_bytes += leaf.whole_bytes;
+  return leaf;
+}
+
+void Document::splice_leaves(Branch& branch, size_t first, size_t end,
+                             std::span<const Leaf> leaves) {
+  const size_t after = branch.leaves.size() - end, count = first + leaves.size() + after;
+  Leaf* all = branch.leaves.data();
+  const auto make_room = [&] {
+    const size_t room = count + count / 8 + 1;
+    all = reinterpret_cast<Leaf*>(
+        reallocate(block_of(all), branch.leaves_room * sizeof(Leaf), room * sizeof(Leaf)));
+    branch.leaves_room = room;
+  };
+  if (count > branch.leaves_room) make_room();
+  if (count != branch.leaves.size()) memmove(all + count - after, all + end, after * sizeof(Leaf));
+  std::ranges::copy(leaves, all + first);
+  if (count < branch.leaves_room / 4) make_room();
+  branch.leaves = {all, count};
+}
+
+// Makes lookups find the children of all leaves from this one on.
+void Document::index_leaves(Branch& branch, size_t first) {
+  std::span<Leaf>& leaves = branch.leaves;
+  if (!branch.is_object) {
+    uint32_t index = first == 0 ? 0 : leaves[first - 1].first + leaves[first - 1].count;
+    for (Leaf& leaf : leaves.subspan(first)) leaf.first = index, index += leaf.count;
+    return;
+  }
+  size_t used = branch.slots_used;
+  for (const Leaf& leaf : leaves.subspan(first)) used += leaf.count;
+  if (used >= branch.slots.size() / 4 * 3 || branch.count < branch.slots_used / 4) {
+    clear_slots(branch);
+    first = 0;
+  }
+  for (auto number = static_cast<uint32_t>(first); number < leaves.size(); number++) {
+    each_in_run(leaves[number].bytes(), true, [&](const Child& member) {
+      const uint64_t hash = hash_of_name(member.name());
+      uint32_t& slot = branch.probe(hash, [&](uint32_t leaf) { return leaf == number; });
+      branch.slots_used += slot == 0;
+      return slot = Branch::slot_for(hash, number), true;
+    });
+  }
+}
+
+void Document::clear_slots(Branch& branch) {
+  const std::span<Leaf> leaves = branch.leaves;
+  const auto end = std::remove_if(leaves.begin() + 1, leaves.end(),
+                                  [](const Leaf& leaf) { return leaf.count == 0; });
+  splice_leaves(branch, static_cast<size_t>(end - leaves.begin()), leaves.size(), {});
+  release(block_of(branch.slots.data()), branch.slots.size_bytes());
+  const size_t count = std::bit_ceil(size_t{branch.count} * 3 / 2 + 4);
+  branch.slots = {reinterpret_cast<uint32_t*>(allocate(count * sizeof(uint32_t))), count};
+  std::ranges::fill(branch.slots, 0);
+  branch.slots_used = 0;
+}
+
+// ---- changing them
+
+// An object gets new members only at its end. So only its last leaf is ever cut.
+void Document::Rewrite::set_leaf(uint32_t number, Bytes children, bool has_new_children) {
+  Leaf& old = branch_.leaves[number];
+  document_.free_leaf(branch_, old);
+  if (branch_.is_object && !has_new_children) {
+    old = document_.make_leaf(branch_, children);
+    return;
+  }
+  if (end_ == 0) first_ = end_ = number;
+  leaves_.insert(leaves_.end(), &branch_.leaves[end_], &old);
+  end_ = size_t{number} + 1;
+  const size_t at = leaves_.size();
+  document_.cut_leaves(branch_, children, leaves_);
+  const bool is_alike = leaves_.size() == at + 1 && leaves_[at].count == old.count;
+  if (is_alike) leaves_[at].first = old.first;
+  moves_indexes_ |= !is_alike || has_new_children;
+}
+
+// A root may have lost all children. It keeps one leaf, into which new ones can go.
+void Document::Rewrite::finish() {
+  if (branch_.count == 0) leaves_.emplace_back();
+  document_.splice_leaves(branch_, first_, end_, leaves_);
+  document_.index_leaves(branch_, moves_indexes_ ? first_ : branch_.leaves.size());
+}
+
+// ---- freeing them
+
+void Document::free_leaf(Branch& branch, const Leaf& leaf) {
+  release(leaf.data, leaf.size);
+  branch.count -= leaf.count;
+  branch.whole_bytes -= leaf.whole_bytes;
+}
+
+void Document::free_branches(Node value) {
+  if (!value.is_branch()) return;
+  Branch& branch = *value.branch();
+  const auto free_child = [&](const Child& child) { return free_branches(child.value), true; };
+  for (const Leaf& leaf : branch.leaves) {
+    if (leaf.whole_bytes > leaf.size) each_in_run(leaf.bytes(), branch.is_object, free_child);
+    free_leaf(branch, leaf);
+  }
+  unlink(branch);
+}
+
+// Frees all of a branch except its leaves.
+void Document::unlink(Branch& branch) {
+  (branch.previous == nullptr ? branches_ : branch.previous->next) = branch.next;
+  if (branch.next != nullptr) branch.next->previous = branch.previous;
+  release(block_of(branch.leaves.data()), branch.leaves_room * sizeof(Leaf));
+  release(block_of(branch.slots.data()), branch.slots.size_bytes());
+  release(block_of(&branch), sizeof(Branch));
+}
+
+bool Document::free_some(size_t leaves) {
+  for (; leaves > 0 && branches_ != nullptr; leaves--) {
+    std::span<Leaf>& left = branches_->leaves;
+    if (left.empty()) {
+      unlink(*branches_);
+    } else {
+      free_leaf(*branches_, left.back());
+      left = left.first(left.size() - 1);
+    }
+  }
+  return branches_ != nullptr;
+}
+
+}  // namespace cobnut::json

@@ -1,0 +1,199 @@
+// A value inside a packed document, for reading. README.md has the layout and its reasons.
+//
+// Packed bytes exist only in memory, and only this folder writes them. So nothing here checks them.
+// Any number of threads may read one document.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+#include "types/json/branch.h"
+#include "types/json/decimal.h"
+#include "types/json/names.h"
+
+namespace cobnut::json {
+
+// How deeply containers nest. Valkey allows one more than Redis, so files and masters may bring it.
+constexpr uint32_t kDepthMax = 127, kForeignDepthMax = 128;
+// The text of packed bytes is at most so many times as long, for a long shared name with `false`.
+constexpr size_t kTextPerPackedByte = 14;
+constexpr size_t kDocumentBytesMax = 256 << 20;
+static_assert(kTextPerPackedByte * kDocumentBytesMax < UINT32_MAX, "simdjson must read its text");
+
+enum class Kind : uint8_t { kNull, kBoolean, kInteger, kDouble, kString, kArray, kObject };
+
+__extension__ using Integer = __int128;  // from -2^63 to 2^64 - 1
+
+// The first byte of a value. Numbers after it are little endian.
+enum Tag : uint8_t {
+  kShortStringTag = 0x80,  // plus its length. Lower tags are integers, or begin a shared name
+  kNullTag = 0xc0,
+  kFalseTag,
+  kTrueTag,
+  kRawDoubleTag,
+  // Plus 0, 1 or 2: a length of 1, 2 or 4 bytes. With 2 or 4, a container has a count of as many.
+  kStringTag = 0xc4,
+  kArrayTag = 0xc8,
+  kObjectTag = 0xcc,
+  kArrayBranchTag = kArrayTag + 3,  // a pointer to a Branch
+  kObjectBranchTag = kObjectTag + 3,
+  // Plus 0 to 7: a magnitude of 1 to 8 bytes. Plus kNegativeBit: the sign.
+  kIntegerTag = 0xd0,
+  kDecimalTag = 0xe0,  // a power of ten stands before the magnitude, in one byte
+};
+constexpr uint8_t kNegativeBit = 8;
+constexpr size_t kHeadBytesMax = 9;  // also of a whole number, and of a pointer with its tag
+
+struct TagRow {
+  Kind kind;
+  uint8_t head_bytes;    // all of the value, except what its length counts
+  uint8_t length_bytes;  // 0: it has no length
+  uint8_t unused = 0;    // rows of 4 bytes need no multiplication
+};
+inline constexpr std::array<TagRow, 256> kTagRows = [] {
+  std::array<TagRow, 256> rows{};
+  const auto set = [&](unsigned tag, Kind kind, unsigned head, unsigned length = 0) {
+    rows[tag] = {kind, static_cast<uint8_t>(head), static_cast<uint8_t>(length)};
+  };
+  for (unsigned i = 0; i < kShortStringTag; i++) set(i, Kind::kInteger, 1);
+  for (unsigned i = 0; i < kNullTag - kShortStringTag; i++)
+    set(kShortStringTag + i, Kind::kString, 1 + i);
+  set(kNullTag, Kind::kNull, 1);
+  set(kFalseTag, Kind::kBoolean, 1);
+  set(kTrueTag, Kind::kBoolean, 1);
+  set(kRawDoubleTag, Kind::kDouble, kHeadBytesMax);
+  for (unsigned i = 0, length = 1; i < 3; i++, length *= 2) {
+    set(kStringTag + i, Kind::kString, 1 + length, length);
+    set(kArrayTag + i, Kind::kArray, i == 0 ? 2 : 1 + 2 * length, length);
+    set(kObjectTag + i, Kind::kObject, i == 0 ? 2 : 1 + 2 * length, length);
+  }
+  set(kArrayBranchTag, Kind::kArray, kHeadBytesMax);
+  set(kObjectBranchTag, Kind::kObject, kHeadBytesMax);
+  for (unsigned i = 0; i < 2 * kNegativeBit; i++) {
+    set(kIntegerTag + i, Kind::kInteger, 2 + i % kNegativeBit);
+    set(kDecimalTag + i, Kind::kDouble, 3 + i % kNegativeBit);
+  }
+  return rows;
+}();
+
+// Reads 1 to 8 bytes, and none beyond them.
+[[gnu::always_inline]] inline uint64_t load_unsigned(const char* at, size_t bytes) {
+  const auto ends = [&]<typename Word>(Word) {
+    const size_t last = bytes - sizeof(Word);
+    return load_as<Word>(at) | uint64_t{load_as<Word>(at + last)} << 8 * last;
+  };
+  if (bytes == 1) return load_as<uint8_t>(at);
+  return bytes < 4 ? ends(uint16_t{}) : ends(uint32_t{});
+}
+
+class Node {
+ public:
+  Node() = default;  // no value
+  explicit Node(const char* at) : at_(at) {}
+  explicit operator bool() const { return at_ != nullptr; }
+
+  Kind kind() const { return row().kind; }
+  bool is(Kind wanted) const { return kind() == wanted; }
+  bool is_number() const { return is(Kind::kInteger) || is(Kind::kDouble); }
+  bool is_container() const { return kind() >= Kind::kArray; }
+
+  const char* begin() const { return at_; }
+  const char* end() const { return at_ + size(); }
+  [[gnu::always_inline]] size_t size() const {
+    return row().head_bytes + (row().length_bytes == 0 ? 0 : length());
+  }
+  Bytes bytes() const { return {at_, size()}; }
+  // The size with all that lies in branches.
+  size_t whole_size() const { return size() + (is_branch() ? branch()->whole_bytes : 0); }
+
+  // -- each REQUIRES a value of its kind
+  bool boolean() const { return tag() == kTrueTag; }
+  bool is_negative() const { return tag() >= kIntegerTag && (tag() & kNegativeBit) != 0; }
+  [[gnu::always_inline]] uint64_t magnitude() const {
+    return tag() < kShortStringTag ? tag() : load_unsigned(at_ + 1, row().head_bytes - 1u);
+  }
+  Integer integer() const { return is_negative() ? -Integer{magnitude()} : magnitude(); }
+  [[gnu::always_inline]] Decimal decimal() const {
+    if (tag() == kRawDoubleTag) return decimal_of(load_as<double>(at_ + 1));
+    return {load_unsigned(at_ + 2, row().head_bytes - 2u), load_as<int8_t>(at_ + 1), is_negative()};
+  }
+  double real() const;  // of an integer too
+  Bytes text() const {
+    return tag() < kNullTag ? Bytes(at_ + 1, tag() - kShortStringTag) : content();
+  }
+
+  // -- of containers. Their children stand in runs: one for each leaf of a branch, or else just one
+  bool is_branch() const { return tag() == kArrayBranchTag || tag() == kObjectBranchTag; }
+  Branch* branch() const { return load_as<Branch*>(at_ + 1); }
+  size_t runs() const { return is_branch() ? branch()->leaves.size() : 1; }
+  Bytes run(size_t i) const { return is_branch() ? branch()->leaves[i].bytes() : content(); }
+  uint32_t count() const;
+
+ private:
+  uint8_t tag() const { return static_cast<uint8_t>(*at_); }
+  const TagRow& row() const { return kTagRows[tag()]; }
+  [[gnu::always_inline]] size_t length() const {
+    return load_unsigned(at_ + 1, row().length_bytes);
+  }
+  Bytes content() const { return {at_ + row().head_bytes, length()}; }
+
+  const char* at_ = nullptr;
+};
+
+// An element of an array, or a member of an object.
+struct Child {
+  Child() = default;
+  Child(const char* at, bool has_name, uint32_t its_run = 0, uint32_t its_index = 0)
+      : begin(at), value(at), run(its_run), index(its_index) {
+    if (has_name) value = Node(has_shared_name() ? at + sizeof(NameNumber) : value.end());
+  }
+
+  bool has_shared_name() const { return load_as<uint8_t>(begin) < kShortStringTag; }
+  const SharedName& shared_name() const {
+    return shared_names[__builtin_bswap16(load_as<NameNumber>(begin))];
+  }
+  Bytes name() const { return has_shared_name() ? shared_name().text() : Node(begin).text(); }
+  Bytes packed_name() const { return {begin, value.begin()}; }  // empty for an element
+
+  const char* begin = nullptr;
+  Node value;
+  uint32_t run = 0;
+  uint32_t index = 0;  // in its array, or in its run of an object
+};
+
+// Calls `visit` for each child of a run, until that returns false. Returns whether it never did.
+template <typename Visit>
+bool each_in_run(Bytes bytes, bool has_names, Visit&& visit, uint32_t run = 0, uint32_t index = 0) {
+  for (const char* at = bytes.data(); at != bytes.data() + bytes.size(); index++) {
+    const Child child(at, has_names, run, index);
+    at = child.value.end();
+    if (!visit(child)) return false;
+  }
+  return true;
+}
+
+// The same for the children of a container, from one of its runs on.
+template <typename Visit>
+bool each_child(Node container, Visit&& visit, uint32_t run = 0) {
+  for (const size_t runs = container.runs(); run < runs; run++) {
+    const uint32_t index = container.is_branch() ? container.branch()->leaves[run].first : 0;
+    if (!each_in_run(container.run(run), container.is(Kind::kObject), visit, run, index))
+      return false;
+  }
+  return true;
+}
+
+// These walk one run, and add the children that they pass to `passed`.
+std::optional<Child> find_element(Node array, uint64_t index, size_t* passed);
+std::optional<Child> find_member(Node object, Bytes name, size_t* passed);
+
+inline uint32_t run_with(Node array, uint64_t index) {
+  return array.is_branch() ? array.branch()->leaf_with(index) : 0;
+}
+
+Bytes kind_name(Kind kind);  // as JSON.TYPE says it
+
+}  // namespace cobnut::json

@@ -1,0 +1,40 @@
+// No path harms the parser or the walk, and a match is the value to which its places lead.
+#include "types/json/path/path.h"
+#include "types/json/test_json.h"
+
+using namespace cobnut;
+using namespace cobnut::json;
+
+namespace {
+
+void try_path(Bytes text) {
+  static const std::string document =
+      packed(R"json({"a":[1,2.5,"a",{"a":{"a":[]},"b":"(a|b)*"},[null,true]],"b":{"a":1}})json");
+  Work work;
+  const Path path = parse_path(text, work);
+  const Matches matches = select(path, Node(document.data()), work);
+  ASSERT(!path.is_singular || matches.size() <= 1);
+  for (const Place* place : matches) {
+    for (; place->parent != nullptr; place = place->parent) {
+      const Node around = place->parent->value;
+      const auto found = around.is(Kind::kArray) ? work.element(around, place->index)
+                                                 : work.member(around, place->name());
+      ASSERT(found && found->value.begin() == place->value.begin());
+    }
+  }
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  constexpr Bytes kWords[] = {".a", ".b", "..*", "[",   "]", "?",       "@",      "$",      "1",
+                              "-",  ":",  ",",   "'a'", "'", "\\",      "==",     "<",      "=~",
+                              "&&", "||", "!",   "(",   ")", "length(", "count(", "match(", " "};
+  const Bytes input(reinterpret_cast<const char*>(data), size);
+  try_path(input);
+  for (const Bytes part : {input, input.substr(0, 2), input.substr(0, 3), input.substr(0, 6)}) {
+    for (const char* before : {"$..[", "$..[?@", "$..[?1=="})
+      try_path(before + spelled(part, kWords) + "]");
+  }
+  return 0;
+}

@@ -1,0 +1,36 @@
+// The regular expressions of one walk along a path. RE2 runs them in linear time, and the Work pays
+// for compiling and for matching. Cost: at most 1 MiB for each of the last 8.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "types/json/path/path.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace cobnut::json {
+
+class Patterns {
+ public:
+  explicit Patterns(Work& work) : work_(work) {}
+
+  // `how` is kMatch or kSearch with a pattern by RFC 9485, or kPattern. An invalid pattern matches
+  // nothing.
+  bool matches(Expression::Kind how, Bytes pattern, Bytes text);
+
+ private:
+  struct Compiled {
+    Expression::Kind how;
+    Bytes pattern;
+    std::shared_ptr<const re2::RE2> program;
+  };
+  const re2::RE2& compile(Expression::Kind how, Bytes pattern);
+
+  Work& work_;
+  std::vector<Compiled> compiled_;
+};
+
+}  // namespace cobnut::json

@@ -1,0 +1,94 @@
+#include "types/json/work.h"
+
+#include <algorithm>
+#include <compare>
+
+namespace cobnut::json {
+namespace {
+
+constexpr size_t kPassedPerStep = 4, kComparedPerStep = 64;  // children, and bytes
+constexpr size_t kStepsToProbe = 16;                         // its cache misses
+
+// A long double holds every integer and every double exactly.
+std::partial_ordering order_of_numbers(Node a, Node b) {
+  if (a.is(Kind::kInteger) && b.is(Kind::kInteger)) return a.integer() <=> b.integer();
+  const auto exact = [](Node number) {
+    return number.is(Kind::kInteger) ? static_cast<long double>(number.integer()) : number.real();
+  };
+  return exact(a) <=> exact(b);
+}
+
+bool have_equal_elements(Node a, Node b, Numbers numbers, Work& work) {
+  size_t run = 0;
+  Bytes rest;
+  return each_child(b, [&](const Child& child) {
+    if (rest.empty()) rest = a.run(run++);
+    const Node element(rest.begin());
+    rest.remove_prefix(element.size());
+    return are_equal(element, child.value, numbers, work);
+  });
+}
+
+}  // namespace
+
+bool Work::fail(std::string error) {
+  if (!failed()) error_ = std::move(error);
+  steps_ = INT64_MIN / 2;
+  return false;
+}
+
+bool Work::fail_by_steps() {
+  return !failed() &&
+         fail("ERR the path takes more than " + std::to_string(kSteps) + " steps plus " +
+              std::to_string(kStepsPerByte) + " for each byte of the document");
+}
+
+bool Work::fail_by_places() {
+  return !failed() &&
+         fail("ERR the path leads to more than " + std::to_string(kPlacesMax) + " values");
+}
+
+std::optional<Child> Work::member(Node object, Bytes name) {
+  size_t passed = 0;
+  const std::optional<Child> found = find_member(object, name, &passed);
+  spend((object.is_branch() ? kStepsToProbe : 1) + 2 * passed / kPassedPerStep +
+        name.size() / kComparedPerStep);
+  return found;
+}
+
+std::optional<Child> Work::element(Node array, uint64_t index) {
+  size_t passed = 0;
+  const std::optional<Child> found = find_element(array, index, &passed);
+  spend(1 + passed / kPassedPerStep);
+  return found;
+}
+
+const Place* Work::keep(const Place& place) {
+  if (place.kept != nullptr) return place.kept;
+  spend_place();
+  Place* const copy = make(place);
+  if (place.parent != nullptr) copy->parent = keep(*place.parent);
+  return place.kept = copy->kept = copy;
+}
+
+bool are_equal(Node a, Node b, Numbers numbers, Work& work) {
+  if (!work.spend(1 + std::min(a.size(), b.size()) / kComparedPerStep)) return false;
+  if (a.is_number() && b.is_number())
+    return (numbers == Numbers::kByValue || a.kind() == b.kind()) && order_of_numbers(a, b) == 0;
+  if (a.kind() != b.kind()) return false;
+  if (!a.is_container()) return a.bytes() == b.bytes();
+  if (a.count() != b.count()) return false;
+  if (a.is(Kind::kArray)) return have_equal_elements(a, b, numbers, work);
+  return each_child(b, [&](const Child& child) {
+    const std::optional<Child> other = work.member(a, child.name());
+    return other && are_equal(other->value, child.value, numbers, work);
+  });
+}
+
+bool is_less(Node a, Node b, Work& work) {
+  if (a.is_number() && b.is_number()) return order_of_numbers(a, b) < 0;
+  return a.is(Kind::kString) && b.is(Kind::kString) &&
+         work.spend(std::min(a.size(), b.size()) / kComparedPerStep) && a.text() < b.text();
+}
+
+}  // namespace cobnut::json

@@ -1,0 +1,84 @@
+// The memory and the budget of one command on documents. The first failure is kept, and all work
+// stops there. A command with a short plain path allocates nothing. Owner: that command.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory_resource>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "types/json/buffer.h"
+#include "types/json/node.h"
+
+namespace cobnut::json {
+
+// A value, and the way to it from the root.
+struct Place : Child {
+  const Place* parent = nullptr;        // nullptr: it is the root
+  uint32_t depth = 0;                   // how many containers are around it
+  mutable bool is_patched = false;      // for Change
+  mutable const Place* kept = nullptr;  // its copy by Work::keep()
+
+  Place below(const Child& child) const { return {child, this, depth + 1}; }
+};
+inline Place place_of_root(Node root) { return {Child(root.begin(), false)}; }
+
+using Matches = std::pmr::vector<const Place*>;
+
+class Work {
+ public:
+  // A step is a visit to one value, and takes some nanoseconds.
+  static constexpr int64_t kSteps = 1'000'000, kStepsPerByte = 16;
+  static constexpr int64_t kPlacesMax = 1 << 22;  // each takes up to 250 bytes
+
+  // What another server has done once meets no limit here.
+  explicit Work(bool has_limits = true) {
+    if (!has_limits) lift_limits();
+  }
+  void lift_limits() { steps_ = places_ = INT64_MAX / 2; }  // REQUIRES: it has not failed
+
+  void allow_for(size_t bytes) { steps_ += kStepsPerByte * static_cast<int64_t>(bytes); }
+  // False: the work has failed.
+  bool spend(size_t steps) {
+    return (steps_ -= static_cast<int64_t>(steps)) >= 0 || fail_by_steps();
+  }
+  bool spend_place() { return (--places_ >= 0 || fail_by_places()) && spend(1); }
+  bool fail(std::string error);  // returns false
+  bool failed() const { return !error_.empty(); }
+  const std::string& error() const { return error_; }  // a whole error reply
+
+  std::optional<Child> member(Node object, Bytes name);
+  std::optional<Child> element(Node array, uint64_t index);
+
+  // -- copies that last as long as this object
+  std::pmr::memory_resource* memory() { return &memory_; }
+  char* allocate(size_t bytes) { return static_cast<char*>(memory_.allocate(bytes, 1)); }
+  template <typename T>
+  T* make(const T& value) {
+    static_assert(std::is_trivially_destructible_v<T>);
+    return new (memory_.allocate(sizeof(T), alignof(T))) T(value);
+  }
+  Bytes keep(Bytes bytes) {
+    char* const copy = allocate(bytes.size());
+    return {copy, put_bytes(copy, bytes)};
+  }
+  const Place* keep(const Place& place);  // with its parents
+
+ private:
+  [[gnu::cold]] bool fail_by_steps();
+  [[gnu::cold]] bool fail_by_places();
+
+  alignas(16) char first_memory_[4096];
+  std::pmr::monotonic_buffer_resource memory_{first_memory_, sizeof first_memory_};
+  int64_t steps_ = kSteps, places_ = kPlacesMax;
+  std::string error_;
+};
+
+enum class Numbers : uint8_t { kByValue, kByKind };  // whether 1 and 1.0 are equal, or differ
+bool are_equal(Node a, Node b, Numbers numbers, Work& work);  // it looks names up in `a`
+bool is_less(Node a, Node b, Work& work);  // false unless both are numbers, or both strings
+
+}  // namespace cobnut::json
