@@ -37,6 +37,8 @@ ELEMENTS ?= 1000000
 UNITS ?=
 UPDATE ?=
 MODE ?= external
+# The directories of the git clones with the suites for JSON and Bloom filters: redis-compat/README.md.
+CLONES ?=
 
 # Where `make install` puts things: Debian's folders for /usr, else all below PREFIX. DESTDIR goes before each path:
 # the root of an image or a package.
@@ -133,7 +135,7 @@ bench:          ## CPU, memory and latency beside redis-server; BENCH="--rows ge
 compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
 	@tools/setup run test compat
 	@$(MAKE) --no-print-directory build
-	@redis-compat/run --mode $(MODE) --units "$(UNITS)" $(if $(UPDATE),--update) $(COMPAT)
+	@redis-compat/run --mode $(MODE) --units "$(UNITS)" --clones $(CLONES) $(if $(UPDATE),--update) $(COMPAT)
 	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus browser
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server

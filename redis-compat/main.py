@@ -8,6 +8,9 @@ that list pass. The exit status is 1 when a test that RESULTS.md counts as passe
 or when a unit ends early in external mode; --update writes RESULTS.md again (the rows of what ran).
 --binary valkey tests the reference server itself.
 
+The SUITES of module_suites.py test JSON and Bloom filters; `--units modules` names them all. Each runs
+only if --clones has a clone of its repository. RESULTS.md must give a reason for each test that fails.
+
 In spawn mode the suite starts the servers: the units of reference/spawn.txt need that, and
 RESULTS_SPAWN.md has their results. In cluster mode it starts clusters: reference/cluster.txt and
 RESULTS_CLUSTER.md.
@@ -26,6 +29,8 @@ from typing import List
 
 import clients
 import cluster_suite
+import module_results
+import module_suites
 import spawn_suite
 import suite
 import table
@@ -34,6 +39,7 @@ from tests.harness import ROOT, libraries
 from tests.harness.programs import fetched
 
 FOLDER = os.path.join(ROOT, "build", "compat")
+GROUPS = {"modules": list(module_suites.SUITES)}  # of --units
 
 
 class Progress:
@@ -66,12 +72,16 @@ def run_unit(tests, mode, unit):
     progress = Progress(unit)
     outcome = getattr(tests, mode)(unit, progress)
     progress.done(outcome)
-    with open(tests.log_path(unit, "failed"), "w", encoding="utf-8") as file:
+    keep_failures(tests, outcome)
+    return outcome
+
+
+def keep_failures(tests: suite.Suite, outcome: suite.Outcome) -> None:
+    with open(tests.log_path(outcome.unit, "failed"), "w", encoding="utf-8") as file:
         for name, why in outcome.failed.items():
             file.write(f"{name}\n{why}\n\n")
         for text in outcome.outside:
             file.write(f"outside of any test: {text}\n\n")
-    return outcome
 
 
 def run_client(name, binary, folder):
@@ -97,6 +107,32 @@ def run_clients(names: List[str], binary: str, server: str) -> List[table.Row]:
     return rows
 
 
+def run_modules(tests: suite.Suite, names: List[str], options: argparse.Namespace) -> List[str]:
+    """Runs these suites of JSON and Bloom filters. Returns what fails the run."""
+    if not names:
+        return []
+    ready, known = module_suites.prepare(names, options.clones), module_results.read()
+    rows, faults = [], []
+    for name in names:
+        if name not in ready:
+            repository, commit = module_suites.SUITES[name].source
+            print(f"{name} ... NOT RUN: it needs a clone of github.com/{repository} with {commit:.12} in CLONES")
+            faults += [f"not run: {name}"] if options.units else []
+            continue
+        progress = Progress(name)
+        outcome = module_suites.outcome_of(name, tests.program)
+        progress.done(outcome)
+        keep_failures(tests, outcome)
+        if outcome.ended_early:
+            faults.append(f"ended early: {name}")
+            continue
+        rows.append(row := module_results.row_of(outcome))
+        faults += [f"no reason in RESULTS.md: {text}" for text in module_results.complaints(row, known.get(name, row))]
+    if options.update:
+        module_results.write(updated(rows, known, module_suites.SUITES))
+    return faults
+
+
 def lost_since_results(rows, known):
     """Tests that are missing now, but not by the results that are written down."""
     lost = []
@@ -111,11 +147,11 @@ def lost_since_results(rows, known):
     return lost
 
 
-def update_results(rows, known, order, mode):
+def updated(rows, known, order):
     for row in rows:
         row.reasons = known.get(row.name, row).reasons
         known[row.name] = row
-    table.write_results([known[name] for name in order if name in known], mode)
+    return [known[name] for name in order if name in known]
 
 
 def arguments():
@@ -125,6 +161,8 @@ def arguments():
     parser.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"))
     parser.add_argument("--mode", choices=["external", "spawn", "cluster"], default="external")
     parser.add_argument("--units", default="", help="units and clients, between blanks; all without it")
+    parser.add_argument("--clones", nargs="*", default=[], metavar="DIRECTORY",
+                        help="git clones with the suites for JSON and Bloom filters, in any order")
     parser.add_argument("--update", action="store_true", help="write down the results")
     parser.add_argument("--jobs", type=int, default=3,
                         help="with --mode spawn or cluster: units at once; they mostly wait")
@@ -149,6 +187,11 @@ def arguments():
         parser.error("--mixed-with needs --mode cluster, and has no results to update")
     if options.cluster_mode and (options.mode != "external" or options.update):
         parser.error("--cluster-mode needs --mode external, and has no results to update")
+    if options.clones and (options.mode != "external" or options.cluster_mode):
+        parser.error("--clones needs --mode external, without --cluster-mode")
+    for clone in options.clones:
+        if not module_suites.has_a_suite(clone):
+            parser.error(f"{clone} is no git clone with one of the commits that redis-compat/README.md lists")
     return options
 
 
@@ -205,8 +248,9 @@ def main():
     tests = suite_of(options, binary, server, options.mode)
     tests.compresses, tests.compresses_all = options.compression, options.compress_all
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
-    # The clients need one plain server that we start.
-    own = list(reference) + (list(clients.SCRIPTS) if options.mode == "external" and not options.cluster_mode else [])
+    own = list(reference)
+    if options.mode == "external" and not options.cluster_mode:  # these need one plain server that we start
+        own += [*clients.SCRIPTS, *module_suites.SUITES]
     if options.mode == "spawn":
         spawned = table.read_reference(table.SPAWN_REFERENCE)
         reference.update(spawned)
@@ -214,7 +258,7 @@ def main():
     order = list(reference) + [name for name in own if name not in reference]
     if options.tls:
         order = own = order + [unit for unit in tls_suite.UNITS[options.mode] if unit not in order]
-    wanted = options.units.split() or own
+    wanted = [name for word in options.units.split() for name in GROUPS.get(word, [word])] or own
     unknown = [name for name in wanted if name not in order]
     if unknown:
         print(f"redis-compat/run: not in the reference: {', '.join(unknown)}", file=sys.stderr)
@@ -229,21 +273,25 @@ def main():
     rows = [table.row_of(outcome.unit, outcome.passed, reference[outcome.unit]) for outcome in outcomes]
     rows += run_clients([name for name in clients.SCRIPTS if name in wanted], tests.program, server)
 
-    print("\n" + table.closing_table(rows))
+    if rows:
+        print(f"\n{table.closing_table(rows)}\n")
+    faults = run_modules(tests, [name for name in module_suites.SUITES if name in wanted], options)
     print(f"\nWhat each test said: {tests.folder}/logs/UNIT.failed")
     known = table.read_results(options.mode)
     lost = lost_since_results(rows, known)
     for text in lost:
         print(f"lost since {os.path.basename(table.RESULTS[options.mode])}: {text}")
+    for text in faults:
+        print(text)
     if options.update:
-        update_results(rows, known, order, options.mode)
-        return 0
+        table.write_results(updated(rows, known, order), options.mode)
+        return 1 if faults else 0
     # A hang, a crash or a sanitizer's report may come after the last test that counts.
     must_end_well = options.mode == "external" and not options.cluster_mode
     cut_short = [outcome for outcome in outcomes if outcome.ended_early and must_end_well]
     for outcome in cut_short:
         print(f"ended early: {outcome.unit}: {outcome.ended_early}")
-    return 1 if lost or cut_short else 0
+    return 1 if lost or cut_short or faults else 0
 
 
 if __name__ == "__main__":

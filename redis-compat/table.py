@@ -3,6 +3,7 @@
 import collections
 import os
 import re
+from pathlib import Path
 from typing import Counter, Dict
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -30,6 +31,7 @@ master and replicas are all Cobnut. [README.md](README.md#servers-that-the-suite
 Written by `make compat MODE=cluster UPDATE=yes`, and read as [RESULTS.md](RESULTS.md). All nodes are Cobnut. A reason
 that is added after the name of a missing test stays there until the test passes.
 """}
+MODULES_HEADING = "\n## JSON and Bloom filters\n"  # module_results.py owns the rest of RESULTS.md
 
 ROW = re.compile(r"\| (\S+) \| (\d+) \| (\d+) \| (\d+) \|$")
 MISSING = re.compile(r"- `(.*?)`(: .*)?$")
@@ -87,7 +89,7 @@ def read_results(mode):
     if not os.path.exists(RESULTS[mode]):
         return rows
     with open(RESULTS[mode], encoding="utf-8") as file:
-        for line in file.read().splitlines():
+        for line in file.read().partition(MODULES_HEADING)[0].splitlines():
             found = ROW.match(line)
             if found and found.group(1) != "all":
                 name, passed, reference, _ = found.groups()
@@ -101,7 +103,9 @@ def read_results(mode):
 
 
 def write_results(rows, mode):
-    with open(RESULTS[mode], "w", encoding="utf-8") as file:
+    path = Path(RESULTS[mode])
+    _, *modules = (path.read_text(encoding="utf-8") if path.exists() else "").partition(MODULES_HEADING)
+    with open(path, "w", encoding="utf-8") as file:
         file.write(RESULTS_HEADS[mode])
         file.write("\n| unit or client | passed | reference | missing |\n|---|---|---|---|\n")
         for row in rows:
@@ -113,3 +117,4 @@ def write_results(rows, mode):
             if row.missing:
                 file.write(f"\n### {row.name}\n\n")
                 file.writelines(f"- `{name}`{row.reasons.get(name, '')}\n" for name in row.missing)
+        file.writelines(modules)
