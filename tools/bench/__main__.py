@@ -1,6 +1,6 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps, stores and compression. The peer is Debian's redis-server 7.0.15, for TLS
-valkey-server 8.0.1, or the program that `--peer` names.
+on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters and compression. The peer is Debian's
+redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
@@ -18,16 +18,18 @@ import argparse
 import functools
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, cluster, compression, cores, exchanges, follow, hits, large, load, log_disk, log_rename,
-               log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, tls, upkeep)
+from . import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large, load,
+               log_disk, log_rename, log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, tls,
+               upkeep)
 from .compare import comparison
 from .compare.run import Run
+from .figures import Table
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
@@ -72,7 +74,8 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
-            stores.ROW_NAMES + follow.ROW_NAMES + large.ROW_NAMES + compression.ROW_NAMES + cores.ROW_NAMES)
+            stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
+            compression.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -170,14 +173,15 @@ class Bench:
                 self.row(f"{name} µs/op", f"{one:.2f} ({label_a})", f"ours {two:.2f} ({label_b})",
                          one / two, SELF_MUST, SELF_AIM, beside_peer=False)
 
-    def follow_rows(self) -> None:
-        if not self.ours.is_cobnut or not any(map(self.wanted, follow.ROW_NAMES)):
+    def section(self, name: str, rows: Sequence[str], measure: Callable[[Run], list[Table]]) -> None:
+        """Rows that have a section of the manual to themselves."""
+        if not self.ours.is_cobnut or not any(map(self.wanted, rows)):
             return
-        table = follow.measure(self.wanted, Run([self.ours], self.options.rounds, self.keys, self.amount,
-                                                self.options.steady_writes))
-        print(f"\n{pages.for_terminal([table])}", flush=True)
+        tables = measure(Run([self.ours], self.options.rounds, self.keys, self.amount, self.options.steady_writes))
+        print(f"\n{pages.for_terminal(tables)}", flush=True)
         if self.options.write_docs:
-            print(f"\nwrote {pages.write_following(table, report.machine(), command_of(self.options), Path(ROOT))}")
+            page = pages.write_section(name, tables, report.machine(), command_of(self.options), Path(ROOT))
+            print(f"\nwrote {page}")
 
     def third_kind(self) -> Kind | None:
         """Some rows show valkey-server beside redis-server, unless a peer was chosen."""
@@ -221,7 +225,10 @@ class Bench:
         maps.run(self.wanted, self.options.client, self.options.steady_writes, self.ours, self.options.rounds,
                  self.keys, self.amount)
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
-        self.follow_rows()
+        self.section(pages.FOLLOWING, follow.ROW_NAMES, lambda run: [follow.measure(self.wanted, run)])
+        self.section(pages.JSON_AND_BLOOM, json_rows.ROW_NAMES + bloom_rows.ROW_NAMES,
+                     lambda run: json_rows.measure(self.wanted, run, self.peer, self.options.json_module) +
+                     bloom_rows.measure(self.wanted, run))
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
@@ -235,6 +242,8 @@ def command_of(options: argparse.Namespace) -> str:
     words = ["--compare"] if options.compare else []
     words += [f"/path/to/{os.path.basename(program)}" for program in options.compare]
     words += [f"--rows {options.rows}"] if options.rows else []
+    words += [f"{option} /path/to/{os.path.basename(path)}"
+              for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
     words += ["--quick"] if options.quick else []
@@ -257,12 +266,14 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--binary", default="build/cobnut", help="our server (default %(default)s)")
     parser.add_argument("--peer", default="",
                         help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
+    parser.add_argument("--json-module", default="", metavar="FILE",
+                        help="the module that --peer loads for the rows json; without it they have no peer")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores` too: rewrite only the section on several cores;\n"
-                             "with `--rows follow` alone: rewrite the section on following a database")
+                             "with `--rows follow` or `--rows json,bloom` alone: rewrite the section of these rows")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -279,8 +290,10 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
-    if options.write_docs and not options.compare and options.rows != "follow":
-        parser.error("--write-docs needs --compare or `--rows follow`")
+    if options.write_docs and not options.compare and options.rows not in ("follow", "json,bloom"):
+        parser.error("--write-docs needs --compare, `--rows follow` or `--rows json,bloom`")
+    if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
+        parser.error("--json-module needs the module's file, and a --peer that loads it")
     if options.compare and (options.peer or options.rows not in ("", "cores")):
         parser.error("--compare takes no --peer, and no other rows than `--rows cores`")
     return options

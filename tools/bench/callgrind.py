@@ -6,6 +6,7 @@ difference over N is what one operation costs, without start, load and end. Repe
 keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind. `--maps` puts the keys of
 the rows get and set into the 31 maps of the row maps_cpu, and `--store` into one map with a store. The rows
 get_loaded and get_followed are hits in a map that has loaded its keys from SQLite, without and with `follow`.
+The rows json_* use orders of 1 KB. They and bf_* need `--ours-only`, or a peer that has these commands.
 """
 import argparse
 import contextlib
@@ -19,13 +20,14 @@ from collections.abc import Iterator, Sequence
 
 from tests.harness import ROOT
 
-from . import cluster, maps, stores
+from . import bloom_rows, cluster, documents, json_rows, maps, stores
 from .exchanges import LIMITER
-from .kinds import Kind, Metered, cobnut
+from .kinds import Kind, Metered, cobnut, key
 
 KEYS = 100_000
 LOADED_KEYS = 2000  # few, since the instructions of their loading vary from run to run
 OPERATIONS = 96_000  # a multiple of 16 * 50
+ORDER = documents.order()
 COMMANDS = {
     "get": ["GET", "key:__rand_int__"],
     "set": ["SET", "key:__rand_int__", "x" * 64],
@@ -48,6 +50,11 @@ COMMANDS = {
     "xreadgroup_10": ["XREADGROUP", "GROUP", "group", "consumer", "COUNT", "10", "STREAMS", "numbered", ">"],
     "xack": ["XACK", "numbered", "group", "__rand_int__-1"],
     "xdel": ["XDEL", "numbered", "__rand_int__-1"],
+    "json_set": ["JSON.SET", "key:__rand_int__", "$", ORDER.text],
+    "json_get": ["JSON.GET", "key:__rand_int__"],
+    "json_incr": ["JSON.NUMINCRBY", "key:__rand_int__", ORDER.number, "1"],
+    "bf_add": ["BF.ADD", "filter", "new:__rand_int__:__rand_int__"],
+    "bf_exists": ["BF.EXISTS", "filter", "key:__rand_int__"],
 }
 # The same for a user with one pattern of keys. The other rows are those of `default`, who may do everything.
 USER_ROWS = {"get_user": COMMANDS["get"], "set_user": COMMANDS["set"]}
@@ -83,7 +90,7 @@ def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
     if row in EXCHANGES:
         return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
     login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
-    keys = LOADED_KEYS if row in LOADED_ROWS else KEYS
+    keys = LOADED_KEYS if row in LOADED_ROWS else json_rows.CPU_KEYS if row.startswith("json_") else KEYS
     return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
             "-r", str(most if "numbered" in COMMANDS[row] else keys)] + COMMANDS[row]
 
@@ -112,6 +119,11 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
             maps.define_31(server, KEYS)
         if row in LOADED_ROWS and kind.is_cobnut:
             stores.load_map(server, LOADED_KEYS)
+        elif row.startswith("json_"):
+            server.load(("JSON.SET", key(number), "$", ORDER.text) for number in range(json_rows.CPU_KEYS))
+        elif row.startswith("bf_"):
+            server.order("BF.RESERVE", "filter", 0.01, KEYS + most)
+            bloom_rows.fill(server, "filter", KEYS)
         elif not row.startswith("x"):  # those of streams have no key:...
             server.load_strings(KEYS, 64)
         if row == "spop":

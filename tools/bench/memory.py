@@ -3,6 +3,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from tests.harness import until
+
 from . import load, report
 from .kinds import KEY_BYTES, Kind, Metered, key, shuffled
 
@@ -46,6 +48,16 @@ ELEMENT_ROWS = [
     ElementRow("small_hash", small_hash, 150, 130, KEY_BYTES),  # the element is a whole hash, without its key
 ]
 ROW_NAMES = [row.name for row in KEY_ROWS] + [row.name for row in ELEMENT_ROWS]
+
+
+def used_per_key(server: Metered, keys: int, command: str, *arguments: str) -> float:
+    """The bytes of used_memory that a key of this command adds. The first keys pay for what all share."""
+    used = []
+    for numbers in (range(keys // 10), range(keys // 10, keys)):
+        server.load((command, key(number), *arguments) for number in numbers)
+        until("the client's buffers are freed", lambda: server.number("clients", "connected_clients") == 1)
+        used.append(server.number("memory", "used_memory"))
+    return (used[1] - used[0]) / len(numbers)
 
 
 def settled_rss(server: Metered) -> int:

@@ -1,8 +1,8 @@
 """Shows a comparison on the terminal, and writes it into the manual: the plot, and the marked tables.
 
 A page marks a table's place with `<!-- figures: NAME -->` and `<!-- /figures -->`. The name `run` stands for the
-machine and the command, and `cores run` for those of the section that can be measured alone. The section on
-following needs no peer, and is no part of a comparison. Targets and verdicts go only to the terminal.
+machine and the command, and `cores run` for those of the section that can be measured alone. Each of SECTIONS has
+a run of its own, and is no part of a comparison. Targets and verdicts go only to the terminal.
 """
 import math
 import re
@@ -19,7 +19,8 @@ PLOT = "docs/comparison.svg"
 BEGIN, END = "<!-- figures: {} -->", "<!-- /figures -->"
 MARKED = re.compile(BEGIN.format("([a-z ]+)") + "(?:(?!<!--).)*" + END, re.DOTALL)
 COLUMNS = 130
-FOLLOWING = "following"
+FOLLOWING, JSON_AND_BLOOM = "following", "json and bloom"
+SECTIONS = {FOLLOWING, JSON_AND_BLOOM}
 
 
 def markdown(table: Table, servers: Sequence[str]) -> str:
@@ -72,13 +73,14 @@ def filled(text: str, parts: dict[str, str]) -> str:
     return MARKED.sub(fill, text)
 
 
-def write_following(table: Table, machine: str, command: str, root: Path) -> str:
-    """Returns the name of the file."""
+def write_section(name: str, tables: Sequence[Table], machine: str, command: str, root: Path) -> str:
+    """Writes one of SECTIONS. Returns the name of the file."""
     text = (root / PAGES[1]).read_text(encoding="utf-8")
-    if MARKED.findall(text).count(FOLLOWING) != 1:
-        raise RuntimeError(f"{PAGES[1]} needs one {BEGIN.format(FOLLOWING)} with its {END}")
-    part = f"{origin('The figures of this section', machine, command)}\n\n{markdown(table, ())}"
-    (root / PAGES[1]).write_text(filled(text, {FOLLOWING: part}), encoding="utf-8")
+    if MARKED.findall(text).count(name) != 1:
+        raise RuntimeError(f"{PAGES[1]} needs one {BEGIN.format(name)} with its {END}")
+    part = "\n\n".join([origin("The figures of this section", machine, command),
+                        *(markdown(table, ()) for table in tables)])
+    (root / PAGES[1]).write_text(filled(text, {name: part}), encoding="utf-8")
     return PAGES[1]
 
 
@@ -93,7 +95,7 @@ def write(comparison: Comparison, root: Path) -> list[str]:
         parts["run"] = caption(comparison)
     texts = {name: (root / name).read_text(encoding="utf-8") for name in PAGES}
     marks = [mark for text in texts.values() for mark in MARKED.findall(text) if comparison.is_whole or mark in parts]
-    if wrong := sorted(name for name in {*marks, *parts} - {FOLLOWING} if marks.count(name) != (name in parts)):
+    if wrong := sorted(name for name in {*marks, *parts} - SECTIONS if marks.count(name) != (name in parts)):
         raise RuntimeError(f"{' and '.join(PAGES)} need one {BEGIN.format('NAME')} with its {END} for each table, "
                            f"and no others; check: {', '.join(wrong)}")
     texts = {name: filled(text, parts) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}

@@ -106,16 +106,19 @@ class Pages(unittest.TestCase):
                                         self.second: marked("flood")})
         self.assertRaises(RuntimeError, pages.write, section._replace(tables=[Table("unknown", "", [])]), self.root)
 
-    def test_the_section_on_following_is_written_alone(self) -> None:
-        table = Table(pages.FOLLOWING, "ms", [Figure("MAP.SYNC", [1])], ["a"])
-        self.assertRaises(RuntimeError, pages.write_following, table, "a machine", "make it", self.root)
-        self.second.write_text(marked("flood") + marked(pages.FOLLOWING), encoding="utf-8")
-        pages.write_following(table, "a machine", "make it", self.root)
+    def test_a_section_with_its_own_run_is_written_alone(self) -> None:
+        tables = [Table("", "ms", [Figure("MAP.SYNC", [1])], ["a"]), Table("", "bytes", [Figure("key", [2])], ["b"])]
+        arguments = (pages.FOLLOWING, tables, "a machine", "make it", self.root)
+        self.assertRaises(RuntimeError, pages.write_section, *arguments)
+        other = marked(pages.JSON_AND_BLOOM)
+        self.second.write_text(marked("flood") + marked(pages.FOLLOWING) + other, encoding="utf-8")
+        pages.write_section(*arguments)
         section = marked(pages.FOLLOWING, "The figures of this section are from one run of this command on a machine:"
-                                          "\n\n    make it\n\n| ms | a |\n|---|--:|\n| MAP.SYNC | 1.00 |\n\n")
-        self.assertEqual(self.files()[self.second], marked("flood") + section)
+                                          "\n\n    make it\n\n| ms | a |\n|---|--:|\n| MAP.SYNC | 1.00 |\n\n"
+                                          "| bytes | b |\n|---|--:|\n| key | 2.00 |\n\n")
+        self.assertEqual(self.files()[self.second], marked("flood") + section + other)
         pages.write(COMPARISON, self.root)
-        self.assertIn(section, self.files()[self.second])
+        self.assertIn(section + other, self.files()[self.second])
 
     def test_wrong_marks_change_no_file(self) -> None:
         begin = pages.BEGIN.format("flood")
@@ -138,7 +141,7 @@ class Manual(unittest.TestCase):
         sources = "".join(path.read_text(encoding="utf-8")
                           for path in [Path(cores.__file__), *Path(ROOT, "tools/bench/compare").glob("*.py")])
         self.assertCountEqual(pages.MARKED.findall(self.text),
-                              ["run", "cores run", pages.FOLLOWING, *re.findall(r'Table\("([a-z ]+)"', sources)])
+                              ["run", "cores run", *pages.SECTIONS, *re.findall(r'Table\("([a-z ]+)"', sources)])
 
     def test_the_front_page_quotes_the_tables(self) -> None:
         """`--write-docs` leaves its sentences alone, so this tells which of their figures a new run has changed."""
