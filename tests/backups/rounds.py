@@ -15,7 +15,7 @@ import random
 import time
 from typing import NamedTuple
 
-from tests.harness import maps, until
+from tests.harness import maps, modules, until
 from tests.harness.cluster import Node
 from tests.harness.compactions import DEBUG, SEEN, Compactor
 
@@ -23,6 +23,7 @@ from .faults import Faults
 from .grid import DISKS, Grid, Shape
 from .history import now
 from .map_writers import MapWriters
+from .module_writers import ModuleWriters
 from .operations import Join, Leave, Migrations
 from .resharding import finish_open_slots
 from .writers import Writers
@@ -99,6 +100,7 @@ class Rounds:
         self.migrations = Migrations(grid, [slots[0] for slots in ranges], self.chance)
         writers = MapWriters if plan.has_maps else Writers
         self.writers = writers(grid, [slot for slots in ranges for slot in (slots[0], slots[-1])])
+        self.module_writers = ModuleWriters(grid, self.writers.slots) if modules.are_known_to(grid.binary) else None
 
     def play(self) -> collections.Counter[str]:
         grid = self.grid
@@ -115,10 +117,16 @@ class Rounds:
             if chosen.migration == KEY_BY_KEY and isinstance(self.writers, MapWriters):
                 self.writers.forget_deadlines(self.migrations.slots)
             self.writers.check()
+            if self.module_writers:
+                self.module_writers.check()
             grid.await_rest(allows_spares=True)  # a busy machine may have made a node look dead meanwhile
             self.counts["rounds"] += 1
             self.counts["failovers"] += sum(group[0] in replicas for group in grid.groups)
             self.counts["moved slots"] += sum(grid.owner_of(slot) not in group for slot, group in owners.items())
+        if self.module_writers:
+            self.module_writers.stop()
+            self.module_writers.compare_copies()
+            self.counts["writes to documents and filters"] = self.module_writers.counts["acknowledged writes"]
         self.writers.stop()
         assert not self.plan.moves or self.counts["moved slots"], "no slot has moved"
         self.counts[SEEN] = self.compactor.seen

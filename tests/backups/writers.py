@@ -122,6 +122,9 @@ class Writers:
             for slot, key in registers.items():
                 until(f"{key} can be read", lambda: self.request(caller, slot, "GET", key))
                 history.check_register(key, self.history_of(key))
+        self.check_clients()
+
+    def check_clients(self) -> None:
         assert not self.surprises, self.surprises[0]
         assert all(thread.is_alive() for thread in self.threads), "a client has ended"
 

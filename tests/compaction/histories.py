@@ -21,6 +21,7 @@ class History(Twins):
         super().__init__(scene, scene.logged(), seed)
         self.dice = self.load.dice
         self.has_ballast, self.has_large_values = seed % 3 == 1, seed % 3 == 2
+        self.load.has_modules = self.has_ballast or self.has_large_values
         self.counts = Counts()
         if self.has_ballast or self.has_large_values:
             self.node.set_file_bytes(64 << 10)

@@ -3,6 +3,7 @@ import json
 import random
 from collections.abc import Callable
 
+from tests.harness import modules
 from tests.maps.stage import Request
 
 DATABASES = range(3)
@@ -44,6 +45,7 @@ class Load:
     def __init__(self, seed: int) -> None:
         self.dice = random.Random(seed)
         self.of_any_kind = OF_ANY_KIND + MOVES
+        self.has_modules = False  # JSON documents and Bloom filters
         self.texts = 0
 
     def text(self) -> str:
@@ -62,6 +64,8 @@ class Load:
         return self.dice.randrange(HOT_KEYS if self.dice.random() < 0.8 else KEYS)
 
     def write(self) -> list[str]:
+        if self.has_modules and self.dice.random() < 0.2:
+            return modules.any_write(self.dice)
         kind = self.dice.choice(list(WRITES))
         templates = self.of_any_kind if self.dice.random() < 0.25 else WRITES[kind]
         return self.filled(self.dice.choice(templates), kind, self.number())

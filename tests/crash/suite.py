@@ -31,7 +31,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, maps, resp
+from tests.harness import WAIT_SECONDS, Client, Play, Runner, Scene, Server, maps, modules, resp
 from tests.harness.compactions import DEBUG, SEEN, Compactor
 
 from . import with_stores
@@ -73,12 +73,12 @@ class Step:
 class Steps:
     """The random steps of one client, which alone writes its keys."""
 
-    def __init__(self, name: str, chance: random.Random, has_maps: bool) -> None:
+    def __init__(self, name: str, chance: random.Random, has_maps: bool, kinds: list[str]) -> None:
         self.name = name
         self.has_maps = has_maps
         self.library = name.replace(":", "_")  # of functions; it has one, of the same name
         self.chance = chance
-        self.keys_of = {kind: [f"{prefix}{name}:{kind}:{i}" for i, prefix in enumerate(PREFIXES)] for kind in KINDS}
+        self.keys_of = {kind: [f"{prefix}{name}:{kind}:{i}" for i, prefix in enumerate(PREFIXES)] for kind in kinds}
         self.keys = [key for keys in self.keys_of.values() for key in keys]
         # They may be evicted, so no step reads them.
         self.cached = [f"{maps.CACHE}{name}:{i}" for i in range(maps.CACHE_KEYS)]
@@ -109,7 +109,7 @@ class Steps:
 
     def request(self, number: int) -> Words:
         chance = self.chance
-        kind = chance.choice(KINDS)
+        kind = chance.choice(list(self.keys_of))
         key, other = self.key(kind), self.key(kind)
         text, member, few = f"{number}", f"m{chance.randrange(50)}", str(chance.randint(0, 5))
         if chance.random() < 0.03:
@@ -119,6 +119,8 @@ class Steps:
             return chance.choice([["DEL", key], ["UNLINK", key, other], ["EXPIRE", key, "100000"], ["PERSIST", key],
                                   ["PEXPIRE", key, "0"], ["SET", self.short(), text, "PX", "1"],
                                   ["COPY", key, other, "REPLACE"], ["RENAME", key, other]])
+        if kind in modules.WRITES:
+            return modules.write(chance, kind, key, other)
         if kind == "string" and chance.random() < 0.02:
             return ["SET", key, text * chance.randint(1, 200_000)]
         return chance.choice({
@@ -244,6 +246,7 @@ class Test:
         self.seed = seed
         self.chance = random.Random(seed)
         self.has_log = has_log
+        self.kinds = [*KINDS, *modules.WRITES] if modules.are_known_to(scene.binary) else KINDS
         name = "logged" if has_log else "saved"
         self.server = scene.adopt(Server(scene.binary, name=name, parent=scene.folder))
         self.folder = self.server.folder
@@ -299,7 +302,7 @@ class Test:
             server.kill()
             server.start()
         control = server.connect(REPLY_SECONDS)
-        clients = [Writer(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}"), has_maps),
+        clients = [Writer(Steps(f"client:{i}", random.Random(f"{self.seed}/{self.rounds}/{i}"), has_maps, self.kinds),
                           server.port, self.base[i]) for i in range(CLIENTS)]
         for client in clients:
             client.start()

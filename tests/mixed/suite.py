@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client, Play, Runner, Scene, Server, maps, resp, until
+from tests.harness import Client, Play, Runner, Scene, Server, maps, modules, resp, until
 from tests.harness.compactions import SEEN, Compactor
 from tests.harness.runner import Counts
 from tools.differ import generators
@@ -105,7 +105,7 @@ class Round:
         client = Client(port)
         self.documents = generators.grammar.documents(client)
         client.close()
-        keys = self.generator(random.Random(0)).arguments.all_keys
+        keys = self.generator(random.Random(0)).arguments.all_keys + modules.all_keys()
         self.renamed = maps.spread(keys, random.Random(seed)) if has_maps else {}
         self.keys = [self.renamed.get(key, key) for key in keys]
         self.working = WORKERS
@@ -115,7 +115,7 @@ class Round:
         return generators.Generator(chance, list(generators.TYPES), self.documents)
 
     def run(self) -> None:
-        parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate]
+        parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate, self.write_modules]
         parts += [self.operate_maps] if self.renamed else []
         threads = [threading.Thread(target=self.play, args=(i, part), daemon=True) for i, part in enumerate(parts)]
         for thread in threads:
@@ -169,6 +169,11 @@ class Round:
 
     def operate(self, client: Player) -> None:
         self.others(client, OPERATES, 2)
+
+    def write_modules(self, client: Player) -> None:
+        while self.working > 0 and not self.problems:
+            requests = [map(str.encode, modules.any_write(client.chance)) for _ in range(10)]
+            client.ask([[self.renamed.get(word, word) for word in words] for words in requests])
 
     def operate_maps(self, client: Player) -> None:
         while self.working > 0 and not self.problems:

@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client, maps
+from tests.harness import Client, maps, modules
 from tools.differ import generators
 
 from .peers import Peer
@@ -78,6 +78,12 @@ class Requests:
         self.waits = rows(WAITS)
         self.not_taken: set[bytes] = set()  # names of commands that a replica does not take as they are
         self.renamed: dict[bytes, bytes] = {}  # keys that are in maps
+        self.has_modules = False
+
+    def add_modules(self) -> None:
+        """Some requests write JSON documents and Bloom filters, and the others meet those keys."""
+        self.has_modules = True
+        self.generator.arguments.all_keys += modules.all_keys()
 
     def filled(self, words: Words) -> Words:
         chance, types = self.chance, generators.TYPES
@@ -92,6 +98,8 @@ class Requests:
         return [makers[word]() if word in makers else word for word in words]
 
     def one(self) -> Words:
+        if self.has_modules and self.chance.random() < 0.25:
+            return self.in_maps([word.encode() for word in modules.any_write(self.chance)])
         while True:
             own = self.chance.random() < 0.4
             words = self.filled(self.chance.choice(self.changes)) if own else self.generator.next()

@@ -16,7 +16,7 @@ import random
 import time
 from collections.abc import Callable
 
-from tests.harness import Scene, maps, programs, resp, until
+from tests.harness import Scene, maps, modules, programs, resp, until
 from tests.harness.compactions import SEEN, Compactor
 from tests.harness.runner import Counts
 from tools.differ import generators
@@ -44,7 +44,8 @@ PROBES = [("SET @ value PXAT 33000000000000", "PEXPIREAT @ 33000000000001"), ("R
           ("SADD @ a b", "SREM @ a"), ("HSET @ a 1", "HSET @ a 2"), ("ZADD @ 0.1 a", "ZINCRBY @ 1e-16 a"),
           ("XADD @ 5-1 a b", "XSETID @ 5-2"), ("XGROUP CREATE @ g 0 MKSTREAM", "XGROUP SETID @ g 5-1"),
           ("PFADD @ a b c", "PFADD @ d"), ("SET @ 1", "DEL @"),
-          ("HSET @ a 1 b 2", "HPEXPIREAT @ 33000000000001 FIELDS 1 a")]
+          ("HSET @ a 1 b 2", "HPEXPIREAT @ 33000000000001 FIELDS 1 a"),
+          ("JSON.SET @ $ [1,2]", "JSON.SET @ $[1] 2.0"), ("BF.ADD @ a", "BF.ADD @ b")]
 
 
 class Round(Scene):
@@ -54,6 +55,7 @@ class Round(Scene):
         super().__init__(pair[0], folder)
         self.pair = pair
         self.has_maps = has_maps
+        self.has_modules = all(map(modules.are_known_to, pair))
         self.chance = random.Random(seed)
         self.peers: list[Peer] = []
 
@@ -67,6 +69,10 @@ class Round(Scene):
                  "--proto-max-bulk-len", "1mb", "--save", chance.choice(["", "1 1"]),
                  "--appendonly", chance.choice(["yes", "no"]), "--repl-backlog-size", chance.choice(BACKLOGS)]
         flags += maps.flags() if self.has_maps and maps.are_known_to(program) else []
+        if self.has_modules:
+            flags += ["--bf-kind", chance.choice(["redis", "valkey"]), "--bf-initial-size", chance.choice(["2", "100"])]
+            # With other shared names, the same documents would take a replica beyond the limit of a map.
+            flags += ["--json-shared-names", "no" if self.has_maps else "yes"]
         return flags + (["--threads", str(chance.randint(1, 3))] if programs.is_cobnut(program) else [])
 
     def peers_with_maps(self) -> list[Peer]:
@@ -92,6 +98,8 @@ class Round(Scene):
         if any(programs.version(peer.program).startswith("Redis 8") for peer in self.peers[1:]):
             for requests in self.requests:
                 requests.not_taken = {b"HPERSIST", b"HGETEX"}  # it drops a field whose deadline is taken back late
+        for requests in self.requests if self.has_modules else ():
+            requests.add_modules()
         if self.has_maps:
             renamed = maps.spread(self.requests[0].generator.arguments.all_keys, self.chance)
             for requests in self.requests:

@@ -119,6 +119,12 @@ add_test(NAME differ_with_compression COMMAND python3 -m tools.differ --binary $
 set_tests_properties(compressed_values compressed_caches differ_with_compression PROPERTIES TIMEOUT 600
                      LABELS integration)
 
+# JSON documents and Bloom filters beside the other features. The scenarios left out need servers that options name.
+set(real_types old_release_as_replica old_release_as_target old_release_starts valkey_as_master valkey_as_replica
+    valkey_differs valkey_files)
+add_test(NAME types COMMAND ${suite} types --except ${real_types} --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(types PROPERTIES TIMEOUT 600 LABELS integration)
+
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
@@ -170,6 +176,8 @@ set_tests_properties(differ PROPERTIES TIMEOUT 300 LABELS integration)
 
 # What the suites choose to run, and their exit status.
 add_test(NAME suite_runner COMMAND python3 -m tests.harness.runner_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME compat_results COMMAND env PYTHONPATH=. python3 redis-compat/module_results_test.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 
 # The plot and the tables that `make bench` writes into the manual.
 add_test(NAME bench_pages COMMAND python3 -m tools.bench.pages_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

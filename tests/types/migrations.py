@@ -1,0 +1,74 @@
+"""Slot migrations of both kinds."""
+from tests.cluster import moves
+from tests.cluster.gate import Gate
+from tests.harness import HOST, resp, until
+from tests.harness.cluster import Node
+from tests.harness.slots import tag_of
+from tests.maps.stage import NO_MAPS
+
+from .stage import OTHER_OPTIONS, Stage, assert_same, contents, write_samples
+
+SLOT = moves.SLOTS[0]
+TAG = tag_of(SLOT)
+
+
+def migrate_keys(source: Node, target: Node) -> object:
+    """Opens the slot, and returns the reply to a MIGRATE of all its keys."""
+    target.order("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id)
+    source.order("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id)
+    return source.ask("MIGRATE", HOST, target.port, "", 0, 60_000, "KEYS", *source.ask("KEYS", "*"))
+
+
+def test_migrations(scene: Stage) -> None:
+    """keys that change meanwhile migrate to a group with other options, and come back key by key"""
+    source, target, replica = scene.cluster([NO_MAPS] * 3, followed=[1])
+    target.order("CONFIG", "SET", *(word.removeprefix("--") for word in OTHER_OPTIONS))
+    write_samples(client := scene.connect(source), TAG)
+    scene.write(source, TAG)
+    gate = Gate(scene, target)
+    gate.close_at("SNAPSHOT-EOF")
+    moves.begin(source, target)
+    gate.wait()
+    scene.write(source, TAG)
+    client.expect(f"JSON.DEL {TAG}small $.*", "7")  # Valkey would keep this key
+    before = contents(source)
+    gate.open()
+    moves.await_end(scene, source, b"success")
+    assert_same(contents(target), before)
+    target.await_replica(SLOT)
+    assert_same(contents(replica), before)
+    until("the source has dropped the keys", lambda: moves.keys_in_slots(source) == 0)
+    assert migrate_keys(target, source) == b"OK"
+    for node in (source, target):
+        node.order("CLUSTER", "SETSLOT", SLOT, "NODE", source.id)
+    assert_same(contents(source), before)
+
+
+def check_keys_stay(scene: Stage, source: Node, target: Node) -> None:
+    """The keys arrive first as changes, then in a snapshot, and last by MIGRATE."""
+    gate = Gate(scene, target)
+    gate.close_at("SNAPSHOT-EOF")
+    moves.begin(source, target)
+    gate.wait()
+    write_samples(scene.connect(source), TAG)
+    before = contents(source)
+    gate.open()
+    moves.await_end(scene, source, b"failed")
+    moves.begin(source, target)
+    moves.await_end(scene, source, b"failed")
+    assert resp.is_error(reply := migrate_keys(source, target), "ERR Target instance replied with error"), reply
+    assert_same(contents(source), before)
+    assert moves.owns(source) and target.ask("DBSIZE") == 0
+
+
+def test_target_with_older_replica(scene: Stage) -> None:
+    """a migration to a master with an older replica fails, and the source keeps the keys"""
+    source, target = scene.cluster([NO_MAPS] * 2)
+    scene.older_replica(target)
+    check_keys_stay(scene, source, target)
+
+
+def test_old_release_as_target(scene: Stage) -> None:
+    """so does a migration to --old-binary"""
+    scene.programs = [scene.binary, scene.old_release()]
+    check_keys_stay(scene, *scene.cluster([NO_MAPS] * 2))

@@ -1,0 +1,133 @@
+"""Cobnut before 0.3.0 lacks both types. It must never lack such a key silently."""
+import contextlib
+import fnmatch
+
+from tests.compaction.stage import files_in
+from tests.harness import Client, until
+from tests.maps.stage import NO_MAPS
+from tests.stores.stage import map_of, script
+
+from .restarts import log_with_kept_keys, payload
+from .stage import REFUSAL, Stage, assert_follows, following, write_samples
+
+CREATIONS = ["JSON.SET k $ 1", "JSON.MSET k $ 1 other $ 2", "JSON.MERGE k $ {}", "BF.ADD k a", "BF.MADD k a b",
+             "BF.INSERT k ITEMS a", "BF.RESERVE k 0.1 10"]
+
+
+def rest_of(link: Client) -> bytes:
+    """All that arrives until the master closes the link."""
+    data = b""
+    with contextlib.suppress(ConnectionError):
+        while more := link.file.read1():
+            data += more
+    return data
+
+
+def test_refusals(scene: Stage) -> None:
+    """while an older replica is connected, no command, transaction, script or RESTORE makes such a key"""
+    master, client = scene.node()
+    link = scene.older_replica(master)
+    for line in CREATIONS:
+        script(client, f"""
+            {line} -> {REFUSAL}
+            EVAL return(redis.call(unpack(ARGV))) 0 {line} -> {REFUSAL}
+            MULTI -> OK
+            SET plain 1 -> QUEUED
+            {line} -> {REFUSAL}
+            EXEC -> EXECABORT*""")
+    client.expect("RESTORE k 0", REFUSAL, dumped := payload(scene))
+    client.ok("MULTI")
+    client.expect("RESTORE k 0", REFUSAL, dumped)
+    client.expect("EXEC", "EXECABORT*")
+    script(client, "DBSIZE -> 0 \n JSON.GET k -> None \n SET plain 1 -> OK")
+    until("the replica gets the other writes", lambda: link.file.readline() == b"plain\r\n", pause=0)
+    link.close()
+    until("the key can be made", lambda: client.text(CREATIONS[0]) == "OK")
+    assert fnmatch.fnmatch(scene.psync(master, "cobnut")[1], "-" + REFUSAL)
+    assert scene.psync(master, "cobnut", "cobnut-modules")[1].split()[3:] == ["redis"]
+    assert len(scene.psync(master, "eof")[1].split()) == 3, "Redis and Valkey may have the modules"
+
+
+def test_replica_before_exec(scene: Stage) -> None:
+    """a transaction is refused as a whole if an older replica connects before its EXEC"""
+    master, client = scene.node()
+    script(client, "MULTI -> OK \n SET plain 1 -> QUEUED \n JSON.SET k $ 1 -> QUEUED")
+    scene.older_replica(master)
+    script(client, "EXEC -> EXECABORT* \n DBSIZE -> 0")
+
+
+def test_refused_loads(scene: Stage) -> None:
+    """nor does a store: a read gets its row, which does not stay in memory"""
+    store = scene.database("own")
+    store.put({"a": "[1]"})
+    master, client = scene.node(maps=map_of(store.fields(), "value-type json"))
+    link = scene.older_replica(master)
+    script(client, f"""
+        JSON.GET m:a -> [1]
+        JSON.ARRPOP m:a -> {REFUSAL}
+        MAP.LOAD m:* -> OK""")
+    master.await_store(filling=0)
+    script(client, f"DBSIZE -> 0 \n JSON.SET k $ 1 -> {REFUSAL}")
+    link.close()
+    until("the row stays", lambda: client.text("JSON.GET m:a") == "[1]" and master.in_memory())
+    assert fnmatch.fnmatch(scene.psync(master, "cobnut")[1], "-" + REFUSAL)
+
+
+def test_older_in_chain(scene: Stage) -> None:
+    """a replica drops its older replica before the first such key, and refuses it also after a restart"""
+    master, client = scene.node()
+    middle = scene.logged(*following(master.port))
+    middle.await_synced(master)
+    link = scene.older_replica(middle)
+    write_samples(client, "unseen:")
+    client.ok("SET unseen:after 1")
+    assert b"unseen:" not in rest_of(link)
+    for _ in range(2):
+        assert_follows(middle, master)
+        assert fnmatch.fnmatch(scene.psync(middle, "cobnut")[1], "-" + REFUSAL)
+        middle.restart(middle.terminate).close()
+
+
+def test_old_release_as_replica(scene: Stage) -> None:
+    """--old-binary holds such keys off its master; behind a new replica its link goes down, and its log says why"""
+    program = scene.old_release()
+    master, client = scene.node()
+    old = scene.replica(master, NO_MAPS, program=program)
+    for line in CREATIONS:
+        client.expect(line, REFUSAL)
+    middle = scene.replica(master, NO_MAPS)
+    old.order("REPLICAOF", *following(middle.port)[1:])
+    old.await_synced(master)
+    until("the key can be made", lambda: client.text(CREATIONS[0]) == "OK")
+    client.ok("SET after 1")
+    old.await_log("a replica lacks JSON and Bloom filters")
+    assert old.info("replication")["master_link_status"] == "down" and old.ask("GET", "after") is None
+    assert_follows(middle, master)
+
+
+def test_old_release_starts(scene: Stage) -> None:
+    """--old-binary refuses each log and dump.rdb with such a key, and loads a log without one"""
+    old = scene.spare()
+    old.program = scene.old_release()
+    plain, fresh, compacted = (scene.logged() for _ in range(3))
+    plain.order("SET", "plain", 1)
+    for node in (fresh, compacted):
+        write_samples(scene.connect(node))
+    compacted.restart(compacted.kill).close()
+    compacted.compact()
+    for node in (fresh, compacted, log_with_kept_keys(scene)):
+        old.replace_log(files := files_in(node.data_log))
+        told = len(old.log())
+        old.start()
+        assert old.await_exit() == 1 and "start the newer version" in old.log()[told:]
+        assert files_in(old.data_log) == files
+    old.replace_log(files_in(plain.data_log))
+    old.restart(old.kill).expect("GET plain", "1")
+    saved, client = scene.node()
+    write_samples(client)
+    client.ok("SAVE")
+    saved.kill()
+    saved.program = old.program
+    saved.start()
+    assert saved.await_exit() == 1 and "a value of the module type" in saved.log()
+    saved.kill()

@@ -1,0 +1,142 @@
+"""The data log, dump.rdb, replicas with other options, and the configuration."""
+import pathlib
+
+from tests.compaction.stage import LOGGED, LogNode
+from tests.harness import until
+from tests.maps.stage import fields_of, fill, run
+from tests.maps.ttl_origin import log_format
+from tests.stores.stage import script
+
+from .stage import OTHER_OPTIONS, Stage, assert_follows, assert_same, contents, following, write_samples
+
+MODULE_FORMAT = 5
+ROUNDS_MAX = 40  # of compaction, for what must happen after a few
+
+
+def test_other_options(scene: Stage) -> None:
+    """the log brings back the same under other bf- and json- options, also after compactions of both kinds"""
+    node = scene.logged()
+    node.set_file_bytes(32 << 10)
+    write_samples(scene.connect(node))
+    usual = node.flags
+    for number, compact in enumerate([node.verify, node.compact_generations, node.compact] * 2):
+        scene.write(node)
+        compact()
+        scene.write(node)
+        run(scene.connect(node), [("BF.MADD", f"by-options{number}", *range(150)),
+                                  ("BF.RESERVE", f"reserved{number}", 0.01, 5)])
+        before = contents(node)
+        node.flags = usual if number % 2 else usual + OTHER_OPTIONS
+        node.restart(node.kill).close()
+        assert_same(contents(node), before, f"after {compact.__name__}")
+
+
+def test_bgsave(scene: Stage) -> None:
+    """BGSAVE holds the keys of its moment, and a log that begins from that file has format 5"""
+    node, client = scene.node("--rdb-key-save-delay", 10_000)
+    write_samples(client)
+    scene.write(node)
+    before = contents(node)
+    client.expect("BGSAVE", "Background saving started")
+    scene.write(node)
+    until("the save has ended", lambda: node.figure("rdb_bgsave_in_progress") == 0)
+    node.kill()
+    node.flags += OTHER_OPTIONS
+    node.start()
+    assert_same(contents(node), before)
+    node.order("CONFIG", "SET", "min-free-disk", 0, "appendonly", "yes")
+    node.await_compacted()
+    assert log_format(node) == MODULE_FORMAT
+
+
+def test_replica(scene: Stage) -> None:
+    """a replica with other options and lower limits gets the same, and so does its log"""
+    master, client = scene.node()
+    write_samples(client)
+    replica = scene.logged(*following(master.port), *OTHER_OPTIONS, "--proto-max-bulk-len", "1mb")
+    assert_follows(replica, master)
+    scene.write(master)
+    run(client, [("BF.RESERVE", "wide", 0.001, 1_000_000), ("BF.MADD", "by-options", *range(150))])
+    cursor = 0
+    while (chunk := client.call("BF.SCANDUMP", "redis", cursor))[0]:
+        client.expect("BF.LOADCHUNK copy", "OK", *chunk)
+        cursor = chunk[0]
+    assert_follows(replica, master)
+    before = contents(master)
+    assert before[b"copy"] == before[b"redis"]
+    master.kill()
+    replica.restart(replica.terminate).close()
+    assert_same(contents(replica), before)
+
+
+def test_format_numbers(scene: Stage) -> None:
+    """only a stored document or filter raises the format of the log"""
+    for first in (["JSON.SET", "k", "$", 1], ["BF.ADD", "k", 1], ["RESTORE", "k", 0, payload(scene)]):
+        node = scene.logged()
+        script(client := scene.connect(node), """
+            JSON.GET k -> None
+            JSON.SET k $ 1 XX -> None
+            JSON.SET k $.a 1 -> ERR*
+            JSON.DEL k -> 0
+            BF.INSERT k NOCREATE ITEMS a -> ERR*
+            SET plain 1 -> OK""")
+        assert log_format(node) == 1
+        node.compact()
+        assert log_format(node) < MODULE_FORMAT
+        run(client, [first])
+        assert log_format(node) == MODULE_FORMAT
+        node.restart(node.kill).close()
+        node.compact()
+        assert log_format(node) == MODULE_FORMAT
+
+
+def payload(scene: Stage) -> bytes:
+    return run(scene.node()[1], [("JSON.SET", "k", "$", "[1]"), ("DUMP", "k")])[1]
+
+
+def bury(node: LogNode, name: bytes) -> None:
+    """Compacts until only kept files hold the keys with that name, then restarts and compacts once more."""
+    def is_buried() -> bool:
+        return {path.suffix for path in node.data_log.iterdir() if name in path.read_bytes()} == {".kept"}
+
+    for _ in range(ROUNDS_MAX):
+        with node.connect() as client:
+            for _ in range(5):
+                fill(client, "hot", 10, "x" * 100)
+        node.compact_generations()
+        if is_buried():
+            break
+    node.restart(node.kill).close()
+    node.compact_generations()
+    assert is_buried()
+
+
+def log_with_kept_keys(scene: Stage) -> LogNode:
+    node = scene.logged()
+    run(scene.connect(node), [("JSON.SET", "buried:json", "$", "[1]"), ("BF.ADD", "buried:bloom", 1)])
+    bury(node, b"buried:")
+    return node
+
+
+def test_format_of_kept_keys(scene: Stage) -> None:
+    """a log whose only such keys lie in kept files still has a file of format 5"""
+    node = log_with_kept_keys(scene)
+    assert log_format(node) == MODULE_FORMAT
+    script(node.restart(node.kill), "JSON.GET buried:json -> [1] \n BF.EXISTS buried:bloom 1 -> 1")
+
+
+def test_loadmodule(scene: Stage) -> None:
+    """the lines that load these modules have no effect, another module is refused, and clients find both"""
+    file = pathlib.Path(scene.folder, "redis.conf")
+    file.write_text("".join(f"loadmodule modules/{name}\n" for name in (
+        "rejson.so", "redisbloom.so ERROR_RATE 0.1", "libjson.so", "libvalkey_bloom.so")), encoding="ascii")
+    node = scene.server({}, *LOGGED, "--loadmodule", "rejson.so", file=str(file))
+    assert node.log().count("JSON and Bloom filters are built in") == 5
+    listed = node.ask("MODULE", "LIST")
+    assert [(each["name"], each["ver"]) for each in map(fields_of, listed)] == [("ReJSON", 80800), ("bf", 80800)]
+    assert fields_of(node.ask("HELLO"))["modules"] == listed
+    script(scene.connect(node), "INFO modules -> *name=ReJSON,ver=80800*name=bf,ver=80800* \n CONFIG REWRITE -> OK")
+    node.restart(node.terminate).ok("JSON.SET k $ 1")
+    file.write_text("loadmodule rejson/redisearch.so\n", encoding="ascii")
+    refused = scene.spare().tool("--check-config", file)
+    assert refused.returncode == 1 and "loadmodule" in refused.stdout, refused

@@ -1,0 +1,24 @@
+"""JSON documents and Bloom filters beside the other features.
+
+    tests/run types --old-binary PATH --valkey /path/to/valkey-server --valkey-json /path/to/libjson.so
+"""
+import functools
+import os
+
+from tests.harness import Runner
+from tests.harness.runner import positive, tests_in
+from tests.stores.stage import by_kind
+
+from . import clients, limits, migrations, older, restarts, stores, valkey
+from .stage import Stage
+
+
+def main() -> int:
+    runner = Runner(__doc__, by_kind(tests_in(stores, migrations, older, valkey, restarts, limits, clients)), jobs=3)
+    for option, what in (("--old-binary", "a release before 0.3.0, for old_release_*"),
+                         ("--valkey", "valkey-server 9, for valkey_*"), ("--valkey-json", "its module libjson.so")):
+        runner.add_argument(option, type=lambda path: os.path.abspath(path), metavar="PATH", help=what)
+    runner.add_argument("--seed", type=int, default=1, help="of the random writes; default: %(default)s")
+    runner.add_argument("--writes", type=positive, default=300, help="in each step of a scenario; default: %(default)s")
+    options = runner.parse()
+    return runner.run(runner.plays(functools.partial(Stage, options=options)))
