@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: ec78dd785c9ca788
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: eba69dcb620ec778
 ---
 apiVersion: v1
 kind: ConfigMap
