@@ -14,10 +14,15 @@
 namespace cobnut::test {
 namespace {
 
+// A BITCOUNT takes so long that readers queue, and about as long under the thread sanitizer.
+int hot_bytes() { return is_sanitized() ? 50'000 : 1'000'000; }
+
 // The readers go on until `meanwhile` returns. All keys with the tag {hot} are in their shard.
 void beside_readers(const ServerProcess& server, const std::function<void()>& meanwhile) {
   constexpr int kReaders = 6, kDepth = 16;
-  REQUIRE(server.connect().run({"SETRANGE", "{hot}", "1000000", "x"}).integer() == 1'000'001);
+  REQUIRE(
+      server.connect().run({"SETRANGE", "{hot}", std::to_string(hot_bytes() - 1), "x"}).integer() ==
+      hot_bytes());
   std::vector<std::string> exists(500, "{hot}");
   exists[0] = "EXISTS";
   const std::vector<std::string> bitcount{"BITCOUNT", "{hot}"};
@@ -51,7 +56,7 @@ TEST_CASE("hot key: writers, transactions and scripts get their turn") {
   Connection writer = server.connect();
   beside_readers(server, [&] {
     for (int i = 1; i <= 10; i++) {
-      CHECK(writer.run({"APPEND", "{hot}", "x"}).integer() == 1'000'001 + i);
+      CHECK(writer.run({"APPEND", "{hot}", "x"}).integer() == hot_bytes() + i);
       CHECK(writer.run({"MSET", "{hot}a", "1", "b", "1", "c", "1"}).text() == "OK");
       CHECK(writer.run({"EVAL", "return redis.call('incr', '{hot}a')", "1", "b"}).integer() == 2);
       writer.run({"MULTI"});
@@ -85,6 +90,18 @@ TEST_CASE("hot key: keys of its shard are evicted, though no command writes ther
     const std::string limit = std::to_string(kKeys / 2 * kValueBytes);
     CHECK(client.run({"CONFIG", "SET", "maxmemory", limit}).text() == "OK");
     CHECK(reaches(client, "stats", "evicted_keys", kKeys / 2));
+  });
+}
+
+TEST_CASE("hot key: a map in its shard shrinks to a new limit") {
+  ServerProcess server({"--map", "{hot}m:* max-size 1000"}, 4);
+  REQUIRE(server.ok());
+  constexpr int kKeys = 300;
+  Connection client = server.connect();
+  for (int i = 0; i < kKeys; i++) client.run({"SET", "{hot}m:" + std::to_string(i), "v"});
+  beside_readers(server, [&] {
+    CHECK(client.run({"MAP.SET", "{hot}m:*", "max-size", "100"}).text() == "OK");
+    CHECK(reaches(client, "stats", "evicted_keys", kKeys - 100));
   });
 }
 

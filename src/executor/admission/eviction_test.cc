@@ -6,6 +6,7 @@
 
 #include "base/errors.h"
 #include "executor/background/background_eviction.h"
+#include "executor/background/background_work.h"
 #include "executor/testing.h"
 
 namespace cobnut {
@@ -66,6 +67,18 @@ struct Full : Harness {
 };
 
 }  // namespace
+
+TEST_CASE("keys are evicted from a shard that the loop never finds free") {
+  Full full;
+  full.server.tracking.prepare();
+  Shard& shard = full.shard_of("a");
+  BackgroundWork work(full.server, 0, full.port);
+  Intruder intruder(shard);
+  full.limit(full.maxmemory() / 2);
+  while (!shard.lock.has_queued_work()) work.on_timer(monotonic_clock_ms());
+  intruder.leave();
+  CHECK(shard.keyspace.stats().evicted.get() > 0);
+}
 
 TEST_CASE("a write is admitted while another thread holds the keys that may go, and then waits") {
   Full full;

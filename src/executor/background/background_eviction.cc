@@ -70,4 +70,24 @@ bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us) {
   return more;
 }
 
+void evict_from_held(Server& server, Shard& held, int64_t budget_us) {
+  bool comes_first = true;
+  const auto enter = [&](Shard& shard, const auto& work) {
+    comes_first &= &shard == &held;
+    if (comes_first) work(shard);
+    return comes_first;
+  };
+  EvictionRound round(server, budget_us);
+  if (own_limit(server) > 0 && evicts_at_maxmemory(server) && !round.done()) {
+    round.visit_fullest_first(
+        [&](Shard& shard) { return enter(shard, [&](Shard&) { round.evict_from(shard); }); });
+  }
+  if (!server.maps.any_limit() || server.replication.is_replica.load()) return;
+  const MapTable& table = server.maps.in_force();
+  for_maps(table.sets().evicted_last, [&](MapNumber map) {
+    comes_first = true;
+    MapRound(server, table, map, {}, budget_us).run(enter);
+  });
+}
+
 }  // namespace cobnut

@@ -50,22 +50,23 @@ uint64_t changes_of(const Shard& shard) {
   return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
 }
 
-// A slice of expiry, by the thread that holds the shard. It keeps the order of held_shards.h.
-class QueuedExpiry final : public Job {
+// A slice of expiry and eviction, by the shard's holder. It keeps the order of held_shards.h.
+class QueuedUpkeep final : public Job {
  public:
-  QueuedExpiry(Server& server, Shard& shard, std::shared_ptr<int> witness)
+  QueuedUpkeep(Server& server, Shard& shard, std::shared_ptr<int> witness)
       : server_(server), shard_(&shard), witness_(std::move(witness)) {}
   void run_held(ShardLock&, LoopPort&) override {
-    if (server_.lifecycle.phase() == Phase::kServing) expire({&shard_, 1});
+    if (server_.lifecycle.phase() == Phase::kServing) tend({&shard_, 1});
     delete this;
   }
 
  private:
-  void expire(std::span<Shard* const> held) {
+  void tend(std::span<Shard* const> held) {
     advance_clocks(held);
     Effects effects;
     effects.begin(server_.change_listeners, held);
     shard_->keyspace.upkeep().expire_due(kSliceUs);
+    evict_from_held(server_, *shard_, kSliceUs);
     serve_waiting(server_, held, effects.if_begun());
     effects.finish();
     shard_->publish_all_memory();
@@ -170,7 +171,7 @@ void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
   Shard& shard = *tended.shard;
   HeldShards held(server_, {&tended.shard, 1}, &loop_);
   tended.next = NextSlice::kIdle;
-  if (!held.entered()) return expire_in_queue(tended);
+  if (!held.entered()) return tend_in_queue(tended);
   tended.busy_since_ms = 0;
   const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
   // What the tasks change is news for the tasks before them.
@@ -181,14 +182,13 @@ void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
   tended.is_wanted = false;
 }
 
-// A shard whose queue never ends is never free. Its keys must expire all the same.
-void BackgroundWork::expire_in_queue(Tended& tended) {
+// A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
+void BackgroundWork::tend_in_queue(Tended& tended) {
   constexpr int64_t kBusyMs = 100;
   const int64_t now_ms = monotonic_clock_ms();
   if (tended.busy_since_ms == 0) tended.busy_since_ms = now_ms;
   if (now_ms - tended.busy_since_ms < kBusyMs || tended.queued.use_count() > 1) return;
-  tended.busy_since_ms = now_ms;
-  tended.shard->lock.push(new QueuedExpiry(server_, *tended.shard, tended.queued), loop_);
+  tended.shard->lock.push(new QueuedUpkeep(server_, *tended.shard, tended.queued), loop_);
 }
 
 // One command may take far more than is left of maxmemory. What has to go for it goes before the

@@ -41,7 +41,7 @@ class BackgroundWork {
     bool is_polled = false;     // it may get work although no key changes
     bool is_wanted = true;      // it is to be visited
     int64_t busy_since_ms = 0;  // monotonic; 0: the last visit has entered it
-    // A job of expire_in_queue() shares this while it waits, so that there is only one.
+    // A job of tend_in_queue() shares this while it waits, so that there is only one.
     std::shared_ptr<int> queued = std::make_shared<int>();
   };
 
@@ -49,7 +49,7 @@ class BackgroundWork {
   size_t choose_shards(int64_t now_ms);
   NextSlice run_tasks(int64_t now_ms);
   void visit(Tended& tended, int64_t slice_us);
-  void expire_in_queue(Tended& tended);
+  void tend_in_queue(Tended& tended);
   void sample_rates(int64_t now_ms);
 
   Server& server_;
