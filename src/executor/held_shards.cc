@@ -1,10 +1,65 @@
 #include "executor/held_shards.h"
 
+#include <atomic>
+#include <memory>
 #include <utility>
 
 #include "executor/key_serving.h"
+#include "shard/late_entry.h"
 
 namespace cobnut {
+namespace {
+
+// A place in the queue of a shard, for a thread that is no loop. Only a loop can take that place.
+struct PlaceInQueue {
+  std::atomic<bool> is_decided{false};  // by the loop that takes it, or the thread that gives up
+  std::atomic<LateEntry*> entry{nullptr};
+
+  bool take_shard() const { return entry.load() != nullptr && entry.load()->take(); }
+  // REQUIRES: the caller has entered the shard in another way.
+  void give_up() {
+    if (!is_decided.exchange(true)) return;
+    while (entry.load() == nullptr) std::this_thread::yield();
+    ASSERT(entry.load()->give_up());
+  }
+};
+
+// A shard whose queue never ends is never free, so the thread joins that queue after a while. It
+// also keeps trying by itself, because the loop may be busy or stop.
+void await_shard(Server& server, size_t index) {
+  constexpr std::chrono::microseconds kBusyPause{20};
+  constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
+  const std::span<Shard* const> one = server.shards.all().subspan(index, 1);
+  ShardLock& lock = one[0]->lock;
+  std::shared_ptr<PlaceInQueue> place;
+  for (uint64_t pauses = 0; !try_enter_shards(server, one); pauses++) {
+    if (place != nullptr && place->take_shard()) {
+      advance_clocks(one);
+      return;
+    }
+    if (place == nullptr && pauses >= kPausesBeforeQueue && lock.has_queued_work()) {
+      place = std::make_shared<PlaceInQueue>();
+      LoopPort& loop = *server.loops[index % server.loops.size()];
+      loop.post_call([&server, &lock, &loop, place] {
+        if (server.lifecycle.phase() == Phase::kServing && !place->is_decided.exchange(true))
+          place->entry.store(LateEntry::ask(lock, loop));
+      });
+    }
+    std::this_thread::sleep_for(kBusyPause);
+  }
+  if (place != nullptr) place->give_up();
+}
+
+}  // namespace
+
+HeldShards::HeldShards(Server& server, size_t index)
+    : server_(server),
+      shards_(server.shards.all().subspan(index, 1)),
+      loop_(nullptr),
+      entered_(true) {
+  await_shard(server, index);
+  effects_.begin(server_.change_listeners, shards_);
+}
 
 HeldShards::HeldShards(Server& server, std::span<Shard* const> shards, LoopPort* loop)
     : server_(server), shards_(shards), loop_(loop), entered_(try_enter_shards(server, shards)) {

@@ -42,6 +42,8 @@ class HeldShards {
   // command runs on it. Then a loop soon does 4 and runs the commands of 7. REQUIRES: the thread
   // holds none of these shards; `shards` outlives the object.
   HeldShards(Server& server, std::span<Shard* const> shards, LoopPort* loop);
+  // Waits for one shard. REQUIRES: the thread is no loop, and holds no shard.
+  HeldShards(Server& server, size_t index);
   ~HeldShards();
   HeldShards(const HeldShards&) = delete;
   HeldShards& operator=(const HeldShards&) = delete;
@@ -57,19 +59,15 @@ class HeldShards {
   Effects effects_;
 };
 
-// Runs f() or f(Effects*) as soon as the shard is free. REQUIRES: the thread is no loop, and holds
+// Runs f() or f(Effects*) when it has got the shard. REQUIRES: the thread is no loop, and holds
 // no shard.
 template <typename F>
 void with_shard(Server& server, size_t index, F f) {
-  constexpr std::chrono::microseconds kBusyPause{20};
-  for (;; std::this_thread::sleep_for(kBusyPause)) {
-    HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
-    if (!held.entered()) continue;
-    if constexpr (std::is_invocable_v<F>) {
-      return f();
-    } else {
-      return f(held.effects());
-    }
+  HeldShards held(server, index);
+  if constexpr (std::is_invocable_v<F>) {
+    return f();
+  } else {
+    return f(held.effects());
   }
 }
 

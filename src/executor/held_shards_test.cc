@@ -36,6 +36,32 @@ TEST_CASE("held shards: a key that expires as it is looked up is recorded") {
   h.server.change_listeners.remove(reader);
 }
 
+// Each time that it runs, it queues itself again.
+struct EndlessJob final : Job {
+  void run_held(ShardLock& lock, LoopPort& me) override {
+    if (!ends) lock.push(this, me);
+  }
+  std::atomic<bool> ends{false};
+};
+
+TEST_CASE("held shards: a thread that is no loop gets a shard whose queue never ends") {
+  Harness h;
+  ShardLock& lock = h.server.shards[0]->lock;
+  EndlessJob job;
+  lock.push(&job, h.port);
+  std::thread other([&] {
+    for (int i = 0; i < 10; i++)
+      with_shard(h.server, 0, [&] { CHECK(lock.held_by_this_thread()); });
+    job.ends = true;
+  });
+  while (!job.ends || !h.port.idle()) {
+    h.port.deliver_all();
+    h.port.run_all();
+  }
+  other.join();
+  CHECK(lock.word() == 0);
+}
+
 TEST_CASE("held shards: all of them or none") {
   Harness h;
   Shard* const shards[] = {h.server.shards[0], h.server.shards[1]};

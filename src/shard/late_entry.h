@@ -4,7 +4,8 @@
 //   LateEntry* const entry = LateEntry::ask(lock, me);
 //   while (!entry->take()) { ... }   // the loop must get to its run queue meanwhile
 //
-// REQUIRES: the loop has the token (sequencer.h). Owner: the loop's thread.
+// REQUIRES: the thread that waits has the token (sequencer.h), or holds no shard.
+// Owner: that thread. If it is no loop, a loop calls ask() for it.
 #pragma once
 
 #include <atomic>
