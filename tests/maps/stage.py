@@ -170,6 +170,7 @@ class Stage(Cluster):
     def replica(self, master: MapNode, maps: Maps, *flags: object, program: str = "") -> MapNode:
         node = self.server(maps, "--replicaof", HOST, master.port, *flags, program=program)
         node.await_synced(master)
+        node.await_compacted()  # until then a restart brings back the log from before the full sync
         return node
 
     def cluster(self, maps: Sequence[Maps], followed: Sequence[int] = ()) -> list[MapNode]:

@@ -46,6 +46,7 @@ def check_outbox_ends(scene: Stage, end: Callable[[StoreNode], None], flags: lis
     client = scene.connect(master)
     script(client, f"SET m:{TAG}set old -> OK \n DEL m:{TAG}deleted -> 0")
     replica.await_store(outbox_keys=2)
+    replica.await_compacted()  # until then a restart brings back the log from before the full sync
     end(replica)
     if flags:
         replica.restart(replica.kill).close()
@@ -128,6 +129,7 @@ def test_move_records_end(scene: Stage) -> None:
     gate = hold_atomic(scene, source, target, "FAILOVER-GRANTED")
     for replica in replicas:
         until(f"{replica.name} knows of the move", lambda: b"cobnut-group-record:move:" in group_records(replica))
+        replica.await_compacted()
     for replica, end in zip(replicas, (reset, leave)):
         scene.absent.add(replica)
         end(replica)
