@@ -26,7 +26,10 @@ def die_with_parent() -> None:
 
 
 def belong_to_parent_only() -> None:
-    """A `preexec_fn`: the child leads a process group, misses the terminal's Ctrl-C, and dies with its parent."""
+    """A `preexec_fn`: the child leads a process group, misses the terminal's Ctrl-C, and dies with its parent.
+
+    It also leads a session. Linux shares busy processors equally among sessions, unless `autogroup` is off.
+    """
     os.setsid()
     die_with_parent()
 
@@ -80,6 +83,14 @@ def version(program: str) -> str:
 
 def is_cobnut(program: str) -> bool:
     return "cobnut" in version(program).lower()
+
+
+@functools.cache
+def sanitizer(program: str) -> str:
+    """`asan` or `tsan`, if the program is built with one. It is then several times slower."""
+    with open(program, "rb") as file:
+        found = re.search(rb"__([at]san)_init", file.read())
+    return found[1].decode() if found else ""
 
 
 def chosen_threads(program: str) -> list[str]:

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from .ports import HOST
 
 PIECE_BYTES = 1 << 18  # read at once; a pipe with so many unsent bytes stops reading, so its sender feels the jam
+BACKLOG = 128  # links that may wait at one port
 RETRY_SECONDS = 0.02  # for bytes that are held, or that their receiver does not take
 
 
@@ -65,7 +66,7 @@ class Relay:
 
     def listen(self, target: int) -> int:
         """Returns a new port whose connections lead to the port `target`."""
-        listener = socket.create_server((HOST, 0))
+        listener = socket.create_server((HOST, 0), backlog=BACKLOG)
         listener.setblocking(False)
         with self.lock:
             self._targets[listener] = target
@@ -135,8 +136,14 @@ class Relay:
                         self._flush(pipe)
 
     def _accept(self, listener: socket.socket) -> None:
+        """Takes all links that wait. With one in each pass, a slow relay gets only to those that were given up."""
+        with contextlib.suppress(OSError):
+            for _ in range(BACKLOG):
+                near, peer = listener.accept()
+                self._join(listener, near, peer[0])
+
+    def _join(self, listener: socket.socket, near: socket.socket, address: str) -> None:
         with contextlib.suppress(OSError), contextlib.ExitStack() as unless_joined:
-            near, (address, _) = listener.accept()
             unless_joined.enter_context(near)
             far = unless_joined.enter_context(socket.socket())
             link = Link(self.links + 1, listener.getsockname()[1], address)

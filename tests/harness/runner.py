@@ -7,6 +7,7 @@ import multiprocessing.connection
 import os
 import pathlib
 import shutil
+import signal
 import sys
 import tempfile
 import time
@@ -18,7 +19,7 @@ from multiprocessing.process import BaseProcess
 from typing import Any, NamedTuple
 from unittest import SkipTest
 
-from .programs import ROOT, die_with_parent
+from .programs import ROOT, belong_to_parent_only
 from .scene import Scene
 
 # It takes a scene, and raises SkipTest if it does not apply. What it returns is printed after `ok`.
@@ -95,7 +96,7 @@ def perform(play: Play, keeps_folder: bool) -> Outcome:
 
 
 def perform_in_child(play: Play, keeps_folder: bool, parent: Connection) -> None:
-    die_with_parent()
+    belong_to_parent_only()  # its relay must get as much of the processors as each of its servers
     parent.send(perform(play, keeps_folder))
 
 
@@ -116,6 +117,9 @@ def outcomes_of(plays: Sequence[Play], jobs: int, keeps_folders: bool) -> Genera
     finally:
         for _, child in running.values():
             child.kill()
+            assert child.pid
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(child.pid, signal.SIGKILL)  # what it has started misses Ctrl-C too
 
 
 def receive_outcome(pipe: Any, play: Play, child: BaseProcess) -> Outcome:

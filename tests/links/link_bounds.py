@@ -2,11 +2,10 @@
 import contextlib
 import glob
 import os
-import re
 import resource
 import struct
 
-from tests.harness import Client, until
+from tests.harness import Client, programs, until
 
 from .link_scene import LinkScene, Linked
 
@@ -26,8 +25,7 @@ class Capped:
             "LD_PRELOAD": scene.disk_faults, "COBNUT_DISK_FAULT": self.fault_path,
             "ASAN_OPTIONS": "verify_asan_link_order=0"})
         self.resident_max = self.node.memory_bytes("VmRSS") + cap
-        with open(scene.binary, "rb") as file:  # a sanitizer needs far more memory, and maps terabytes
-            self.is_measured = not re.search(rb"__[at]san_init", file.read())
+        self.is_measured = not programs.sanitizer(scene.binary)  # that needs far more memory, and maps terabytes
         if self.is_measured:
             mapped_max = self.node.memory_bytes("VmData") + cap + UNTOUCHED
             resource.prlimit(self.node.pid, resource.RLIMIT_DATA, (mapped_max, mapped_max))
