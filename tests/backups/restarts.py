@@ -38,7 +38,7 @@ def stop_first(grid: Grid, first: Node, second: Node) -> None:
 
 def only_copy_stops(grid: Grid) -> None:
     """a rolling restart without a log: the master with the only copy stops after its replica has synced"""
-    grid.flags += ["--shutdown-timeout", "60", "--cluster-manual-failover-timeout", "1000"]
+    grid.flags += ["--shutdown-timeout", "60", "--cluster-manual-failover-timeout", str(int(1000 * grid.timeout))]
     first, _, _, second = grid.build(WITNESSED_PAIR, "none")
     stop_first(grid, first, second)
     with grid.network.holding(replication_of(second, first)):
@@ -46,7 +46,7 @@ def only_copy_stops(grid: Grid) -> None:
         first.connect().close()
         grid.absent.add(second)
         second.process.terminate()
-        within(2, lambda: second.process.poll() is not None)  # longer than a graceful failover may take
+        within(grid.timeout + 1, lambda: second.process.poll() is not None)  # longer than a graceful failover may take
     assert second.await_exit() == 0
     grid.revive(second)
     grid.await_whole()

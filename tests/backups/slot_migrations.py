@@ -16,6 +16,7 @@ from .writers import Caller, value_of
 
 TWO_PAIRS = Shape(3, [0, 1], 1)
 THIRD_KEY = tag_of(SLOT) + "third"
+ATTEMPT_SECONDS = 5.0  # cluster-manual-failover-timeout
 
 
 @contextlib.contextmanager
@@ -59,20 +60,31 @@ def unheard_claim(grid: Grid) -> str:
     return check_served(grid, is_acknowledged)
 
 
-def fail_over(replica: Node) -> None:
-    """An attempt may give up on a busy machine."""
-    def has_won() -> bool:
-        return replica.ask("CLUSTER", "FAILOVER") == b"OK" and within(2, replica.is_master) or replica.is_master()
+def follows(node: Node) -> bool:
+    return node.info("replication").get("master_link_status") == "up"
 
-    until(f"{replica.name} has taken over", has_won)
+
+def fail_over(master: Node, replica: Node) -> None:
+    """Returns when the roles have changed on both sides.
+
+    A replica that is silent for a node timeout loses its attempt, or even its win. A new order would end an attempt
+    that still runs, so it is given only after the last one has timed out.
+    """
+    attempt_ends = 0.0
+
+    def has_won() -> bool:
+        nonlocal attempt_ends
+        if time.monotonic() > attempt_ends and follows(replica) and replica.ask("CLUSTER", "FAILOVER") == b"OK":
+            attempt_ends = time.monotonic() + ATTEMPT_SECONDS
+        return replica.is_master() and follows(master)
+
+    until(f"{replica.name} has taken over, and {master.name} follows it", has_won)
 
 
 def outvote(master: Node, replica: Node) -> None:
     """Two elections, because one would only reach the epoch of a claim that the group has not heard."""
-    for successor in (replica, master):
-        until(f"{successor.name} follows its master",
-              lambda: successor.info("replication").get("master_link_status") == "up")
-        fail_over(successor)
+    fail_over(master, replica)
+    fail_over(replica, master)
 
 
 def outvoted_claim(grid: Grid) -> str:

@@ -18,7 +18,7 @@ import random
 from collections.abc import Callable
 from unittest import SkipTest
 
-from tests.harness import Play, Runner, maps
+from tests.harness import Play, Runner, maps, programs
 from tests.harness.runner import Counts, Scenario, named, positive
 
 from . import history, history_test, membership, old_data, restarts, scenarios, slot_migrations, upgrades
@@ -47,6 +47,7 @@ BRISK: list[Scenario] = [
 ROUNDS_OF_CLUSTER = 20
 # A scenario knows which node is the master, so no node may fail only because the machine is busy.
 CALM_TIMEOUT_MS, BRISK_TIMEOUT_MS = 2000, 1000
+SANITIZED_TIMEOUT_MS = 3000  # at least: on a busy machine, one step of such a node can take a second
 LOSSES, NOT_LINEARIZABLE = "clusters with losses", "clusters with other wrong histories"
 
 
@@ -93,6 +94,8 @@ def parse(runner: Runner) -> argparse.Namespace:
 
 def plays_of(name: str, scenario: Scenario, options: argparse.Namespace) -> list[Play]:
     def grid(timeout_ms: int) -> Callable[[str], Grid]:
+        if programs.sanitizer(options.binary):
+            timeout_ms = max(timeout_ms, SANITIZED_TIMEOUT_MS)
         return lambda folder: Grid(options.binary, folder, timeout_ms, options.old_binary)
 
     played = scenario

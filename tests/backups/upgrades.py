@@ -43,7 +43,7 @@ def upgrade_under_load(grid: Grid, disk: str) -> str:
         grid.revive(node)
         grid.await_whole()
         if len(upgraded) == 1:
-            fail_over(node)
+            fail_over(next(other for other in first if other is not node), node)
             grid.await_whole()
         for slot in (ATOMIC_SLOT, KEY_BY_KEY_SLOT):
             for source, target in itertools.pairwise(group[0] for group in (first, second, third, first)):

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from tests.backups.grid import Grid, Shape
 from tests.backups.operations import Migrations
 from tests.backups.resharding import finish_open_slots
-from tests.harness import WAIT_SECONDS, until, within
+from tests.harness import WAIT_SECONDS, programs, until, within
 from tests.harness.cluster import Node
 from tests.harness.resp import is_error
 from tests.maps.stage import fields_of
@@ -26,6 +26,10 @@ NODE_TIMEOUT_MS = 3000  # a pause can outlast the bound with a failover, or with
 FAULT_BOUNDS = [0.2, 1.3, 1.3, 2.5]  # how long faults last
 CALM_BOUNDS = 1.3  # between two faults, so that the next reset hides no key that the last fault has left stale
 WRITE_PAUSE_SECONDS, READ_PAUSE_SECONDS = 0.12, 0.04
+# The full load on six sanitized nodes takes all processors. Logins at PostgreSQL then time out, and each new attempt
+# adds to the load. So the pauses are longer by this factor, and the store gets more time. The bound stays.
+SLOWDOWN = {"": 1, "asan": 2, "tsan": 4}
+SANITIZED_FIELDS = " store-timeout 20s"
 MIGRATING_SHARE = 0.4  # of the faults
 HITS, REPORTS = "hits", "reported keys"
 WORK = [READS, NEAR_READS, SYNCS, HITS, REPORTS, "upserts", "fills"]  # each count must grow after each fault
@@ -37,9 +41,10 @@ class Trial:
         self.database, self.ledger = Database(grid.endings), Ledger()
         self.figures: dict[tuple[int, str], int] = {}  # the last that each process has shown
         self.crashes: list[str] = []
+        self.sanitizer = programs.sanitizer(grid.binary)
         for table in TABLES:
             grid.own_flags += ["--map", f"{table}:* {self.database.fields(table)} follow yes max-stale {max_stale} "
-                                        "store-absent-ttl 1h"]
+                                        "store-absent-ttl 1h" + (SANITIZED_FIELDS if self.sanitizer else "")]
         grid.own_flags += ["--min-free-disk", "0"]
         grid.build(SHAPE, disk="everysec")
         self.writers = {table: Writer(grid, self.ledger, self.database.session(), table, self.chance.random())
@@ -50,7 +55,7 @@ class Trial:
     @contextlib.contextmanager
     def under_load(self) -> Iterator[None]:
         def repeat(step: Callable[[], None], pause: float) -> None:
-            while not ended.wait(random.expovariate(1 / pause)):
+            while not ended.wait(random.expovariate(1 / pause) * SLOWDOWN[self.sanitizer]):
                 try:
                     with contextlib.suppress(OSError):
                         step()
