@@ -33,10 +33,12 @@ def run_suite(command_line: str) -> tuple[int, list[object]]:
         return runner.run(runner.plays()), [outcome.note for outcome in runner.outcomes if outcome.note]
 
 
-def run_tests(output: str) -> subprocess.CompletedProcess[str]:
-    """Runs tools/run_tests on one test, which prints this line and ends with status 0."""
+def run_tests(output: str, status: int = 0) -> subprocess.CompletedProcess[str]:
+    """Runs tools/run_tests on one test, which prints this and ends with this status."""
     with tempfile.TemporaryDirectory() as build:
-        pathlib.Path(build, "CTestTestfile.cmake").write_text(f'add_test(one echo "{output}")\n', encoding="utf-8")
+        pathlib.Path(build, "output").write_text(f"{output}\n", "utf-8")
+        pathlib.Path(build, "CTestTestfile.cmake").write_text(f'add_test(one sh -c "cat output && exit {status}")\n',
+                                                              "utf-8")
         return subprocess.run([f"{ROOT}/tools/run_tests", build], capture_output=True, text=True, check=False)
 
 
@@ -60,6 +62,16 @@ class RunnerTest(unittest.TestCase):
     def test_make_test_says_what_was_skipped(self) -> None:
         for line in ("skipped upgrade: it needs --old-binary", "left out: lint, because there is no helm"):
             self.assertTrue(run_tests(line).stdout.endswith(f"one: {line}\n1 passed, 0 failed\n"))
+
+    def test_make_test_ends_with_the_reasons_of_failures(self) -> None:
+        trace = 'FAILED kills\n  File "/a/b.py", line 1, in f\n    g()\n  File "/a/c/d.py", line 2, in g\n'
+        trace += "    assert x\n           ^\nAssertionError\n--- a log\n"
+        race = "SUMMARY: ThreadSanitizer: data race"
+        for output, reason in [
+                (trace, "kills: c/d.py line 2 assert x AssertionError"), (trace + race, f"kills: {race}"), (race, race),
+                ("TEST CASE:  sums\n\na.cc:7: ERROR: wrong\n  values: 1", "sums: a.cc:7: ERROR: wrong values: 1"),
+                ("ok first\nok second", "its output ends with `ok second`")]:
+            self.assertRegex(run_tests(output, 1).stdout, rf"failure: one \(\d+ s\): {reason}\n0 passed, 1 failed\n$")
 
 
 if __name__ == "__main__":
