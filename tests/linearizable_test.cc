@@ -105,6 +105,9 @@ TEST_CASE("linearizable: GET, SET, DEL and INCRBY by single commands") {
 constexpr int kThreads = 4;
 const char* const kShardCounts[] = {"2", "256"};  // nearly all keys share a shard, or hardly any
 
+// A sanitizer makes scripts and long replies far slower than plain commands.
+int heavy_rounds(int count) { return is_sanitized() ? count / 12 : count; }
+
 Flags with_shards(const char* shards, Flags flags = {}) {
   // A script that hangs must be reported as that, and not as a BUSY reply to somebody else.
   flags.insert(flags.end(), {"--shards", shards, "--busy-reply-threshold", "0"});
@@ -118,7 +121,8 @@ TEST_CASE("linearizable: commands, transactions and scripts beside expiry and bl
       CAPTURE(depth);
       ServerProcess server(with_shards(shards), kThreads);
       REQUIRE(server.ok());
-      check_mixed_load(server, {.transactions = rounds(depth == 1 ? 2000 : 4000), .depth = depth});
+      check_mixed_load(server,
+                       {.transactions = heavy_rounds(depth == 1 ? 2000 : 4000), .depth = depth});
     }
   }
 }
@@ -145,7 +149,7 @@ TEST_CASE("linearizable: a pipeline that reads a key and then writes it waits fo
   in_threads(kThreads, [&](int me) {
     Connection client = server.connect();
     if (me < kReaders) {
-      for (int i = 0; i < rounds(600); i++) {
+      for (int i = 0; i < heavy_rounds(600); i++) {
         const Answer values = client.run(long_read);
         torn += values.text(0) != values.text(long_read.size() - 2);
       }
@@ -171,7 +175,7 @@ TEST_CASE("linearizable: beside eviction") {
     Connection client = server.connect();
     const int64_t limit = std::stoll(info_value(client, "memory", "used_memory")) + (8 << 20);
     REQUIRE(client.run({"CONFIG", "SET", "maxmemory", std::to_string(limit)}).text() == "OK");
-    check_mixed_load(server, {.transactions = rounds(2000), .depth = 4, .evicts = true});
+    check_mixed_load(server, {.transactions = heavy_rounds(2000), .depth = 4, .evicts = true});
     CHECK(info_value(client, "stats", "evicted_keys") != "0");
   }
 }
@@ -185,7 +189,7 @@ TEST_CASE("linearizable: the log keeps the order of changes") {
     {
       ServerProcess server(flags, kThreads);
       REQUIRE(server.ok());
-      check_mixed_load(server, {.transactions = rounds(2000), .depth = 4});
+      check_mixed_load(server, {.transactions = heavy_rounds(2000), .depth = 4});
       digest = server.connect().run({"DEBUG", "DIGEST"}).text();
     }
     ServerProcess again(flags, kThreads);
@@ -217,7 +221,8 @@ TEST_CASE("linearizable: nobody prolongs a key that a reader has seen gone") {
   REQUIRE(server.ok());
   Connection writer = server.connect();
   writer.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
-  writer.run({"MSET", "a", std::string(500, 'a'), "b", std::string(500, 'b')});
+  const size_t bytes = is_sanitized() ? 100 : 500;  // a few LCS take as long as the key lives
+  writer.run({"MSET", "a", std::string(bytes, 'a'), "b", std::string(bytes, 'b')});
   const int count = rounds(400);
   std::atomic<int> round_now{-1};
   std::vector<std::atomic<bool>> was_missed(static_cast<size_t>(count));

@@ -37,7 +37,10 @@ bool are_equal(Connection& a, Connection& b) {
 void add_samples(Connection& client) {
   std::vector<Sample> all;
   for (auto* const add : {add_strings, add_lists, add_sets, add_hashes, add_streams}) add(all);
-  for (const Sample& sample : all) {
+  for (Sample& sample : all) {
+    // A tenth of the largest values has the same encodings.
+    if (is_sanitized() && (contains(sample.name, " of 20000") || contains(sample.name, " of 5000")))
+      sample.commands.resize(sample.commands.size() / 10);
     for (const Words& words : sample.commands) CHECK(!client.run(words).is_error());
     CHECK(client.run({"RENAME", "k", sample.name}).text() == "OK");
   }

@@ -7,7 +7,7 @@ import os
 import random
 
 from tests.backups.grid import Grid
-from tests.harness import Play, Runner, Scene
+from tests.harness import Play, Runner, Scene, programs
 from tests.harness.runner import named, positive, tests_in
 
 from . import clients, databases, filled, nodes, rules
@@ -26,6 +26,8 @@ def main() -> int:
     runner.add_argument("--faults", default="", metavar="TEXT", help="only faults with this in their name, as `pauses`")
     runner.add_argument("--events", type=positive, default=1, help="writes and faults in the model; default: 1")
     given = runner.parse()
+    if programs.sanitizer(given.binary) and not given.scenarios:
+        given.excepted.append("model")  # it starts no server
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
     grid = functools.partial(Grid, given.binary, timeout_ms=NODE_TIMEOUT_MS)
     special = {"judge": Play(f"judge --seed {given.seed}", judge, grid, [given.seed, given.seconds, given.faults]),

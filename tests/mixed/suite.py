@@ -13,13 +13,14 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.harness import Client, Play, Runner, Scene, Server, maps, modules, resp, until
+from tests.harness import Client, Play, Runner, Scene, Server, maps, modules, programs, resp, until
 from tests.harness.compactions import SEEN, Compactor
 from tests.harness.runner import Counts
 from tools.differ import generators
 
 Words = list[bytes]
 WORKERS = 4
+REQUESTS = {"": 4000, "asan": 1500, "tsan": 1000}  # of each worker in a round, by the sanitizer
 FILE_SIZES = [2 << 10, 16 << 10, 128 << 10]  # of the log, in rounds with many compactions
 LIBRARY = b"#!lua name=lib%d\nredis.register_function('f%d', function() return %d end)"
 SCRIPT = b"return redis.pcall(unpack(ARGV))"
@@ -256,14 +257,16 @@ def play_round(scene: Scene, seed: str, requests: int, has_maps: bool) -> Counts
 def main() -> int:
     runner = Runner(__doc__)
     runner.add_argument("--rounds", type=int, default=50)
-    runner.add_argument("--requests", type=int, default=4000, help=f"of each of {WORKERS} clients in a round")
+    runner.add_argument("--requests", type=int, help=f"of each of {WORKERS} clients in a round; "
+                        f"default: {REQUESTS['']}, and fewer under a sanitizer")
     runner.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     maps.add_option(runner)
     options = runner.parse()
+    requests = options.requests or REQUESTS[programs.sanitizer(options.binary)]
     plays = []
     for number in range(options.rounds):
         has_maps = maps.are_in_turn(options, options.seed + number)
         plays.append(Play(f"round {number} of seed {options.seed}{', with maps' * has_maps}", play_round,
                           functools.partial(Scene, options.binary),
-                          [f"{options.seed}/{number}", options.requests, has_maps]))
+                          [f"{options.seed}/{number}", requests, has_maps]))
     return runner.run(plays, stops_at_failure=True)

@@ -5,7 +5,7 @@ tests/stores/README.md says which scenarios cover what.
 import functools
 import os
 
-from tests.harness import Runner
+from tests.harness import Runner, programs
 from tests.harness.runner import positive, tests_in, with_seeds
 
 from . import (children, clusters, failures, handovers, isolation, map_rules, membership, parts, races, reading,
@@ -16,6 +16,9 @@ SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts
                              web_servers, isolation, parts, successors, waiting, membership, stops, real_databases,
                              map_rules, handovers))
 SCENARIOS["random_walk"] = walks.random_walk
+# Under the thread sanitizer these run only if they are named. The server's threads do the same with SQLite.
+SAME_WITH_SQLITE = ["check_config_mysql", "column_lists_mysql", "columns_change_postgres", "newcomer_waits_postgres",
+                    "one_key_in_a_hundred_postgres", "other_cells_stay_postgres", "rich_table_pooled"]
 
 
 def main() -> int:
@@ -26,6 +29,8 @@ def main() -> int:
     runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of its first round; default: %(default)s")
     given = runner.parse()
+    if programs.sanitizer(given.binary) == "tsan" and not given.scenarios:
+        given.excepted += SAME_WITH_SQLITE
     libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
     plays = runner.plays(functools.partial(Stage, libraries=libraries, old=given.old, released=given.released))
     return runner.run(with_seeds(plays, walks.random_walk, range(given.seed, given.seed + given.rounds)))

@@ -160,9 +160,11 @@ set(long_stores all_nodes_stop atomic_migration_away away_at_start_mysql away_at
     transactions_postgres ttl_leaves_value_mysql ttl_leaves_value_postgres two_maps_session_pooler
     two_maps_transaction_pooler under_sentinel_mysql under_sentinel_postgres unheard_victory what_loads_mysql
     what_loads_own what_loads_sqlite writes_own writes_postgres)
-add_test(NAME stores COMMAND ${suite} stores --except ${long_stores} --rounds 6
+add_test(NAME stores COMMAND ${suite} stores --except random_walk ${long_stores}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
-set_tests_properties(stores PROPERTIES TIMEOUT 600 LABELS integration)
+add_test(NAME store_walks COMMAND ${suite} stores random_walk --rounds 6
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:disk_faults>)
+set_tests_properties(stores store_walks PROPERTIES TIMEOUT 600 LABELS integration)
 
 # Maps that follow their store; with node-redis, the long judge and the larger model: `make follow`.
 add_test(NAME follow COMMAND ${suite} follow --except node_redis judge_can_fail --seed 1
