@@ -23,6 +23,18 @@ bool lacks_leader(const BusContext& bus) {
   return myself.master->is_failed();
 }
 
+// Whether this master has paused for CLUSTER FAILOVER, and a living replica can win the epoch that
+// both have promised. An election of the master would undo that win, however slowly it comes.
+bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
+  const uint64_t promised = bus.copy.promise.epoch();
+  if (!bus.paused_offset || promised == own_attempt || promised <= bus.copy.term) return false;
+  return std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
+    const Note* const status = fresh_status(bus, entry.first);
+    return status != nullptr && status->promise >= promised &&
+           !own_holding(bus).is_newer_than(status->holding);
+  });
+}
+
 // A node that has joined while this one was away tells its group only with its first answer.
 bool may_be_in_own_group(const BusContext& bus, const Node& node) {
   const Node& head = node.head();
@@ -96,6 +108,7 @@ bool Campaign::is_alone_with_nothing(const BusContext& bus) {
 
 // It never tries while a living copy has newer data, because it could not win.
 bool Campaign::is_our_turn(BusContext& bus) {
+  if (awaits_successor(bus, epoch_)) return false;
   const Node& myself = bus.myself();
   const Roster* const roster = bus.copy.roster.get();
   const Holding own = own_holding(bus);

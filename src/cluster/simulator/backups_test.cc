@@ -297,6 +297,23 @@ TEST_CASE("backups: CLUSTER FAILOVER loses nothing, there and back") {
   }
 }
 
+TEST_CASE("backups: the old master does not undo a CLUSTER FAILOVER whose winner is slow") {
+  for (const bool dies : {false, true}) {
+    CAPTURE(dies);
+    BackedCluster cluster(3, 1, {.backup_count = 1});
+    cluster.set_node_timeout(4 * kSecondMs);
+    CHECK(cluster.order(3, cluster_order::Failover{How::kAgreed}) == "OK");
+    REQUIRE(cluster.run_until([&] { return cluster[0].voted_epoch != 0; }, kSecondMs, 1));
+    if (dies) {
+      cluster.kill(3);
+    } else {
+      for (const size_t master : {0, 1, 2}) cluster.cut(3, master, 1500, Port::kBus);
+    }
+    cluster.run_for(10 * kSecondMs);
+    CHECK(cluster.leads_without_loss(dies ? 0 : 3));
+  }
+}
+
 TEST_CASE("backups: all nodes restart") {
   for (const auto& [durability, death] : {std::pair(Durability::kNoLog, Death::kShutdown),
                                           std::pair(Durability::kAlways, Death::kCrash),
