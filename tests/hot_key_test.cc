@@ -94,7 +94,7 @@ TEST_CASE("hot key: keys of its shard are evicted, though no command writes ther
 }
 
 TEST_CASE("hot key: a map in its shard shrinks to a new limit") {
-  ServerProcess server({"--map", "{hot}m:* max-size 1000"}, 4);
+  ServerProcess server({"--map", "{hot}m:* max-size 1000 eviction lru"}, 4);
   REQUIRE(server.ok());
   constexpr int kKeys = 300;
   Connection client = server.connect();
