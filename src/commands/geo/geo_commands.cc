@@ -10,6 +10,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/zset/zset_commands.h"
+#include "types/geo/units.h"
 
 namespace cobnut {
 
@@ -29,16 +30,9 @@ std::optional<geo::Position> position_argument(Context& cx, Bytes longitude, Byt
 }
 
 std::optional<double> unit_argument(Context& cx, Bytes text) {
-  struct Unit {
-    Bytes name;
-    double meters;
-  };
-  constexpr Unit kUnits[] = {{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}};
-  for (const Unit& unit : kUnits) {
-    if (equal_ignore_case(text, unit.name)) return unit.meters;
-  }
-  cx.reply.error(err::kGeoUnit);
-  return std::nullopt;
+  const std::optional<double> meters = geo::meters_of_unit(text);
+  if (!meters) cx.reply.error(err::kGeoUnit);
+  return meters;
 }
 
 void reply_distance(Context& cx, double distance) {

@@ -1,0 +1,67 @@
+#include "search/aggregate/matched_terms.h"
+
+#include <algorithm>
+
+#include "search/expression/expression.h"
+#include "search/text/tokenizer.h"
+
+namespace cobnut::search::aggregation {
+namespace {
+
+struct TermCollector {
+  static constexpr size_t kTermsMax = 100, kWordSteps = 10;
+
+  const Definition& definition;
+  std::span<const std::span<const Value>> texts;  // by field, then by row
+  size_t row;
+  ValuePool& pool;
+  Budget& budget;
+  std::vector<Value> found = {};
+
+  void collect(const Node& node) {
+    if (node.kind == Node::Kind::kNot || !budget.step()) return;
+    for (const Node& child : node.children) collect(child);
+    if (node.kind != Node::Kind::kTerm && node.kind != Node::Kind::kTermPattern) return;
+    for (const FieldNumber field : node.fields) {
+      const Value text = texts[field][row];
+      if (budget.step(text.cost()) && text.is_string())
+        scan(node, definition.fields[field], text.string());
+    }
+  }
+
+  void scan(const Node& term, const Field& field, Bytes text) {
+    Tokenizer words(text, field, definition.stop_words, definition.language);
+    while (found.size() < kTermsMax && budget.step(kWordSteps + found.size()) && words.next()) {
+      const auto is_word = [&](Value known) { return known.string() == words.word(); };
+      if (matches(term, words) && std::none_of(found.begin(), found.end(), is_word))
+        found.push_back(pool.copy(Value(words.word()), budget));
+    }
+  }
+
+  bool matches(const Node& term, const Tokenizer& words) {
+    if (term.kind == Node::Kind::kTermPattern) return term.pattern.matches(words.word(), budget);
+    return !term.term.empty() && (term.term == words.word() || term.term == words.stem());
+  }
+};
+
+}  // namespace
+
+void find_matched_terms(const Selection& selection, const Definition& definition, Frame& frame,
+                        Budget& budget) {
+  Result<Query> query = parse_query(selection.query, definition, selection.options, &budget);
+  if (!query) return budget.fail(query.error());
+  size_t column = 0;
+  while (frame.columns[column].name != Expression::kMatchedTerms) ++column;
+  Column& result = frame.columns[column];
+  std::vector<std::span<const Value>> texts(definition.fields.size());
+  for (const Field& field : definition.fields) {
+    if (field.type == FieldType::kText) texts[field.number] = frame.columns[++column].values;
+  }
+  result.fill(frame.size, budget, [&](size_t row) {
+    TermCollector terms{definition, texts, row, frame.pool, budget};
+    terms.collect(query->root);
+    return terms.found.empty() ? Value::null() : frame.pool.copy(Value(terms.found), budget);
+  });
+}
+
+}  // namespace cobnut::search::aggregation

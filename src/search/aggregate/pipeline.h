@@ -1,0 +1,49 @@
+// What FT.AGGREGATE and FT.HYBRID do with the rows of a Finder. A pipeline is read from words by a
+// PipelineParser, completed by bind_pipeline(), and then run. Plain data; any thread.
+#pragma once
+
+#include "search/aggregate/steps.h"
+#include "search/aggregate/table.h"
+#include "search/run/selection.h"
+
+namespace cobnut::search::aggregation {
+
+constexpr char kKeyProperty[] = "__key";
+constexpr char kScoreProperty[] = "__score";
+constexpr size_t kPropertiesMax = 2048;
+
+// A column of the first frame.
+struct Input {
+  enum class Source : uint8_t {
+    kKey,
+    kScore,
+    kValue,    // the row's value of this name, if it has one
+    kLowered,  // the same in lower case, as a SORTABLE field has it
+    kYielded,  // the same, but the query must yield this name
+    kHidden,   // the same, for matched_terms()
+  };
+
+  std::string name;
+  Source source;
+};
+
+struct Pipeline {
+  std::vector<Load> loads;
+  bool load_all = false;
+  std::vector<Step> steps;
+
+  // -- set by bind_pipeline()
+  std::vector<Input> inputs;
+  std::optional<Selection> terms;  // has the query, if an expression calls matched_terms()
+};
+
+// Gives each property its column, and makes `selection` load what the steps read. Its `with_scores`
+// says whether there is a score.
+Status bind_pipeline(Pipeline& pipeline, const Definition& definition, Selection& selection);
+
+Table run_pipeline(const Pipeline& pipeline, const Definition& definition, Rows rows,
+                   Budget& budget);
+
+std::string unknown_property(Bytes name);
+
+}  // namespace cobnut::search::aggregation

@@ -1,0 +1,98 @@
+// For tests: aggregations over five fixed hashes.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/numbers.h"
+#include "resp/reply_text.h"
+#include "search/aggregate/hybrid.h"
+#include "search/run/selection.h"
+#include "search/schema/create.h"
+
+namespace cobnut::search::aggregation {
+
+inline std::vector<Bytes> words_of(Bytes line) {
+  std::vector<Bytes> words;
+  while (!line.empty()) {
+    words.push_back(line.substr(0, line.find(' ')));
+    line.remove_prefix(std::min(line.size(), words.back().size() + 1));
+  }
+  return words;
+}
+
+inline const Definition& fruit_index() {
+  static const Definition definition =
+      *parse_create(words_of("fruit SCHEMA name TEXT color TAG SORTABLE price NUMERIC SORTABLE "
+                             "v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"));
+  return definition;
+}
+
+// Every key matches. Key i has the score 5 - i and the distance 4 - i. It cannot sort by a field,
+// and so returns all rows then.
+class FruitFinder final : public Finder {
+ public:
+  size_t size = 5;  // beyond five, the fruits repeat
+  Selection asked;
+
+  Rows find(const Selection& selection, Budget& budget) override {
+    asked = selection;
+    Result<Query> query = parse_query(selection.query, fruit_index(), selection.options);
+    if (!query) budget.fail(query.error());
+    if (!budget.ok()) return {};
+    Rows found;
+    found.total = size;
+    if (query->knn) {
+      found.knn_k = found.total = std::min(size, query->knn->k);
+      found.distance_names = {query->knn->distance_name};
+    }
+    for (size_t i = 0; i < found.total && (i < selection.limit || !selection.sort_by.empty());
+         ++i) {
+      found.rows.push_back(row(query->knn ? size - 1 - i : i, found.distance_names));
+      budget.take(found.rows.back().bytes());
+    }
+    return found;
+  }
+
+ private:
+  Row row(size_t i, std::span<const std::string> distance_names) const {
+    static constexpr const char* kFields[] = {"name", "color", "price", "tags"};
+    static constexpr const char* kFruits[][4] = {{"sweet apples", "Red", "3", "a,b"},
+                                                 {"banana", "yellow", "1", "b"},
+                                                 {"cherry", "red", "8"},
+                                                 {"date", nullptr, "0.12345678901234"},
+                                                 {"lemon", "yellow"}};
+    Row made;
+    made.key = "k" + to_text(i);
+    made.score = 5.0 - i;
+    for (const std::string& name : distance_names)
+      made.values.push_back({name, {RowValue::Kind::kNumber, 4.0 - i}});
+    for (size_t field = 0; field < std::size(kFields); ++field) {
+      const char* const text = kFruits[i % std::size(kFruits)][field];
+      if (text == nullptr) continue;
+      const std::optional<double> number = parse_double(text);
+      const RowValue value{number ? RowValue::Kind::kNumber : RowValue::Kind::kText,
+                           number.value_or(0), text};
+      if (asked.load_all) made.values.push_back({kFields[field], value});
+      for (const Load& load : asked.loads) {
+        if (load.source == kFields[field]) made.values.push_back({load.name, value});
+      }
+    }
+    return made;
+  }
+};
+
+// Runs FT.HYBRID if the line begins with SEARCH, and else FT.AGGREGATE.
+inline Table table_of(Bytes line, Finder& finder, Budget& budget) {
+  const auto run = [&](auto request, auto run_request) {
+    if (request) return run_request(*request, fruit_index(), finder, budget);
+    budget.fail(request.error());
+    return Table();
+  };
+  if (line.starts_with("SEARCH"))
+    return run(parse_hybrid(words_of(line), fruit_index(), 2), run_hybrid);
+  return run(parse_aggregate(words_of(line), fruit_index(), 2), run_aggregate);
+}
+
+}  // namespace cobnut::search::aggregation

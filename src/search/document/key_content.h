@@ -1,0 +1,76 @@
+// Finds values inside a stored hash or JSON document, for indexing and for replies.
+//
+// Owner: a Locator never changes, so any thread may use it. A KeyContent belongs to the thread that
+// is inside the key's shard. It allocates nothing for a few short paths.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/keys.h"
+#include "search/schema/definition.h"
+#include "types/json/path/path.h"
+
+namespace cobnut::search {
+
+constexpr Bytes kKeyProperty = "__key";
+
+struct Locator {
+  std::string field = {};  // of a hash
+  json::Path path = {};    // of a JSON document
+};
+
+// Makes locators, and owns the memory of their paths.
+class Locators {
+ public:
+  explicit Locators(KeyType type) : type_(type) {}
+
+  Locator make(Bytes identifier);
+  Status status() const;  // After a failure, no locator may be used.
+
+ private:
+  // Of all paths together. Their parsed form is up to 50 times as large.
+  static constexpr size_t kPathBytesMax = 256 << 10;
+
+  KeyType type_;
+  size_t path_bytes_ = 0;
+  std::unique_ptr<json::Work> paths_;
+};
+
+bool has_type(const StoredKey& key, KeyType type);
+
+// All that it returns is valid as long as the object.
+class KeyContent {
+ public:
+  explicit KeyContent(const StoredKey& key);  // REQUIRES: a hash or a JSON document
+
+  const StoredKey& key() const { return key_; }
+  bool is_json() const { return static_cast<bool>(root_); }
+
+  std::optional<Bytes> field(const Locator& locator);  // REQUIRES: a hash
+  json::Matches select(const Locator& locator);        // REQUIRES: a JSON document
+  // The field of a hash, or the first string, number or boolean at the path or in an array there.
+  std::optional<Bytes> first_text(const Locator& locator);
+
+  // A path has taken too many steps, so results since then are incomplete.
+  bool failed() const { return work_.failed(); }
+  const std::string& error() const { return work_.error(); }
+
+ private:
+  const StoredKey& key_;
+  json::Node root_;
+  json::Work work_;
+};
+
+// Visits the elements of an array, or else the value itself, until `visit` returns false. Returns
+// whether it never did.
+template <typename Visit>
+bool each_element(json::Node value, const Visit& visit) {
+  if (!value.is(json::Kind::kArray)) return visit(value);
+  return json::each_child(value, [&](const json::Child& child) { return visit(child.value); });
+}
+
+}  // namespace cobnut::search

@@ -1,0 +1,74 @@
+#include "search/expression/expression.h"
+
+#include "search/expression/program.h"
+
+namespace cobnut::search {
+namespace {
+
+// The FILTER of an index runs while a shard is held. Steps limit it, and not the clock, so that all
+// nodes decide alike.
+class FilterBudget final : public Budget {
+  static constexpr size_t kCheckpointsMax = 500;
+
+  void checkpoint() override {
+    if (++checkpoints_ > kCheckpointsMax) fail("ERR the filter takes too long");
+  }
+
+  size_t checkpoints_ = 0;
+};
+
+}  // namespace
+
+Result<Expression> Expression::parse(Bytes text) {
+  Result<expressions::Program> program = expressions::compile(text);
+  if (!program) return Error{program.error()};
+  Expression expression;
+  expression.program_ = std::make_shared<const expressions::Program>(std::move(*program));
+  return expression;
+}
+
+std::span<const std::string> Expression::properties() const { return program_->properties; }
+
+bool Expression::accepts(std::span<const Value> values) const {
+  FilterBudget budget;
+  return Evaluator(*this, budget).evaluate(values).is_true();
+}
+
+Value Evaluator::evaluate(std::span<const Value> values) {
+  using Code = expressions::Instruction::Code;
+  ASSERT(values.size() == program_.properties.size());
+  scratch_.clear(budget_);
+  stack_.clear();
+  for (size_t next = 0; next < program_.instructions.size() && budget_.step();) {
+    const auto& [code, operand, function, constant] = program_.instructions[next++];
+    switch (code) {
+      case Code::kConstant:
+        stack_.push_back(constant);
+        break;
+      case Code::kString:
+        stack_.emplace_back(program_.strings[operand]);
+        break;
+      case Code::kProperty:
+        stack_.push_back(values[operand]);
+        break;
+      case Code::kCall: {
+        const Value result = function->call(std::span(stack_).last(operand), scratch_, budget_);
+        stack_.resize(stack_.size() - operand);
+        stack_.push_back(result);
+        break;
+      }
+      case Code::kJump:
+        next = operand;
+        break;
+      case Code::kJumpUnless:
+        if (!stack_.back().is_true()) next = operand;
+        stack_.pop_back();
+        break;
+    }
+  }
+  if (!budget_.ok()) return Value::null();
+  ASSERT(stack_.size() == 1);
+  return stack_[0].or_null();
+}
+
+}  // namespace cobnut::search

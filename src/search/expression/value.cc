@@ -1,0 +1,43 @@
+#include "search/expression/value.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+
+namespace cobnut::search {
+
+std::optional<double> Value::to_number() const {
+  if (is_number()) return number_;
+  if (!is_string()) return std::nullopt;
+  return size_ == 0 ? 0 : parse_double(string());
+}
+
+int compare_values(Value a, Value b) {
+  const auto order = [](auto x, auto y) { return (x > y) - (x < y); };
+  if (a.is_nothing() || b.is_nothing()) return order(a.is_nothing(), b.is_nothing());
+  if (a.kind() != b.kind()) return order(a.kind(), b.kind());
+  if (a.is_string()) return order(a.string().compare(b.string()), 0);
+  if (a.is_number()) {
+    const double x = a.number(), y = b.number();
+    return std::isunordered(x, y) ? order(std::isnan(x), std::isnan(y)) : order(x, y);
+  }
+  const std::span<const Value> x = a.list(), y = b.list();
+  for (size_t i = 0; i < std::min(x.size(), y.size()); ++i) {
+    if (const int result = compare_values(x[i], y[i]); result != 0) return result;
+  }
+  return order(x.size(), y.size());
+}
+
+NumberText::NumberText(Value value) {
+  const double number = value.number();
+  if (std::fabs(number) < 0x1p63 && number == std::trunc(number)) {
+    size_ = format_int(static_cast<int64_t>(number), text_);
+  } else if (value.is_exact() || !std::isfinite(number)) {
+    size_ = format_double(number, text_);
+  } else {
+    size_ =
+        std::to_chars(text_, std::end(text_), number, std::chars_format::general, 12).ptr - text_;
+  }
+}
+
+}  // namespace cobnut::search

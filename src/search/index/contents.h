@@ -1,0 +1,93 @@
+// What a snapshot holds. Each change of the index makes a new copy, at the cost of one reference
+// count for each segment. Immutable once it is installed; any thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "search/index/stats.h"
+#include "search/segment/segment.h"
+#include "search/vector/store.h"
+
+namespace cobnut::search {
+
+class KeyTable;
+class Merge;
+
+// A segment, and how much of it is dead in this snapshot.
+struct Part {
+  explicit Part(std::shared_ptr<Segment> numbered);
+
+  void count_dead(Ordinal ordinal);
+  bool is_all_dead() const { return dead == segment->size(); }
+  size_t dead_bytes() const;
+  size_t live_bytes() const { return segment->bytes() - dead_bytes(); }
+
+  std::shared_ptr<Segment> segment;
+  Serial first_serial;
+  uint32_t dead = 0;
+  uint64_t dead_weight = 0;
+  Merge* merge = nullptr;  // which is reading it; valid only in the index's latest contents
+};
+
+struct Location {
+  uint32_t part;
+  Ordinal ordinal;
+};
+
+struct Contents {
+  struct Vectors {
+    std::shared_ptr<VectorStore> store;
+    VectorPin pin;
+  };
+  // An overlay cannot mark shared records as dead. It hides those of the key up to a serial.
+  struct Hidden {
+    KeyId id;
+    Serial last_serial;
+  };
+
+  const DocumentRecord& record_at(Location at) const {
+    return parts[at.part].segment->records[at.ordinal];
+  }
+  uint32_t serials_at(Location at) const { return parts[at.part].segment->serials_of(at.ordinal); }
+  bool is_live(const DocumentRecord& record) const {
+    return !record.is_dead_at(version) && (hidden.empty() || !hides(record));
+  }
+  bool hides(const DocumentRecord& record) const;
+  std::optional<Location> locate(Serial serial) const;
+  std::optional<Location> locate(KeyId id, const KeyTable& keys) const;
+  IndexStats stats() const;
+
+  // -- before it is installed
+  void add(std::shared_ptr<Segment> segment);  // gives its documents the next serials
+  void count_dead(Location at);
+  void drop_dead_parts();
+
+  std::shared_ptr<const Layout> layout;
+  uint64_t version = 0;
+  std::vector<Part> parts = {};       // by serial
+  std::vector<Vectors> vectors = {};  // as Layout::vectors
+  std::vector<Hidden> hidden = {};    // by id; of equal ones the latest comes first
+  Serial last_serial = 0;
+  Serial last_published = 0;  // Later documents are private, and no store has their vectors.
+  uint64_t documents = 0;     // live ones that have not failed
+  double length = 0;          // the sum of theirs
+  size_t key_bytes = 0;
+};
+
+// The documents that one query may find.
+struct Visibility {
+  bool admits(const DocumentRecord& record) const { return !record.failed && has(record); }
+  bool has(const DocumentRecord& record) const {
+    return contents.is_live(record) && now_ms <= record.expiry_ms.get() &&
+           (slots == nullptr || (*slots)[slot_of(record.position)]);
+  }
+
+  const Contents& contents;
+  int64_t now_ms;
+  const Slots* slots;
+};
+
+}  // namespace cobnut::search

@@ -1,0 +1,157 @@
+#include "search/index/index.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "search/index/batch.h"
+#include "search/index/key_table.h"
+#include "search/index/merge.h"
+#include "search/index/merge_policy.h"
+
+namespace cobnut::search {
+namespace {
+
+constexpr size_t kStepsPerLookup = 20;
+
+bool is_removal(const KeyChange& change) {
+  return change.document->kind == Document::Kind::kRemoved;
+}
+
+}  // namespace
+
+Index::Index(std::shared_ptr<const Definition> definition)
+    : keys_(std::make_unique<KeyTable>()), ticket_(std::make_shared<char>()) {
+  Contents empty{.layout = std::make_shared<const Layout>(std::move(definition))};
+  for (const Field* field : empty.layout->vectors) {
+    const auto store = std::make_shared<VectorStore>(field->vector);
+    empty.vectors.push_back({store, store->commit()});
+    stores_.push_back(store.get());
+  }
+  const MutexLock lock(mutex_);
+  install(std::move(empty));
+}
+
+Index::~Index() = default;
+
+Built Index::build(std::span<const Document> documents, Budget& budget) {
+  Built batch = std::make_shared<Batch>();
+  batch->ticket = ticket_;
+  while (urgency_ == Urgency::kOverdue && budget.ok()) merge(Urgency::kOverdue, budget);
+
+  // Beside another batch, too many documents would seem unchanged and be left to publish().
+  const bool is_alone = ticket_.use_count() == 2;
+  std::vector<KeyChange> to_build;
+  to_build.reserve(documents.size());
+  for (const KeyChange& change : net_changes(documents, budget)) {
+    if (!budget.step(kStepsPerLookup)) break;
+    if (is_removal(change)) {
+      batch->add_removal(change.document->id);
+    } else if (is_alone && !change.is_rewrite && is_unchanged(*change.document)) {
+      batch->add_unchanged(*change.document);
+    } else {
+      to_build.push_back(change);
+    }
+  }
+  batch->build(*snapshot(), to_build, budget);
+  return budget.ok() ? batch : nullptr;
+}
+
+void Index::publish(const Built& built) {
+  ASSERT(built != nullptr && built->ticket == ticket_);
+  Snapshot old;
+  const MutexLock lock(mutex_, MutexLock::Spinning{});
+  Contents next = *latest_;
+  built->apply(next, *keys_);
+  built->ticket = nullptr;
+  old = install(std::move(next));
+}
+
+Snapshot Index::snapshot() const {
+  const MutexLock lock(snapshot_mutex_, MutexLock::Spinning{});
+  return snapshot_;
+}
+
+Snapshot Index::overlay(const Snapshot& base, std::span<const Document> documents,
+                        Budget& budget) const {
+  if (documents.empty()) return base;
+  Contents next = *base;
+  std::vector<KeyChange> changes = net_changes(documents, budget);
+  for (const KeyChange& change : changes) {
+    if (!budget.step(kStepsPerLookup)) return base;
+    next.hidden.push_back({change.document->id, base->last_serial});
+    // The table may be ahead of `base`, and miss the old document. That only shifts scores a bit.
+    const MutexLock lock(mutex_);
+    const auto old = base->locate(change.document->id, *keys_);
+    if (old && base->is_live(base->record_at(*old))) next.count_dead(*old);
+  }
+  std::sort(next.hidden.begin(), next.hidden.end(),
+            stepping(budget, [](const Contents::Hidden& a, const Contents::Hidden& b) {
+              return a.id != b.id ? a.id < b.id : a.last_serial > b.last_serial;
+            }));
+  std::erase_if(changes, is_removal);
+  for (auto& segment : build_segments(*next.layout, changes, budget)) {
+    if (budget.take(segment->bytes())) next.add(std::move(segment));
+  }
+  return std::make_shared<const Contents>(std::move(next));
+}
+
+bool Index::needs_maintenance() const {
+  if (urgency_ != Urgency::kNone) return true;
+  return std::any_of(stores_.begin(), stores_.end(),
+                     [](const VectorStore* store) { return store->needs_maintenance(); });
+}
+
+bool Index::maintain(Budget& budget) {
+  // Both get a turn. Steady writes always leave a merge to do, which must not starve the graphs.
+  bool has_worked = urgency_ != Urgency::kNone && merge(Urgency::kDue, budget);
+  for (VectorStore* store : stores_) {
+    if (budget.ok() && store->needs_maintenance()) has_worked |= store->maintain(budget);
+  }
+  return has_worked;
+}
+
+bool Index::contains(KeyId id) const {
+  const MutexLock lock(mutex_);
+  const auto at = latest_->locate(id, *keys_);
+  return at && !latest_->record_at(*at).failed;
+}
+
+IndexStats Index::stats() const { return snapshot()->stats(); }
+
+bool Index::is_unchanged(const Document& document) const {
+  if (document.kind != Document::Kind::kIndexed) return false;
+  const MutexLock lock(mutex_, MutexLock::Spinning{});
+  const auto at = latest_->locate(document.id, *keys_);
+  return at && latest_->record_at(*at).has_values(document.hash);
+}
+
+bool Index::merge(Urgency urgency, Budget& budget) {
+  MutexLock lock(mutex_);
+  Contents next = *latest_;
+  const std::span<Part> parts = choose_merge(next.parts, urgency);
+  if (parts.empty()) return false;
+  Merge work(parts, next.version);
+  install(std::move(next));
+  lock.unlock();
+
+  work.run(budget);
+
+  lock.lock();
+  next = *latest_;
+  work.end(next);
+  install(std::move(next));
+  lock.unlock();  // before `work` frees the old segments
+  return true;
+}
+
+Snapshot Index::install(Contents next) {
+  next.key_bytes = keys_->bytes();
+  urgency_ = urgency_of(next.parts);
+  Snapshot installed = std::make_shared<const Contents>(std::move(next));
+  latest_ = installed.get();
+  const MutexLock lock(snapshot_mutex_, MutexLock::Spinning{});
+  return std::exchange(snapshot_, std::move(installed));
+}
+
+}  // namespace cobnut::search

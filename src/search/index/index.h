@@ -1,0 +1,76 @@
+// One index: a list of immutable segments, a table from keys to their documents, and a store for
+// each vector field.
+//
+// A batch of documents is built into a segment, and then published under the next version. A change
+// of a key kills its old document at that version. So a snapshot, which is a list of segments and a
+// version, keeps its documents. Only their expiry may be newer than the snapshot.
+//
+// Any thread. No mutex is held across Budget::step(), so a step may call every function here.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "base/mutex.h"
+#include "search/budget.h"
+#include "search/document/document.h"
+#include "search/index/stats.h"
+#include "search/schema/definition.h"
+
+namespace cobnut::search {
+
+class Batch;
+class KeyTable;
+class VectorStore;
+struct Contents;
+enum class Urgency : uint8_t;
+
+// match/matcher.h reads it, without a lock. It may outlive its index.
+using Snapshot = std::shared_ptr<const Contents>;
+// It owns all that it needs. It may be dropped without being published.
+using Built = std::shared_ptr<Batch>;
+
+class Index {
+ public:
+  explicit Index(std::shared_ptr<const Definition> definition);
+  ~Index();
+
+  // Several may run at once. The last document of a key wins. If maintain() has fallen behind, a
+  // build merges first, which bounds the number of segments. Null: the budget has failed.
+  Built build(std::span<const Document> documents, Budget& budget);
+  // REQUIRES: batches are published one at a time, in the order of their writes.
+  void publish(const Built& built);
+
+  Snapshot snapshot() const;
+  // `base` with these changes, which nobody else sees. `base` may be an overlay too.
+  Snapshot overlay(const Snapshot& base, std::span<const Document> documents, Budget& budget) const;
+
+  bool needs_maintenance() const;  // False also while other threads do all that is due.
+  // Does one merge, and a stretch of work on each graph. False: there was nothing to do. If the
+  // budget fails, the merge is abandoned.
+  bool maintain(Budget& budget);
+
+  bool contains(KeyId id) const;  // The key has a published document that has not failed.
+  IndexStats stats() const;
+
+ private:
+  bool is_unchanged(const Document& document) const;
+  bool merge(Urgency urgency, Budget& budget);
+  // Returns the old contents, so that the caller frees their segments outside of the mutex.
+  Snapshot install(Contents next) NEEDS(mutex_);
+
+  mutable Mutex mutex_;  // orders all changes
+  const std::unique_ptr<KeyTable> keys_ GUARDED_BY(mutex_);
+  const Contents* latest_ GUARDED_BY(mutex_) = nullptr;  // what snapshot_ points to
+
+  mutable Mutex snapshot_mutex_;  // held only to copy the pointer
+  Snapshot snapshot_ GUARDED_BY(snapshot_mutex_);
+
+  std::atomic<Urgency> urgency_{};
+  std::vector<VectorStore*> stores_;          // fixed; the contents own them
+  const std::shared_ptr<const void> ticket_;  // each unpublished batch holds a copy
+};
+
+}  // namespace cobnut::search

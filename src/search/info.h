@@ -1,0 +1,35 @@
+// The reply of FT.INFO. It has Redis's fields in Redis's order, since clients read by position.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+
+#include "search/schema/definition.h"
+
+namespace cobnut {
+class Reply;
+}
+
+namespace cobnut::search {
+
+struct IndexStats;
+
+// What the server knows about an index.
+struct IndexState {
+  bool backfilling = false;
+  double backfill_progress = 1;  // from 0 to 1
+  bool out_of_memory = false;    // the backfill rests at maxmemory
+  double indexing_ms = 0;
+  uint64_t uses = 0;
+  std::array<bool, 4> dialects_used{};
+  uint64_t cursors = 0, cursors_max = 0;  // of this index
+  uint64_t all_cursors = 0;               // of all indexes
+  uint64_t failures = 0;
+  std::string last_error, last_error_key;  // empty: none
+};
+
+void write_info(Reply& reply, const Definition& definition, const IndexStats& stats,
+                const IndexState& state);
+
+}  // namespace cobnut::search

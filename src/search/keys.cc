@@ -1,0 +1,13 @@
+#include "search/keys.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+namespace cobnut::search {
+
+KeyId id_of(const Key& key) {
+  const uint64_t hash = XXH3_64bits_withSeed(key.bytes.data(), key.bytes.size(), ~hash_seed());
+  return {key.position, static_cast<uint32_t>(hash)};
+}
+
+}  // namespace cobnut::search

@@ -1,0 +1,125 @@
+#include "search/match/clause.h"
+
+#include <string>
+#include <unordered_map>
+
+#include "base/hash.h"
+#include "search/text/stemmer.h"
+
+namespace cobnut::search {
+namespace {
+
+constexpr size_t kCursorBytes = 160;  // what evaluation needs for a node, or a term of a pattern
+constexpr size_t kStepsPerLookup = 15;
+// In a longer list the dead are estimated. Counting them would cost as much as the query.
+constexpr uint32_t kCountedPostingsMax = 256;
+
+class Lookup {
+ public:
+  Lookup(const Contents& contents, const Scoring& scoring, Reservation& memory, Budget& budget)
+      : contents_(contents), scoring_(scoring), memory_(memory), budget_(budget) {}
+
+  void fill(Clause& clause) {
+    const Node& node = *clause.node;
+    if (!budget_.step() || !memory_.take(sizeof(Clause) + kCursorBytes)) return;
+    clause.children.reserve(node.children.size());
+    for (const Node& child : node.children) {
+      clause.children.push_back({&child});
+      fill(clause.children.back());
+    }
+    switch (node.kind) {
+      case Node::Kind::kTerm:
+        return find_term(clause, TermSpace::words(), node.term);
+      case Node::Kind::kTag:
+        return find_term(clause, TermSpace::tags(node.field), node.term);
+      case Node::Kind::kMissing:
+        return find_term(clause, TermSpace::missing(node.field), {});
+      case Node::Kind::kTermPattern:
+        return expand(clause, TermSpace::words());
+      case Node::Kind::kTagPattern:
+        return expand(clause, TermSpace::tags(node.field));
+      default:
+        return;
+    }
+  }
+
+ private:
+  void find_term(Clause& clause, TermSpace space, Bytes text) {
+    const std::string term = space.term(text);
+    const uint64_t hash = keyed_hash(term);
+    for (const Part& part : contents_.parts) part.segment->terms.prefetch_for(hash);
+    for (uint32_t part = 0; part < contents_.parts.size(); part++) {
+      const Bytes postings = contents_.parts[part].segment->terms.find(term, hash);
+      if (!postings.empty()) add_list(clause, {postings, part, 0});
+      budget_.step(kStepsPerLookup);
+    }
+    weigh(clause, 1);
+  }
+
+  void expand(Clause& clause, TermSpace space) {
+    const TermPattern& pattern = clause.node->pattern;
+    const std::string prefix = space.term(pattern.prefix());
+    std::unordered_map<std::string, uint32_t, KeyedHash> numbers;
+    for (uint32_t part = 0; part < contents_.parts.size(); part++) {
+      if (!budget_.step(4 * kStepsPerLookup)) return;
+      TermsReader terms(contents_.parts[part].segment->terms, prefix);
+      for (; !terms.ended() && budget_.step(2); terms.next()) {
+        const Bytes text = terms.term().substr(TermSpace::kBytes);
+        if (text.empty() || (clause.has_words() && text[0] == kStemMark)) continue;
+        if (!pattern.matches(text, budget_)) continue;
+        const auto [entry, is_new] = numbers.try_emplace(std::string(text), numbers.size());
+        if (is_new) memory_.take(text.size() + kCursorBytes);
+        add_list(clause, {terms.postings(), part, entry->second});
+        if (numbers.size() > Clause::kTermsMax) {
+          budget_.fail("ERR a prefix or pattern matches more than 100000 terms");
+        }
+        budget_.step(kStepsPerLookup + text.size() / 32);
+      }
+    }
+    weigh(clause, numbers.size());
+  }
+
+  void add_list(Clause& clause, const Clause::List& list) {
+    if (memory_.take(2 * sizeof(list))) clause.lists.push_back(list);
+  }
+
+  void weigh(Clause& clause, size_t terms) {
+    if (!clause.has_words() || !scoring_.needs_idf()) return;
+    clause.idfs.resize(terms);
+    for (const Clause::List& list : clause.lists) {
+      if (!budget_.step(2)) return;
+      clause.idfs[list.term] += count_live(contents_.parts[list.part], {list.postings, true});
+    }
+    for (double& count : clause.idfs) {
+      count = scoring_.idf(count);
+      budget_.step(2);
+    }
+  }
+
+  double count_live(const Part& part, PostingsReader postings) {
+    if (part.dead == 0 || postings.count() > kCountedPostingsMax) {
+      return postings.count() * (1 - static_cast<double>(part.dead) / part.segment->size());
+    }
+    uint32_t live = 0;
+    for (; !postings.ended() && budget_.step(2); postings.next()) {
+      live += contents_.is_live(part.segment->records[postings.ordinal()]) ? 1 : 0;
+    }
+    return live;
+  }
+
+  const Contents& contents_;
+  const Scoring& scoring_;
+  Reservation& memory_;
+  Budget& budget_;
+};
+
+}  // namespace
+
+Clause look_up(const Node& root, const Contents& contents, const Scoring& scoring,
+               Reservation& memory, Budget& budget) {
+  Clause clause{&root};
+  Lookup(contents, scoring, memory, budget).fill(clause);
+  return clause;
+}
+
+}  // namespace cobnut::search

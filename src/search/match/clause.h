@@ -1,0 +1,41 @@
+// A node of a query, with what it has found in the segments of one snapshot. Terms are looked up
+// once and in all segments together, since a score needs to know how many documents have them.
+// Owner: the query's thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "search/match/match.h"
+#include "search/match/reservation.h"
+#include "search/match/scoring.h"
+#include "search/query/query.h"
+
+namespace cobnut::search {
+
+struct Clause {
+  static constexpr size_t kTermsMax = 100'000;  // of one pattern
+
+  struct List {
+    Bytes postings;
+    uint32_t part;
+    uint32_t term;  // an index into `idfs`
+  };
+
+  bool has_words() const {
+    return node->kind == Node::Kind::kTerm || node->kind == Node::Kind::kTermPattern;
+  }
+
+  const Node* node;
+  std::vector<Clause> children = {};
+  std::vector<List> lists = {};   // by part
+  std::vector<double> idfs = {};  // empty: the score needs none
+  // The documents of a VECTOR_RANGE, by serial. Until they are known, every document matches.
+  std::optional<std::vector<Neighbour>> neighbours = {};
+};
+
+Clause look_up(const Node& root, const Contents& contents, const Scoring& scoring,
+               Reservation& memory, Budget& budget);
+
+}  // namespace cobnut::search

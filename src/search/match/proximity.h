@@ -1,0 +1,45 @@
+// Where the operands of an intersection occur in one document, and how near to each other that is.
+// An operand with several words occurs at each of them.
+// Owner: the query's thread. It keeps its memory from one document to the next.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "search/match/reservation.h"
+
+namespace cobnut::search {
+
+class Positions {
+ public:
+  explicit Positions(Budget& budget) : budget_(budget), memory_(budget) {}
+
+  void clear();
+  void add(uint32_t position) {
+    if (all_.size() < all_.capacity() || grow()) all_.push_back(position);
+  }
+  void end_operand();  // An operand without positions is left out.
+
+  // -- Each of these uses the positions up. `slop` counts the other words between the operands.
+  bool are_near(uint32_t slop);
+  bool are_near_in_order(uint32_t slop);
+  // The root of the sum of the squared least distances between successive operands; at least 1.
+  double distance_penalty();
+
+ private:
+  struct Operand {
+    uint32_t at, end;  // in all_
+  };
+
+  bool grow();
+  bool fits(uint32_t first, uint32_t last, uint32_t slop) const;
+  uint32_t least_distance(Operand a, Operand b);
+
+  Budget& budget_;
+  Reservation memory_;
+  std::vector<uint32_t> all_;
+  std::vector<Operand> operands_;
+};
+
+}  // namespace cobnut::search

@@ -1,0 +1,268 @@
+#include "search/match/walker.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "search/match/leaves.h"
+
+namespace cobnut::search {
+namespace {
+
+constexpr size_t kStepsPerWalker = 8;
+
+// What intersections and unions share: they describe a document by the children that match it.
+class Compound : public Walker {
+ public:
+  void add_positions(Positions& positions) override {
+    for (Walker* child : matching_) child->add_positions(positions);
+  }
+  double distance_penalty() override { return gather_positions().distance_penalty(); }
+
+ protected:
+  Compound(std::vector<WalkerPtr> children, bool takes_best, Budget& budget)
+      : children_(std::move(children)),
+        budget_(budget),
+        positions_(budget),
+        takes_best_(takes_best) {}
+
+  Positions& gather_positions() {
+    positions_.clear();
+    for (Walker* child : matching_) {
+      child->add_positions(positions_);
+      positions_.end_operand();
+    }
+    return positions_;
+  }
+
+  std::vector<WalkerPtr> children_;
+  std::vector<Walker*> matching_;  // in the query's order
+  Budget& budget_;
+
+ private:
+  double unweighted_score(Ordinal ordinal) override {
+    double total = 0;
+    for (Walker* child : matching_) {
+      const double own = child->score(ordinal);
+      total = takes_best_ ? std::max(total, own) : total + own;
+    }
+    return total;
+  }
+
+  Positions positions_;
+  bool takes_best_;
+};
+
+class Intersection final : public Compound {
+ public:
+  Intersection(std::vector<WalkerPtr> children, const Node& node, Budget& budget)
+      : Compound(std::move(children), false, budget), node_(node) {
+    for (const WalkerPtr& child : children_) matching_.push_back(child.get());
+    std::sort(children_.begin(), children_.end(),
+              stepping(budget, [](auto& a, auto& b) { return a->estimate < b->estimate; }));
+    estimate = children_[0]->estimate;
+  }
+
+  Ordinal seek(Ordinal target) override {
+    for (; budget_.step(); target++) {
+      target = children_[0]->seek(target);
+      if (target == kNoOrdinal || others_contain(target)) return target;
+    }
+    return kNoOrdinal;
+  }
+
+  bool contains(Ordinal ordinal) override {
+    return children_[0]->contains(ordinal) && others_contain(ordinal);
+  }
+
+ private:
+  bool others_contain(Ordinal ordinal) {
+    for (const WalkerPtr& child : std::span(children_).subspan(1)) {
+      if (!budget_.step() || !child->contains(ordinal)) return false;
+    }
+    if (node_.in_order) return gather_positions().are_near_in_order(node_.slop);
+    return node_.slop == Node::kAnySlop || gather_positions().are_near(node_.slop);
+  }
+
+  const Node& node_;
+};
+
+class Union final : public Compound {
+ public:
+  // The terms of a pattern count as one: the best gives the score.
+  Union(std::vector<WalkerPtr> children, bool is_pattern, const WalkContext& context)
+      : Compound(std::move(children), is_pattern || context.scoring.takes_best_alternative(),
+                 context.budget),
+        is_pattern_(is_pattern) {
+    for (uint32_t child = 0; child < children_.size(); child++) {
+      estimate += children_[child]->estimate;
+      behind_.push_back(child);
+    }
+  }
+
+  Ordinal seek(Ordinal target) override {
+    catch_up(target);
+    if (ahead_.empty() || !budget_.ok()) return kNoOrdinal;
+    const Ordinal ordinal = ahead_.front().first;
+    take_matching(ordinal);
+    return ordinal;
+  }
+
+  bool contains(Ordinal ordinal) override {
+    if (children_.size() > kProbedMax) {
+      catch_up(ordinal);
+      take_matching(ordinal);
+    } else {
+      matching_.clear();
+      for (const WalkerPtr& child : children_) {
+        if (budget_.step() && child->contains(ordinal)) matching_.push_back(child.get());
+      }
+    }
+    return !matching_.empty();
+  }
+
+  double distance_penalty() override { return is_pattern_ ? 1 : Compound::distance_penalty(); }
+
+ private:
+  static constexpr size_t kProbedMax = 16;  // more children are cheaper to keep in the heap
+
+  void catch_up(Ordinal target) {
+    while (!ahead_.empty() && ahead_.front().first < target) pop();
+    for (const uint32_t child : behind_) {
+      if (!budget_.step(2)) break;
+      const Ordinal ordinal = children_[child]->seek(target);
+      if (ordinal == kNoOrdinal) continue;
+      ahead_.emplace_back(ordinal, child);
+      std::push_heap(ahead_.begin(), ahead_.end(), std::greater<>());
+    }
+    behind_.clear();
+  }
+
+  void take_matching(Ordinal ordinal) {
+    matching_.clear();
+    while (!ahead_.empty() && ahead_.front().first == ordinal) matching_.push_back(pop());
+  }
+
+  Walker* pop() {
+    budget_.step(2);
+    behind_.push_back(ahead_.front().second);
+    std::pop_heap(ahead_.begin(), ahead_.end(), std::greater<>());
+    ahead_.pop_back();
+    return children_[behind_.back()].get();
+  }
+
+  std::vector<std::pair<Ordinal, uint32_t>> ahead_;  // a heap of children, by their next match
+  std::vector<uint32_t> behind_;                     // the children that have to seek again
+  bool is_pattern_;
+};
+
+// A negation or an optional clause. It probes its child, which may be null, for every document.
+class Modifier final : public Walker {
+ public:
+  Modifier(WalkerPtr child, bool negates, const WalkContext& context)
+      : child_(std::move(child)), budget_(context.budget), negates_(negates) {
+    estimate = context.segment.size();
+  }
+
+  Ordinal seek(Ordinal target) override {
+    for (; target < estimate && budget_.step(); target++) {
+      if (contains(target)) return target;
+    }
+    return kNoOrdinal;
+  }
+
+  bool contains(Ordinal ordinal) override {
+    child_matches_ = child_ != nullptr && budget_.step() && child_->contains(ordinal);
+    return !negates_ || !child_matches_;
+  }
+
+  void add_positions(Positions& positions) override {
+    if (child_matches_) child_->add_positions(positions);
+  }
+
+ private:
+  double unweighted_score(Ordinal ordinal) override {
+    return child_matches_ ? child_->score(ordinal) : 0;
+  }
+
+  WalkerPtr child_;
+  Budget& budget_;
+  bool negates_, child_matches_ = false;
+};
+
+WalkerPtr walk_intersection(const Clause& clause, const WalkContext& context) {
+  std::vector<WalkerPtr> children;
+  for (const Clause& child : clause.children) {
+    WalkerPtr walker = walk(child, context);
+    if (walker == nullptr) return nullptr;
+    children.push_back(std::move(walker));
+  }
+  if (children.empty()) return nullptr;
+  return std::make_unique<Intersection>(std::move(children), *clause.node, context.budget);
+}
+
+WalkerPtr walk_union(const Clause& clause, const WalkContext& context) {
+  std::vector<WalkerPtr> children;
+  for (const Clause& child : clause.children) {
+    if (WalkerPtr walker = walk(child, context)) children.push_back(std::move(walker));
+  }
+  if (children.empty()) return nullptr;
+  // A lone child must not bring its own penalty, or a score would depend on the segment.
+  if (children.size() == 1 && !context.scoring.penalizes_distance()) return std::move(children[0]);
+  return std::make_unique<Union>(std::move(children), false, context);
+}
+
+WalkerPtr walk_terms(const Clause& clause, const WalkContext& context) {
+  auto list = std::partition_point(clause.lists.begin(), clause.lists.end(),
+                                   [&](auto& earlier) { return earlier.part < context.part; });
+  std::vector<WalkerPtr> children;
+  for (; list != clause.lists.end() && list->part == context.part; ++list) {
+    if (!context.budget.step(kStepsPerWalker)) return nullptr;
+    children.push_back(walk_postings(clause, *list, context));
+  }
+  if (children.empty()) return nullptr;
+  if (children.size() == 1) return std::move(children[0]);
+  return std::make_unique<Union>(std::move(children), true, context);
+}
+
+WalkerPtr walk_unweighted(const Clause& clause, const WalkContext& context) {
+  using Kind = Node::Kind;
+  switch (const Kind kind = clause.node->kind) {
+    case Kind::kNothing:
+      break;
+    case Kind::kAll:
+      return walk_all(context);
+    case Kind::kAnd:
+      return walk_intersection(clause, context);
+    case Kind::kOr:
+      return walk_union(clause, context);
+    case Kind::kNot:
+    case Kind::kOptional:
+      return std::make_unique<Modifier>(walk(clause.children[0], context), kind == Kind::kNot,
+                                        context);
+    case Kind::kTerm:
+    case Kind::kTermPattern:
+    case Kind::kTag:
+    case Kind::kTagPattern:
+    case Kind::kMissing:
+      return walk_terms(clause, context);
+    case Kind::kNumbers:
+    case Kind::kGeo:
+      return walk_numbers(*clause.node, context);
+    case Kind::kVectorRange:
+      return clause.neighbours ? walk_neighbours(*clause.neighbours, context) : walk_all(context);
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+WalkerPtr walk(const Clause& clause, const WalkContext& context) {
+  if (!context.budget.step(kStepsPerWalker)) return nullptr;
+  WalkerPtr walker = walk_unweighted(clause, context);
+  if (walker == nullptr || walker->estimate == 0) return nullptr;
+  walker->weight *= clause.node->weight;
+  return walker;
+}
+
+}  // namespace cobnut::search

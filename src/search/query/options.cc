@@ -1,0 +1,55 @@
+// The arguments of a command that change how its query is parsed.
+#include <algorithm>
+
+#include "search/query/parse.h"
+#include "search/schema/word_reader.h"
+
+namespace cobnut::search {
+namespace {
+
+void read_parameters(WordReader& reader, QueryOptions& options) {
+  const std::span<const Bytes> words = reader.list(2 * kParametersMax);
+  auto& parameters = options.parameters;
+  if (!parameters.empty()) {
+    return reader.fail("Multiple PARAMS are not allowed. Parameters can be defined only once");
+  }
+  if (words.empty() || words.size() % 2 != 0) {
+    return reader.fail("Parameters must be specified in PARAM VALUE pairs");
+  }
+  for (size_t i = 0; i < words.size(); i += 2) parameters.emplace_back(words[i], words[i + 1]);
+  std::sort(parameters.begin(), parameters.end());
+  for (size_t i = 1; i < parameters.size(); ++i) {
+    if (parameters[i - 1].first != parameters[i].first) continue;
+    return reader.fail("Duplicate parameter `" + shown(parameters[i].first) + "`");
+  }
+}
+
+}  // namespace
+
+Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& options) {
+  WordReader reader(words);
+  if (reader.accept("DIALECT")) {
+    options.dialect = reader.integer(1, kDialectMax);
+    if (!reader.ok()) return Error{"DIALECT requires a non negative integer >=1 and <= 4"};
+  } else if (reader.accept("PARAMS")) {
+    read_parameters(reader, options);
+  } else if (reader.accept("INFIELDS")) {
+    const std::span<const Bytes> names = reader.list(Definition::kFieldsMax);
+    options.in_fields = std::vector<std::string>(names.begin(), names.end());
+  } else if (reader.accept("LANGUAGE")) {
+    options.language = reader.language("No such language");
+  } else if (reader.accept("SLOP")) {
+    const int64_t slop = reader.integer(-1, INT32_MAX);
+    options.slop = slop < 0 ? Node::kAnySlop : slop;
+  } else if (reader.accept("INORDER")) {
+    options.in_order = true;
+  } else if (reader.accept("VERBATIM")) {
+    options.verbatim = true;
+  } else if (reader.accept("NOSTOPWORDS")) {
+    options.no_stop_words = true;
+  }
+  if (!reader.ok()) return reader.error();
+  return words.size() - reader.left();
+}
+
+}  // namespace cobnut::search

@@ -1,0 +1,50 @@
+// Parses the query language, which docs/SEARCH_QUERIES.md describes. Errors have Redis's texts.
+// Any thread. Time and memory are linear in the text and the parameters that it uses.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/budget.h"
+#include "search/query/query.h"
+#include "search/schema/definition.h"
+
+namespace cobnut::search {
+
+constexpr size_t kQueryBytesMax = size_t{1} << 20;
+constexpr size_t kQueryDepthMax = 128;
+constexpr size_t kQueryNodesMax = 100'000;
+constexpr size_t kParametersMax = 10'000;
+constexpr size_t kParameterBytesMax = size_t{4} << 20;  // of all uses together
+constexpr int kDialectMax = 4;
+
+struct QueryOptions {
+  int dialect = 1;
+  std::vector<std::pair<std::string, std::string>> parameters;  // names without "$", and values
+  std::vector<std::string> in_fields;                           // empty: all
+  std::optional<Language> language;                             // else the index's
+  uint32_t slop = Node::kAnySlop;
+  bool in_order = false;
+  bool verbatim = false;
+  bool no_stop_words = false;
+};
+
+// Reads one of DIALECT, PARAMS, INFIELDS, LANGUAGE, SLOP, INORDER, VERBATIM and NOSTOPWORDS from
+// the front of `words`. Returns how many words it took, or 0 for any other option.
+Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& options);
+
+// With a budget, a long query may rest.
+Result<Query> parse_query(Bytes text, const Definition& definition, const QueryOptions& options,
+                          Budget* budget = nullptr);
+
+// The arguments of FILTER and GEOFILTER. A bound is a number or an infinity; "(" excludes it.
+Result<NumberRange> parse_number_range(Bytes min, Bytes max);
+Result<GeoCircle> parse_geo_circle(Bytes longitude, Bytes latitude, Bytes radius, Bytes unit);
+
+}  // namespace cobnut::search

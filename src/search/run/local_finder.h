@@ -1,0 +1,42 @@
+// Finds rows on this node. It ranks the matches of a snapshot, and reads the best from their keys.
+//
+// A key may change or vanish between the snapshot and its reading. A changed key is tested again.
+// If it fails or is gone, the next match takes its place. So each row matches the query with the
+// values that it shows.
+//
+// Owner: the query's thread. All that the constructor gets by reference must outlive the finder.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "search/document/extractor.h"
+#include "search/index/index.h"
+#include "search/keys.h"
+#include "search/run/selection.h"
+
+namespace cobnut::search {
+
+class LocalFinder final : public Finder {
+ public:
+  // `slots`: only keys of these match. With nullptr all do.
+  LocalFinder(const Definition& definition, const Extractor& extractor, Snapshot snapshot,
+              Keys& keys, int64_t now_ms, const Slots* slots)
+      : source_{definition, extractor, std::move(snapshot), keys, now_ms, slots} {}
+
+  Rows find(const Selection& selection, Budget& budget) override;
+
+  struct Source {
+    const Definition& definition;
+    const Extractor& extractor;
+    Snapshot snapshot;
+    Keys& keys;
+    int64_t now_ms;
+    const Slots* slots;
+  };
+
+ private:
+  const Source source_;
+};
+
+}  // namespace cobnut::search

@@ -1,0 +1,25 @@
+// The query of a selection, parsed and joined with its FILTER and GEOFILTER options.
+// Owner: the query's thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "search/match/scorer.h"
+#include "search/query/query.h"
+#include "search/run/selection.h"
+
+namespace cobnut::search {
+
+struct PreparedQuery : Query {
+  Scorer scorer = Scorer::kNone;
+  std::vector<const VectorQuery*> named_ranges = {};  // those of the tree that yield a distance
+  std::vector<std::string> distance_names = {};       // that of KNN, and then those of the ranges
+  bool has_vectors = false;
+};
+
+Result<PreparedQuery> prepare_query(const Selection& selection, const Definition& definition,
+                                    Budget& budget);
+
+}  // namespace cobnut::search

@@ -1,0 +1,35 @@
+// The arguments and the reply of FT.SEARCH. A Finder turns the request's selection into rows.
+// Owner: the query's thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/run/selection.h"
+
+namespace cobnut {
+class Reply;
+}
+
+namespace cobnut::search {
+
+struct Definition;
+
+struct SearchRequest {
+  Selection selection;
+  std::optional<uint64_t> timeout_ms;
+  bool with_content = true, with_sort_keys = false;
+  bool has_raw_sort_keys = false;  // numbers are marked as texts
+};
+
+// `words` follow the index's name. The query's text is checked by the Finder.
+Result<SearchRequest> parse_search(std::span<const Bytes> words, const Definition& definition,
+                                   int default_dialect);
+
+// It calls Budget::step() between rows, and writes the whole reply even if that fails.
+void write_search(Reply& reply, const SearchRequest& request, const Rows& rows, Budget& budget);
+
+}  // namespace cobnut::search

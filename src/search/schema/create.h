@@ -1,0 +1,24 @@
+// Reads the arguments of FT.CREATE and FT.ALTER, and writes a definition back as arguments.
+// JSONPaths and the FILTER stay text here: Extractor::make checks them. Any thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/schema/definition.h"
+
+namespace cobnut::search {
+
+// `words` begin with the name of the index.
+Result<Definition> parse_create(std::span<const Bytes> words);
+
+// `words` follow the name of the index. The old fields keep their numbers.
+Result<Definition> parse_alter(const Definition& definition, std::span<const Bytes> words);
+
+// ENSURES: parse_create() makes an equal definition of them.
+std::vector<std::string> canonical_words(const Definition& definition);
+
+}  // namespace cobnut::search

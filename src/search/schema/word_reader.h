@@ -1,0 +1,49 @@
+// Reads the arguments of a command from left to right. The first error is kept, and ends the words.
+// So a parser reads on without checks, and asks ok() once. Owner: one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/text/language.h"
+
+namespace cobnut::search {
+
+std::string shown(Bytes text);  // a client's text in an error: short, and on one line
+std::string not_supported(Bytes what);
+
+// The position of `word` among `names`, in any case.
+std::optional<size_t> find_name(std::span<const Bytes> names, Bytes word);
+
+class WordReader {
+ public:
+  explicit WordReader(std::span<const Bytes> words) : words_(words) {}
+
+  size_t left() const { return words_.size(); }
+  Bytes peek(size_t ahead = 0) const { return ahead < left() ? words_[ahead] : ""; }
+  bool accept(Bytes keyword);  // takes the next word if it is this one, in any case
+
+  // The errors of these name the keyword that was last accepted.
+  Bytes word();
+  int64_t integer(int64_t min, int64_t max);
+  double real(double min, double max);
+  size_t choice(std::span<const Bytes> names);
+  std::span<const Bytes> list(size_t size_max);  // a count, then as many words
+  Language language(Bytes error);
+  void fail_argument(Bytes reason);
+
+  void fail(std::string error);
+  bool ok() const { return error_.empty(); }
+  Error error() const { return {error_}; }
+
+ private:
+  std::span<const Bytes> words_;
+  Bytes keyword_ = "the command";
+  std::string error_;
+};
+
+}  // namespace cobnut::search

@@ -1,0 +1,53 @@
+// Collects the terms of some documents, and turns them into the dictionary of their segment.
+// Owner: one thread. Cost: a hash lookup for each occurrence, and one sort of the distinct terms.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "search/segment/segment.h"
+
+namespace cobnut::search {
+
+class Inverter {
+ public:
+  Inverter(const Layout& layout, Budget& budget);
+
+  // Documents ascend, and so do the positions in each. Only words have a field and a position.
+  void add(TermSpace space, Bytes text, Ordinal ordinal, FieldNumber field = 0,
+           uint32_t position = 0);
+  Terms finish(std::span<Norms> norms);  // also sets each `frequency_max`
+
+ private:
+  static constexpr uint32_t kNone = UINT32_MAX;
+
+  struct Term {
+    uint64_t head;
+    uint32_t offset, size;  // in texts_
+    uint32_t hash;
+    uint32_t first, last;  // in occurrences_
+  };
+  struct Occurrence {
+    Ordinal ordinal;
+    uint32_t position;
+    uint32_t next;  // of the same term
+    FieldNumber field;
+  };
+
+  Bytes text_of(const Term& term) const { return {texts_.data() + term.offset, term.size}; }
+  uint32_t& slot_for(Bytes text, uint32_t hash);
+  void grow_table();
+  void write_tag(const Term& term, TermsWriter& writer);
+  void write_word(const Term& term, TermsWriter& writer, std::span<Norms> norms);
+
+  const Layout& layout_;
+  Budget& budget_;
+  std::string texts_;
+  std::vector<Term> terms_;
+  std::vector<Occurrence> occurrences_;
+  std::vector<uint32_t> table_;  // indexes into terms_; its size is a power of two
+};
+
+}  // namespace cobnut::search

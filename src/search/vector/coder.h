@@ -1,0 +1,51 @@
+// The code of a vector: what the index keeps of it. Two codes give an estimate of the vectors'
+// distance, and a margin for its error.
+//
+// A code has 8 bytes of head, and then one byte for each dimension, rounded up to a multiple of 64.
+// Up to 64 dimensions it has floats instead. Equal vectors get equal codes. Any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/prefetch.h"
+#include "search/schema/vector_options.h"
+#include "search/vector/kernels.h"
+
+namespace cobnut::search::ann {
+
+class Coder {
+ public:
+  // The margin needs independent rounding errors, also where a query equals a document.
+  enum class Role : uint8_t { kDocument, kQuery };
+
+  explicit Coder(const VectorOptions& options);
+
+  size_t code_bytes() const { return code_bytes_; }
+  std::string encode(Bytes vector, Role role) const;
+
+  float estimate(const char* a, const char* b) const;  // always finite
+  // exact_distance() is farther than this from the estimate with a chance of 3 in 10^8.
+  float margin(const char* a, const char* b, float estimate) const;
+
+  size_t estimate_cost() const { return 2 + code_bytes_ / 96; }  // for Budget::step()
+  void prefetch_code(const char* code) const {
+    for (size_t at = 0; at < code_bytes_; at += 64) prefetch(code + at);
+    prefetch(code + code_bytes_ - 1);
+  }
+
+ private:
+  static constexpr size_t kFloatDimensionsMax = 64;
+
+  bool keeps_floats() const { return options_.dimensions <= kFloatDimensionsMax; }
+
+  VectorOptions options_;
+  size_t width_;  // dimensions, with the zeros that fill the last step of a kernel
+  size_t code_bytes_;
+  Kernel kernel_;
+};
+
+}  // namespace cobnut::search::ann

@@ -1,0 +1,156 @@
+#include "search/vector/probe.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <string>
+
+#include "search/vector/shortlist.h"
+#include "search/vector/walk.h"
+
+namespace cobnut::search::ann {
+namespace {
+
+class Probe {
+ public:
+  Probe(const Coder& coder, const Generation::View& view, const VectorSearch& search,
+        const VectorFilter& filter, Budget& budget)
+      : coder_(coder),
+        view_(view),
+        search_(search),
+        filter_(filter),
+        budget_(budget),
+        code_(coder.encode(search.vector, Coder::Role::kQuery)),
+        shortlist_(search, budget) {}
+
+  std::vector<VectorCandidate> run() {
+    const Neighbours found = search_.radius ? walk_range() : walk_nearest();
+    if (!found.empty()) {
+      for (const Neighbour& neighbour : found) offer_owners(neighbour);
+      scan_from(view_.tail_from);
+    } else if (filter_.list_matches) {
+      scan_matches();
+    } else {
+      scan_from(0);
+    }
+    for (const Fetched& fetched : fetched_) offer(fetched);
+    return shortlist_.finish();
+  }
+
+ private:
+  struct Fetched {
+    uint64_t serial = 0;
+    const char* code = nullptr;
+  };
+  static constexpr size_t kFilterCost = 5;  // for Budget::step()
+
+  // A walk for m matches among n nodes takes as long as a scan of 50 ef n / m codes.
+  bool should_walk(size_t ef) const {
+    const size_t matches =
+        filter_.list_matches ? std::min(filter_.match_count, view_.size) : view_.size;
+    if (view_.graph == nullptr || matches <= std::max(ef, view_.tail)) return false;
+    if (search_.plan != VectorSearch::Plan::kCheapest)
+      return search_.plan == VectorSearch::Plan::kWalk;
+    return matches * matches / view_.size >= 50 * ef;
+  }
+
+  // Returns `ef` nodes, or none if a scan is needed.
+  Neighbours walk_graph(size_t ef, const std::function<bool(Slot)>& accepts) {
+    const Slot entry = should_walk(ef) ? view_.graph->entry() : kNoSlot;
+    if (entry == kNoSlot) return {};
+    Walk walk(view_.graph->nodes(), code_.data(), budget_, accepts);
+    Neighbours found = walk.nearest(walk.descend(entry, 0), 0, ef);
+    if (!budget_.take(walk.bytes()) || found.size() < ef) found.clear();
+    budget_.give_back(walk.bytes());
+    return found;
+  }
+
+  Neighbours walk_nearest() {
+    return walk_graph(std::max<size_t>(search_.ef, search_.count), [this](Slot slot) {
+      return view_.graph->nodes()[slot].any_owner(
+          [this](uint64_t serial) { return admits_linked(serial); });
+    });
+  }
+
+  Neighbours walk_range() {
+    const double reach = *search_.radius + std::abs(*search_.radius) * *search_.epsilon;
+    for (size_t ef = search_.ef;; ef *= 2) {
+      Neighbours found = walk_graph(ef, {});
+      if (found.empty() || bounds_of(found.back()).lower > reach) return found;
+    }
+  }
+
+  bool admits(uint64_t serial) { return budget_.step(kFilterCost) && filter_.admits(serial); }
+  // The scan of the tail has the others, even if they are linked by now.
+  bool admits_linked(uint64_t serial) { return serial < view_.tail_from && admits(serial); }
+
+  VectorCandidate bounds_of(const char* code, float estimate) const {
+    const float margin = coder_.margin(code_.data(), code, estimate);
+    return {0, estimate - margin, estimate + margin};
+  }
+  VectorCandidate bounds_of(Neighbour neighbour) const {
+    return bounds_of(view_.records->at(neighbour.slot), neighbour.distance);
+  }
+
+  // Owners have equal distances, so only the K oldest can be among the K nearest.
+  void offer_owners(Neighbour neighbour) {
+    const VectorCandidate bounds = bounds_of(neighbour);
+    if (!budget_.step() || !shortlist_.wants(bounds.lower)) return;
+    size_t wanted = search_.radius ? SIZE_MAX : search_.count;
+    view_.graph->nodes()[neighbour.slot].any_owner([&](uint64_t serial) {
+      if (!admits_linked(serial)) return false;
+      shortlist_.add({serial, bounds.lower, bounds.upper});
+      return --wanted == 0;
+    });
+  }
+
+  void scan_from(uint64_t serial) {
+    for (DirectoryCursor at(*view_.pages, serial); !at.at_end() && budget_.ok(); at.next())
+      fetch(at);
+  }
+
+  void scan_matches() {
+    DirectoryCursor at(*view_.pages, 0);
+    for (const uint64_t serial : filter_.list_matches()) {
+      if (!budget_.step()) return;
+      if (at.seek(serial)) fetch(at);
+    }
+  }
+
+  // A scan prefetches each code, and compares it a few entries later.
+  void fetch(const DirectoryCursor& at) {
+    const char* code = view_.records->at(at.slot());
+    coder_.prefetch_code(code);
+    offer(std::exchange(fetched_[fetches_++ % fetched_.size()], {at.serial(), code}));
+  }
+
+  void offer(Fetched fetched) {
+    if (fetched.code == nullptr) return;
+    budget_.step(coder_.estimate_cost());
+    const VectorCandidate bounds =
+        bounds_of(fetched.code, coder_.estimate(code_.data(), fetched.code));
+    if (shortlist_.wants(bounds.lower) && admits(fetched.serial)) {
+      shortlist_.add({fetched.serial, bounds.lower, bounds.upper});
+    }
+  }
+
+  const Coder& coder_;
+  const Generation::View& view_;
+  const VectorSearch& search_;
+  const VectorFilter& filter_;
+  Budget& budget_;
+  const std::string code_;
+  Shortlist shortlist_;
+  std::array<Fetched, 4> fetched_;
+  size_t fetches_ = 0;
+};
+
+}  // namespace
+
+std::vector<VectorCandidate> probe(const Coder& coder, const Generation::View& view,
+                                   const VectorSearch& search, const VectorFilter& filter,
+                                   Budget& budget) {
+  return Probe(coder, view, search, filter, budget).run();
+}
+
+}  // namespace cobnut::search::ann

@@ -1,0 +1,63 @@
+// The vectors of one field, by the serials of their documents. README.md explains the parts.
+//
+// One thread at a time calls add(), remove() and commit(). Any threads may call the rest meanwhile.
+// A search takes a mutex only to begin. Cost: one byte for each dimension, and 20 more. HNSW adds
+// about 160 at M 16.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "search/budget.h"
+#include "search/schema/vector_options.h"
+#include "search/vector/candidates.h"
+
+namespace cobnut::search {
+
+// While a copy of it exists, searches find all vectors that were in the store at its commit().
+// It may outlive the store.
+using VectorPin = std::shared_ptr<const void>;
+
+struct VectorStats {
+  size_t vectors = 0;
+  size_t tail = 0;        // wait to be linked into the graph
+  size_t bytes = 0;       // all that is allocated
+  size_t bytes_dead = 0;  // of these: what removed vectors have left, to be reused or freed
+};
+
+class VectorStore {
+ public:
+  explicit VectorStore(const VectorOptions& options);
+  ~VectorStore();
+
+  // The costly half of adding a vector: about 10 ns a dimension. REQUIRES: is_valid_vector()
+  std::string encode(Bytes vector) const;
+
+  void add(uint64_t serial, Bytes code);  // REQUIRES: serials rise, and stay below 2^62
+  void remove(uint64_t serial);           // once at most; ignores a serial without a vector
+  // Ends a batch of changes. The snapshot that shows them keeps the pin. The batch's removals take
+  // effect when all earlier pins are gone.
+  VectorPin commit();
+
+  // The result's bytes stay counted in the budget.
+  std::vector<VectorCandidate> search(const VectorSearch& search, const VectorFilter& filter,
+                                      Budget& budget) const;
+
+  // The end of a search or of a pin can make this true.
+  bool needs_maintenance() const;
+  // Does some milliseconds of work. False: there was none for this thread. Budget::step() may call
+  // the other methods.
+  bool maintain(Budget& budget);
+
+  VectorStats stats() const;
+
+ private:
+  class State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace cobnut::search

@@ -1,0 +1,289 @@
+#include "search/vector/store.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include "search/vector/directory.h"
+#include "search/vector/test_vectors.h"
+
+namespace cobnut::search {
+namespace {
+
+using VectorPlan = VectorSearch::Plan;
+
+constexpr VectorOptions kSmallGraph{.algorithm = VectorAlgorithm::kHnsw,
+                                    .dimensions = 8,
+                                    .m = 8,
+                                    .ef_construction = 32,
+                                    .ef_runtime = 32};
+constexpr VectorOptions kSmallFlat{.dimensions = 8};
+
+// What a snapshot shows.
+struct ShownVectors {
+  VectorPin pin;
+  std::map<uint64_t, std::string> vectors;
+};
+
+// A store beside a model of it.
+struct ModelledStore {
+  explicit ModelledStore(const VectorOptions& field) : options(field), store(field) {}
+
+  void add(const std::string& vector) {
+    serial += 1 + dice.below(2);
+    store.add(serial, store.encode(vector));
+    now.vectors[serial] = vector;
+  }
+  // Removes the oldest, adds random ones, and commits.
+  void change(size_t removals, size_t additions) {
+    for (; removals > 0; removals--) store.remove(now.vectors.extract(now.vectors.begin()).key());
+    for (; additions > 0; additions--) add(dice.vector(options));
+    now.pin = store.commit();
+  }
+  void settle() {
+    for (Budget budget; store.needs_maintenance();) REQUIRE(store.maintain(budget));
+  }
+
+  // The filter matches every serial that `one_in` divides.
+  std::vector<uint64_t> candidates(const ShownVectors& shown, const VectorSearch& search,
+                                   size_t one_in = 1) const {
+    VectorFilter filter{
+        [&](uint64_t at) { return at % one_in == 0 && shown.vectors.contains(at); }};
+    std::vector<uint64_t> matches, found;
+    if (one_in > 1) {
+      for (uint64_t at = 0; at <= shown.vectors.rbegin()->first; at += one_in)
+        matches.push_back(at);
+      filter.match_count = shown.vectors.size() / one_in;
+      filter.list_matches = [&] { return matches; };
+    }
+    Budget budget;
+    for (const VectorCandidate& one : store.search(search, filter, budget)) {
+      ASSERT(filter.admits(one.serial) && std::count(found.begin(), found.end(), one.serial) == 0);
+      const double exact = exact_distance(options, search.vector, shown.vectors.at(one.serial));
+      ASSERT(one.lower <= exact && exact <= one.upper);
+      found.push_back(one.serial);
+    }
+    return found;
+  }
+
+  // How many of the 10 nearest a KNN search finds, and of the 50 nearest a range: the lower share.
+  double recall_of(const ShownVectors& shown, Bytes query, VectorPlan plan,
+                   size_t one_in = 1) const {
+    std::vector<std::pair<double, uint64_t>> all;
+    for (const auto& [at, vector] : shown.vectors) {
+      if (at % one_in == 0) all.emplace_back(exact_distance(options, query, vector), at);
+    }
+    std::partial_sort(all.begin(), all.begin() + 50, all.end());
+    const auto share = [&](size_t count, std::optional<double> radius) {
+      const auto found = candidates(
+          shown, {.vector = query, .count = count, .radius = radius, .plan = plan}, one_in);
+      double hits = 0;
+      for (size_t i = 0; i < count; i++)
+        hits += std::count(found.begin(), found.end(), all[i].second);
+      return hits / count;
+    };
+    return std::min(share(10, std::nullopt), share(50, all[49].first));
+  }
+  double recall(VectorPlan plan = VectorPlan::kWalk, size_t one_in = 1) {
+    double sum = 0;
+    for (int i = 0; i < 16; i++) sum += recall_of(now, dice.vector(options), plan, one_in);
+    return sum / 16;
+  }
+
+  VectorDice dice;
+  const VectorOptions options;
+  VectorStore store;
+  ShownVectors now;
+  uint64_t serial = 0;
+};
+
+// Runs a function at each checkpoint, as a search thread serves its queues there.
+struct InterruptedBudget : Budget {
+  void checkpoint() override { interrupt(); }
+  std::function<void()> interrupt;
+};
+
+}  // namespace
+
+TEST_CASE("vector store: the directory agrees with a map") {
+  VectorDice dice;
+  ann::Directory directory;
+  std::map<uint64_t, ann::Slot> model;
+  for (const size_t removals : {0, 12000, 19000, 14000}) {
+    for (ann::Slot slot = 0; slot < 12000; slot++) {
+      directory.add(directory.end() + dice.below(3), slot);
+      model[directory.end() - 1] = slot;
+    }
+    for (size_t i = 0; i < removals; i++) {
+      const auto at = model.lower_bound(dice.below(model.rbegin()->first));
+      REQUIRE(directory.remove(at->first) == at->second);
+      REQUIRE(directory.remove(model.extract(at).key()) == ann::kNoSlot);
+    }
+    ann::DirectoryCursor all = directory.from(0), some = directory.from(0);
+    for (auto at = model.begin(); at != model.end(); ++at, all.next())
+      REQUIRE(all.slot() == at->second);
+    CHECK(all.at_end());
+    for (uint64_t at = 0; at < directory.end(); at += dice.below(50))
+      REQUIRE(some.seek(at) == model.contains(at));
+    CHECK(directory.bytes() < 16 * model.size() + 50'000);
+  }
+}
+
+TEST_CASE("vector store: a scan finds the exact result, and few others") {
+  for (const Metric metric : {Metric::kL2, Metric::kIp, Metric::kCosine}) {
+    for (const uint32_t dimensions : {5, 100}) {
+      ModelledStore it({.metric = metric, .dimensions = dimensions});
+      const std::string query = it.dice.vector(it.options);
+      CHECK(it.candidates(it.now, {.vector = query, .count = 10}).empty());
+      it.change(0, 400);
+      it.change(100, 100);
+      CHECK(it.recall() == 1);
+      CHECK(it.recall(VectorPlan::kCheapest, 3) == 1);
+      CHECK(it.candidates(it.now, {.vector = query, .count = 10}).size() < 30);
+      CHECK(it.candidates(it.now, {.vector = query, .count = SIZE_MAX}).size() == 400);
+      CHECK(it.candidates(it.now, {.vector = query}).empty());
+    }
+  }
+}
+
+TEST_CASE("vector store: the graph keeps its recall and its size through turnovers") {
+  ModelledStore it(kSmallGraph);
+  it.change(0, 1500);
+  CHECK(it.store.stats().tail == 1500);
+  CHECK(it.recall() == 1);
+  it.settle();
+  CHECK(it.store.stats().tail == 0);
+  const size_t bytes = it.store.stats().bytes;
+  for (int i = 0; i < 45; i++) {
+    it.settle();
+    it.change(100, 100);
+  }
+  CHECK(it.store.stats().bytes < 1.4 * bytes);
+  CHECK(it.recall() > 0.95);
+  CHECK(it.recall(VectorPlan::kWalk, 4) > 0.95);
+  CHECK(it.recall(VectorPlan::kCheapest, 20) == 1);
+  it.change(600, 0);
+  it.settle();
+  CHECK(it.recall() > 0.95);
+}
+
+TEST_CASE("vector store: a graph whose nodes have all died serves new ones") {
+  ModelledStore it(kSmallGraph);
+  for (int i = 0; i < 3; i++) {
+    it.change(it.now.vectors.size(), 150);
+    it.settle();
+    CHECK(it.recall() > 0.95);
+  }
+}
+
+TEST_CASE("vector store: equal vectors share a node") {
+  ModelledStore it(kSmallGraph);
+  it.change(0, 200);
+  it.settle();
+  for (const auto& [serial, vector] : ShownVectors(it.now).vectors) it.add(vector);
+  const std::string common = it.now.vectors.begin()->second;
+  for (int i = 0; i < 600; i++) it.add(common);
+  it.change(200, 0);
+  CHECK(it.store.stats().tail == 0);
+  it.settle();
+  CHECK(it.store.stats().bytes_dead == 0);
+  CHECK(it.candidates(it.now, {.vector = common, .count = 5, .plan = VectorPlan::kWalk}).size() ==
+        5);
+  it.change(500, 100);
+  it.settle();
+  CHECK(it.candidates(it.now, {.vector = common, .radius = 0, .plan = VectorPlan::kWalk}).size() ==
+        300);
+}
+
+TEST_CASE("vector store: a pin keeps removed vectors, and then a half-empty store shrinks") {
+  for (const VectorOptions& options : {kSmallFlat, kSmallGraph}) {
+    ModelledStore it(options);
+    it.change(0, 2000);
+    ShownVectors old = it.now;
+    it.store.remove(0);
+    it.change(1900, 100);
+    it.settle();
+    const VectorStats before = it.store.stats();
+    CHECK(before.vectors == 200);
+    CHECK(before.bytes_dead > 0.4 * before.bytes);
+    CHECK(it.recall_of(old, it.dice.vector(options), VectorPlan::kScan) == 1);
+    old = {};
+    it.settle();
+    CHECK(it.store.stats().bytes < before.bytes / 2);
+    CHECK(it.store.stats().bytes_dead == 0);
+    CHECK(it.recall() > 0.95);
+  }
+}
+
+TEST_CASE("vector store: slots are reused without maintenance") {
+  for (const VectorOptions& options : {kSmallFlat, kSmallGraph}) {
+    ModelledStore it(options);
+    for (int i = 0; i < 50; i++) it.change(it.now.vectors.size(), 100);
+    CHECK(it.store.stats().bytes < 100'000);
+  }
+}
+
+TEST_CASE("vector store: maintenance may be interrupted by writes, or fail") {
+  ModelledStore it(kSmallGraph);
+  it.change(0, 100);
+  for (int round = 0; round < 60; round++) {
+    InterruptedBudget budget;
+    budget.interrupt = [&] {
+      const size_t count = it.dice.below(20) == 0 ? 50 : 1;
+      it.change(count, count);
+      if (it.dice.below(20) == 0) budget.fail("stop");
+    };
+    it.store.maintain(budget);
+  }
+  it.settle();
+  CHECK(it.store.stats().tail == 0);
+  CHECK(it.recall() > 0.9);
+}
+
+TEST_CASE("vector store: readers run beside a writer and two maintainers") {
+  for (const VectorOptions& options : {kSmallFlat, kSmallGraph}) {
+    ModelledStore it(options);
+    it.change(0, 200);
+    std::mutex mutex;
+    ShownVectors latest = it.now;
+    std::atomic<bool> is_done{false};
+    const auto read = [&] {
+      const ShownVectors shown = [&] {
+        const std::lock_guard lock(mutex);
+        return latest;
+      }();
+      const Bytes query = shown.vectors.begin()->second;
+      ASSERT(it.recall_of(shown, query, VectorPlan::kScan) == 1);
+      ASSERT(
+          it.candidates(shown, {.vector = query, .count = 9, .plan = VectorPlan::kWalk}).size() >=
+          9);
+    };
+    std::thread reader([&] {
+      while (!is_done) read();
+    });
+    std::thread maintainer([&] {
+      for (Budget budget; !is_done;) {
+        if (!it.store.maintain(budget)) read();
+      }
+    });
+    for (int round = 0; round < 60; round++) {  // each burst leads to a rebuild
+      it.add(it.now.vectors.rbegin()->second);
+      it.change(it.now.vectors.size() - 180, round % 30 == 10 ? 1500 : 20);
+      Budget budget;
+      for (int i = 0; i < 4; i++) it.store.maintain(budget);
+      const std::lock_guard lock(mutex);
+      latest = it.now;
+    }
+    is_done = true;
+    reader.join();
+    maintainer.join();
+    it.settle();
+    CHECK(it.store.stats().vectors == 200);
+  }
+}
+
+}  // namespace cobnut::search
