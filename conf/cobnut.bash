@@ -31,6 +31,9 @@ _cobnut_flags="
   --threads
   --shards
   --busy-poll-us
+  --search-threads
+  --search-timeout
+  --search-default-dialect
   --databases
   --notify-keyspace-events
   --tracking-table-max-keys
@@ -321,6 +324,9 @@ _cobnut() {
     --threads) words="0" ;;
     --shards) words="0" ;;
     --busy-poll-us) words="0" ;;
+    --search-threads) words="0" ;;
+    --search-timeout) words="30000" ;;
+    --search-default-dialect) words="1" ;;
     --databases) words="16" ;;
     --tracking-table-max-keys) words="1000000" ;;
     --hash-max-listpack-entries) words="512" ;;

@@ -7,7 +7,7 @@ namespace {
 
 // Each name has a blank before and after it.
 constexpr Bytes kAbsentNames =
-    " @array @cms @cuckoo @search @tdigest @timeseries @topk"
+    " @array @cms @cuckoo @tdigest @timeseries @topk"
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
     " armset arnext arop arring arscan arseek arset"
     " client|import-source cluster|flushslot cluster|migration clusterscan digest"

@@ -25,17 +25,21 @@ constinit thread_local Fiber* Fiber::current_ = nullptr;
 struct Fiber::Stack {
   char* low;
 
-  static Stack* take() {
-    if (!kept_.list.empty()) {
-      Stack* const stack = kept_.list.back();
-      kept_.list.pop_back();
-      return stack;
-    }
+  static bool reserve() {
+    if (!kept_.list.empty()) return true;
     void* const low = mmap(nullptr, kStackBytes, PROT_READ | PROT_WRITE,
                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
-    ASSERT(low != MAP_FAILED);
-    ASSERT_EQ(mprotect(low, kGuardBytes, PROT_NONE), 0);
-    return new Stack{static_cast<char*>(low)};
+    if (low == MAP_FAILED) return false;
+    auto* const stack = new Stack{static_cast<char*>(low)};
+    mprotect(low, kGuardBytes, PROT_NONE) == 0 ? give_back(stack) : free(stack);
+    return !kept_.list.empty();
+  }
+
+  static Stack* take() {
+    ASSERT(reserve());
+    Stack* const stack = kept_.list.back();
+    kept_.list.pop_back();
+    return stack;
   }
   static void give_back(Stack* stack) {
     if (kept_.list.size() < kKeptMax) return kept_.list.push_back(stack);
@@ -112,6 +116,8 @@ void Fiber::begin(Switch from) {
 #endif
   context::jump_fcontext(self->caller_, nullptr);
 }
+
+bool Fiber::reserve_stack() { return Stack::reserve(); }
 
 bool Fiber::resume() {
   ASSERT(current_ == nullptr && !ended_);

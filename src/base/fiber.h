@@ -18,6 +18,8 @@ class Fiber {
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
 
+  // Sees to it that the next fiber of this thread gets a stack. False: there is no memory.
+  static bool reserve_stack();
   // Runs the body until it rests or ends. True: it has ended.
   bool resume();
 

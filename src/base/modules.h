@@ -14,7 +14,14 @@ struct BuiltInModule {
 inline constexpr BuiltInModule kBuiltInModules[] = {
     {"ReJSON", "json", {"rejson", "libjson"}},
     {"bf", "bf", {"redisbloom", "valkey_bloom"}},
+    {"search", "search", {"redisearch", "libsearch"}},
 };
 constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
+
+// Clients would take "unknown command" for a missing module.
+inline constexpr Bytes kUnsupportedModuleCommands[] = {
+    "FT.ADD",        "FT.DEL",    "FT.DICTADD", "FT.DICTDEL", "FT.DICTDUMP",   "FT.EXPLAIN",
+    "FT.EXPLAINCLI", "FT.GET",    "FT.MGET",    "FT.PROFILE", "FT.SPELLCHECK", "FT.SUGADD",
+    "FT.SUGDEL",     "FT.SUGGET", "FT.SUGLEN",  "FT.SYNADD",  "FT.SYNDUMP",    "FT.SYNUPDATE"};
 
 }  // namespace cobnut

@@ -21,6 +21,7 @@ enum class Hold : uint8_t {
   kFailover,           // a replica catches up before FAILOVER ends, or before this server stops
   kClusterFailover,    // a replica catches up before CLUSTER FAILOVER ends
   kEvictionBehind,     // clients write faster than eviction frees memory
+  kIndexBehind,        // too many changes wait in the queue of a search index
   kClosedSlots,        // MIGRATE or a slot migration has closed slots
   kLeaseLapsed,        // the lease of this master has run out (I24)
   kSubscribersBehind,  // never in the word: Channels::is_full() tells it

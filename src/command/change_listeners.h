@@ -40,6 +40,7 @@ class ChangeListeners {
     for (ChangeListener* reader : readers_) {
       if (reader->wants_records() == records) reader->hear(effects);
     }
+    if (records && indexer_ != nullptr) indexer_->hear(effects);
   }
 
   // REQUIRES: all shards are held, or no loop runs.
@@ -50,6 +51,13 @@ class ChangeListeners {
   void remove(ChangeListener& reader) {
     std::erase(readers_, &reader);
     stop_listening();
+  }
+
+  // Search indexes are told after the log, and before any client. nullptr: there are none.
+  void set_indexer(ChangeListener* indexer) {
+    if (indexer != nullptr) listen();
+    if (indexer_ != nullptr) stop_listening();
+    indexer_ = indexer;
   }
 
   // A reader that listens at times. It stays in the list, and may get changes at any time.
@@ -63,6 +71,7 @@ class ChangeListeners {
  private:
   std::vector<ChangeListener*> readers_;
   std::atomic<size_t> count_{0};  // that listen
+  ChangeListener* indexer_ = nullptr;
 };
 
 }  // namespace cobnut

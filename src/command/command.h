@@ -119,6 +119,8 @@ enum CommandFlag : uint64_t {
   kOrdersCluster = 1ull << 49,   // it may take all shards by itself
   // It only reads, by Keys::read() and look(). So it may run beside other readers of its shards.
   kShares = 1ull << 50,
+  // It enters shards by itself, and replies later. In EXEC or a script it needs all shards.
+  kSearches = 1ull << 51,
 };
 
 // How a command finds its shards.

@@ -58,6 +58,11 @@ extern const std::span<const CommandSpec> kJsonArrayCommands;
 // commands/bloom
 extern const std::span<const CommandSpec> kBloomCommands;
 extern const std::span<const CommandSpec> kBloomReadCommands;
+// commands/search
+extern const std::span<const CommandSpec> kSearchIndexCommands;
+extern const std::span<const CommandSpec> kSearchQueryCommands;
+extern const std::span<const CommandSpec> kSearchConfigCommands;
+extern const std::span<const CommandSpec> kSearchClusterCommands;
 // commands
 extern const std::span<const CommandSpec> kKeyCommands;
 extern const std::span<const CommandSpec> kBlessCommands;

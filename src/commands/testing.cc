@@ -12,6 +12,7 @@
 #include "clients/transaction.h"
 #include "command/effects.h"
 #include "executor/call.h"
+#include "indexing/install.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "persist/outbox_data.h"
@@ -133,6 +134,7 @@ TestServer::TestServer(uint32_t shards)
     : server(Options{}, 1), session(test_client(server)), table_(command_families()) {
   set_command_table(&table_);
   server.side_data.add(std::make_unique<OutboxData>(server));
+  indexing::install(server);
   server.options.announce(0);
   server.shards.build(shards, {.databases = 16,
                                .pages = server.pages,

@@ -163,6 +163,28 @@ const Option kTable[] = {
      .runtime = true,
      .doc = "Microseconds that a loop polls before it sleeps: shorter waits for more CPU. 20 to 50 "
             "on dedicated cores, 0 elsewhere."},
+    // -- search
+    {.table = "search",
+     .name = "search-threads",
+     .field = &Options::search_threads,
+     .max = kThreadsLimit,
+     .ours = true,
+     .doc = "Threads that build search indexes; 0: half as many as `threads`. They start with the "
+            "first index."},
+    {.table = "search",
+     .name = "search-timeout",
+     .field = &Options::search_timeout,
+     .unit = OptionUnit::kMilliseconds,
+     .max = INT32_MAX,
+     .runtime = true,
+     .doc = "Milliseconds after which a query without TIMEOUT fails, waiting included; 0: never."},
+    {.table = "search",
+     .name = "search-default-dialect",
+     .field = &Options::search_default_dialect,
+     .min = 1,
+     .max = 4,
+     .runtime = true,
+     .doc = "The dialect of a query without DIALECT."},
     // -- keyspace
     {.table = "keyspace",
      .name = "databases",

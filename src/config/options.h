@@ -87,6 +87,10 @@ struct Options {
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow
   int64_t shards = 0;   // 0: by the threads and maxmemory (shard_count.h)
   int64_t busy_poll_us = 0;
+  // search
+  int64_t search_threads = 0;
+  int64_t search_timeout = 30'000;  // ms
+  int64_t search_default_dialect = 1;
 
   // keyspace
   int64_t databases = 16;

@@ -165,7 +165,7 @@ void read_words(const std::string& name, const std::vector<std::string>& values,
   if (equal_ignore_case(name, "loadmodule") && !values.empty() && is_built_in(values[0])) {
     written.text += " " + values[0];
     return reading.notes.push_back(written.message(
-        "has no effect, nor have its arguments: JSON and Bloom filters are built in"));
+        "has no effect, nor have its arguments: JSON, Bloom filters and search are built in"));
   }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {

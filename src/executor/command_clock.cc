@@ -57,8 +57,12 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
 
 [[gnu::noinline]] void CommandClock::account(const Request& request, const Verdict& verdict) {
   if (verdict.outcome == Outcome::kRan) {
-    if ((request.spec->flags & kBlocking) && !verdict.after_wait) [[unlikely]] {
+    if ((request.spec->flags & (kBlocking | kSearches)) && !verdict.after_wait) [[unlikely]] {
       // It is counted when its wait ends.
+      if ((request.spec->flags & kSearches) && !verdict.in_script && !request.session->queueing()) {
+        if (!(request.spec->flags & kAdmin)) show_to_monitors(request);
+        return;
+      }
       if (const auto& wait = request.session->info().key_wait) {
         wait->took_ns = verdict.ns;
         return show_to_monitors(request);

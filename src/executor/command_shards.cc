@@ -62,8 +62,8 @@ bool CommandShards::enter_route(const Request& request, LoopPort& me, const IsKi
     return std::ranges::all_of(
         shards, [&](const Shard* shard) { return enter(shard->lock.id(), me, is_killed); });
   };
-  // An order to the cluster takes all shards by itself, which it can't do inside a script.
-  if (request.spec->flags & kOrdersCluster) return enter_all(server_.shards.all());
+  // These take their shards by themselves, which they can't do inside a script.
+  if (request.spec->flags & (kOrdersCluster | kSearches)) return enter_all(server_.shards.all());
   if (request.spec->route > Route::kKeys) return enter_all(WantedShards(server_).of(request));
   for (size_t i = 0; request.spec->route == Route::kKeys && i < request.args.key_count(); i++) {
     if (!enter(server_.shards.index_of(request.args.key(i).position), me, is_killed)) return false;

@@ -227,6 +227,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   ASSERT_EQ(shards_.size(), server_.shards.size());
   if (SideData* const kind = server_.side_data.of_command(words[0])) {
     if (Status applied = kind->apply(words, effects); !applied.ok()) return Error{applied.error()};
+    if (kind == &server_.group_records) server_.search->follow();
     return std::string();
   }
   const CommandSpec* const spec = row_of(words);
@@ -247,6 +248,9 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
   if (spec->route != Route::kKeys) {
     for (Shard* shard : shards_) stop_time(*shard);
   }
+  if (spec->route == Route::kAll &&
+      (spec->name == "flushall" || (spec->name == "flushdb" && db == 0)))
+    server_.search->note_flush(SearchIndexes::Flusher::kMaster, effects);
   // A deadline that has passed is kept like any other: a later request may prolong it.
   const int64_t now_ms =
       stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : kNothingDue;

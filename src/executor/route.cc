@@ -12,8 +12,8 @@ void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted
   if (session.transaction == nullptr) return;
   for (const Transaction::Queued& queued : session.transaction->queued()) {
     mark_shards(server, {&session, queued.spec, queued.args}, wanted);
-    // An order to the cluster takes all shards by itself, which it can't do inside EXEC.
-    if (queued.spec->flags & kOrdersCluster) wanted.add_all();
+    // These take their shards by themselves, which they can't do inside EXEC.
+    if (queued.spec->flags & (kOrdersCluster | kSearches)) wanted.add_all();
   }
   for (const Transaction::Watched& watched : session.transaction->watched())
     wanted.add(watched.position);

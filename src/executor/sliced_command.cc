@@ -126,17 +126,28 @@ void SlicedCommand::step(Keyspace& keyspace) {
     walk_.emplace(keyspace, SlicedWalk::Expired::kSkipped, first_db_, end_db_);
     names_.clear();
   }
-  const auto choose = [&](Found found) {
-    if (chooses(walk_->db(), found->key(), *found.entry)) names_.emplace_back(found->key());
-  };
   if (!names_.empty()) {
     const Key key(names_.back());
     const Found found = slots_[slot_of(key.position)] ? keyspace.peek(walk_->db(), key) : Found();
     if (found) visit(walk_->db(), key, *found.entry);
     if (!waits_for_store_) names_.pop_back();
-  } else if (!walk_->step(choose)) {
+  } else if (!choose_next(keyspace)) {
     leave_shard(keyspace);
   }
+}
+
+// False: the shard has no more keys.
+bool SlicedCommand::choose_next(Keyspace& keyspace) {
+  const auto choose = [this](Bytes key, const Entry& entry) {
+    if (chooses(walk_->db(), key, entry)) names_.emplace_back(key);
+  };
+  if (!candidates_) return walk_->step([&](Found found) { choose(found->key(), *found.entry); });
+  if (next_candidate_ == candidates_->size()) return false;
+  const Position position = (*candidates_)[next_candidate_];
+  if (server().shards.index_of(position) != shard_) return false;
+  next_candidate_++;
+  keyspace.reader(first_db_).for_each_at(position, choose);
+  return true;
 }
 
 // The keys of such a slot may have gone before the walk came to them.

@@ -41,6 +41,9 @@ class SlicedCommand : private MultiShardJob {
   Server& server() const { return home_.server; }
   uint64_t keys_done() const { return keys_done_; }
 
+  // Only keys with these sorted positions are visited. REQUIRES: one database, and no begin() yet.
+  void keep_to(std::vector<Position> positions) { candidates_ = std::move(positions); }
+
   virtual void begin_shard(Shard&) {}  // before its first key
   // Whether to visit a key. It must not change the keyspace.
   virtual bool chooses(int db, Bytes key, const Entry& entry) const = 0;
@@ -65,6 +68,7 @@ class SlicedCommand : private MultiShardJob {
   void run_slice();
   bool may_go_on();
   void step(Keyspace& keyspace);
+  bool choose_next(Keyspace& keyspace);
   void leave_shard(const Keyspace& keyspace);
   bool serves(uint32_t slot) const;
   void go_on();
@@ -82,8 +86,10 @@ class SlicedCommand : private MultiShardJob {
 
   // where the walk stands
   size_t shard_ = 0;
-  std::optional<SlicedWalk> walk_;  // of that shard, once it was entered
-  std::vector<std::string> names_;  // chosen in one segment, and not yet visited
+  std::optional<SlicedWalk> walk_;                   // of that shard, once it was entered
+  std::vector<std::string> names_;                   // chosen in one segment, and not yet visited
+  std::optional<std::vector<Position>> candidates_;  // in place of the walk
+  size_t next_candidate_ = 0;
 
   // the current slice
   std::vector<Shard*> shards_;     // shard_, and those to which blocked clients move elements

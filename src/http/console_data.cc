@@ -92,6 +92,13 @@ Json map_json(const MapFacts& map) {
   return Json::object(members);
 }
 
+Json index_json(const IndexFacts& index) {
+  Json::Members members = {{"name", index.name}};
+  for (const IndexFigure& figure : kIndexFigures)
+    members.emplace_back(figure.name, index.*figure.field);
+  return Json::object(members);
+}
+
 Json verdict_json(const Verdict& verdict) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
   return Json::object({{"level", kLevels[static_cast<size_t>(verdict.level)]},
@@ -152,6 +159,7 @@ Json now_json(Server& server, const MetricFacts& facts, const History& history,
        {"slow", slow_commands_json(server)},
        {"clients", clients_json(server)},
        {"maps", Json::array(facts.maps, map_json)},
+       {"indexes", Json::array(facts.indexes, index_json)},
        {"mapsDiffer", facts.maps_differ_from_master},
        {"compression", map_json({.name = "all keys", .compression = facts.compression})},
        {"disk", Json::object({{"hasLog", facts.log_on},

@@ -52,6 +52,8 @@ const char* status_of(Readiness readiness) {
       return "left";
     case Readiness::kStopping:
       return "stopping";
+    case Readiness::kIndexing:
+      return "indexing";
     case Readiness::kReady:
       break;
   }
@@ -102,6 +104,9 @@ HttpAnswer answer_live(const LoopWatch& watch) {
 HttpAnswer answer_ready(const Server& server, bool is_strict) {
   Readiness readiness = readiness_of(server);
   if (readiness == Readiness::kStranded && !is_strict) readiness = Readiness::kReady;
+  if (readiness == Readiness::kReady && is_strict &&
+      std::ranges::any_of(server.search->facts(), &IndexFacts::backfilling))
+    readiness = Readiness::kIndexing;
   if (readiness == Readiness::kLoading) {
     return probe_answer(HttpStatus::kUnavailable, {{"status", status_of(readiness)},
                                                    {"percent", percent_loaded(server.saving)}});

@@ -39,6 +39,7 @@ enum class Readiness : uint8_t {
   kStranded,
   kLeft,
   kStopping,
+  kIndexing,  // only for the strict probe: searches still wait for a backfill
 };
 
 // A full disk, a slow script and a cluster that is down leave the server ready: it still answers

@@ -37,6 +37,13 @@ void KeyReader::for_each(const Visit& visit) const {
   } while (cursor != end_cursor());
 }
 
+void KeyReader::for_each_at(Position position, const Visit& visit) const {
+  if (table_ == nullptr) return;
+  table_->visit_position(position, [&](Found found) {
+    if (!is_due(*found.entry)) visit(found->key(), *found.entry);
+  });
+}
+
 void KeyReader::for_each_in_slot(uint32_t slot, size_t limit, const Visit& visit) const {
   const size_t there = keys_in_slot(slot);
   size_t visited = 0;

@@ -38,6 +38,7 @@ class KeyReader {
   // slot 16383.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
   void for_each(const Visit& visit) const;
+  void for_each_at(Position position, const Visit& visit) const;  // nearly always one key or none
   void for_each_in_slot(uint32_t slot, size_t limit, const Visit& visit) const;
 
   // -- these include the keys that have expired and are still there

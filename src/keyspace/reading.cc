@@ -25,10 +25,29 @@ static_assert(ReaderCounters::kMaps == kMapNumbers);
 
 // A reader whose clock is ahead may have used the key. Its idle time then counts by that clock. If
 // that use comes between the two loads, the key seems idle for long, and the command runs alone.
-[[gnu::noinline]] bool Reading::is_due(const Keyspace& keyspace, int db, const Entry& entry) const {
-  if (entry.next_deadline_ms() < now_.unix_ms) return true;
+bool Reading::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {
   return entry.map() != kNoMap &&
          keyspace.maps().has_idled_out(db, entry, std::max(now_.clock_ms, keyspace.clock_ms()));
+}
+
+[[gnu::noinline]] bool Reading::is_due(const Keyspace& keyspace, int db, const Entry& entry) const {
+  return entry.next_deadline_ms() < now_.unix_ms || has_idled_out(keyspace, db, entry);
+}
+
+// A search cannot run again alone, so it asks twice. The second time it sees that reader's clock.
+void Reading::visit_position(Keyspace& keyspace, int db, Position position,
+                             const std::function<void(const Entry&)>& visit) const {
+  const auto visit_living = [&](Found found) {
+    const Entry& entry = *found.entry;
+    if (entry.has_expiry() && entry.expiry_ms() < now_.unix_ms) return;
+    const bool seems_idle = has_idled_out(keyspace, db, entry);
+    if (seems_idle && has_idled_out(keyspace, db, entry)) return;
+    if (touches_ && keyspace.parts_->entries.is_use_new_at(entry, clock_s_))
+      note_use(keyspace, found);
+    visit(entry);
+  };
+  if (const Table* const table = keyspace.table(db))
+    table->visit_position(position, std::cref(visit_living));
 }
 
 [[gnu::always_inline]] inline Found Reading::take(const Keyspace& keyspace, int db,

@@ -17,6 +17,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -58,6 +59,11 @@ class Reading {
   const Entry* read(Keyspace& keyspace, int db, const Key& key);
   const Entry* look(const Keyspace& keyspace, int db, const Key& key);
 
+  // -- for a search, which knows only the positions of its keys
+  // Visits the keys there that have not expired. It counts no hit and no miss.
+  void visit_position(Keyspace& keyspace, int db, Position position,
+                      const std::function<void(const Entry&)>& visit) const;
+
  private:
   // Later keys of a command are looked up twice.
   static constexpr size_t kPreparedMax = 128;
@@ -67,6 +73,7 @@ class Reading {
   };
 
   bool is_due(const Keyspace& keyspace, int db, const Entry& entry) const;
+  bool has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const;
   Found take(const Keyspace& keyspace, int db, const Key& key);
   void count_miss(const Keyspace& keyspace, int db, const Key& key);
   void note_use(Keyspace& keyspace, Found found) const;

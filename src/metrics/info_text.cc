@@ -27,6 +27,7 @@ std::string command_lines(const Facts& facts);
 std::string error_lines(const Facts& facts);
 std::string latency_lines(const Facts& facts);
 std::string map_lines(const Facts& facts);
+std::string index_lines(const Facts& facts);
 std::string keyspace_lines(const Facts& facts);
 std::string replica_lines(const Facts& facts);
 constexpr Section kSections[] = {
@@ -43,6 +44,7 @@ constexpr Section kSections[] = {
     {"Latencystats", latency_lines, false},
     {"Cluster"},
     {"Maps", map_lines},
+    {"Search", index_lines},
     {"Keyspace", keyspace_lines},
 };
 
@@ -143,6 +145,18 @@ std::string map_lines(const MetricFacts& facts) {
       if (const std::optional<uint64_t> value = figure.get(facts.maps[i]))
         lines.append(",").append(figure.name).append("=").append(std::to_string(*value));
     }
+    lines += "\r\n";
+  }
+  return lines;
+}
+
+std::string index_lines(const MetricFacts& facts) {
+  std::string lines;
+  for (size_t i = 0; i < facts.indexes.size(); i++) {
+    const IndexFacts& index = facts.indexes[i];
+    lines += "index" + std::to_string(i) + ":name=" + percent_encoded(index.name);
+    for (const IndexFigure& figure : kIndexFigures)
+      lines.append(",").append(figure.name).append("=").append(std::to_string(index.*figure.field));
     lines += "\r\n";
   }
   return lines;

@@ -59,6 +59,13 @@ int64_t loading_seconds_left(const Facts& facts) {
   return static_cast<int64_t>(static_cast<double>(took_s) * left);
 }
 
+template <uint64_t IndexFacts::*kField>
+Value of_indexes(const Facts& facts) {
+  uint64_t sum = 0;
+  for (const IndexFacts& index : facts.indexes) sum += index.*kField;
+  return sum;
+}
+
 const Metric kTable[] = {
     // -- Server
     {"Server", "redis_version", kInfo,
@@ -502,6 +509,21 @@ const Metric kTable[] = {
      "the same on nodes with the same definitions; empty: there is no map"},
     {"Maps", "maps_differ_from_master", kGauge, flag<&Facts::maps_differ_from_master>,
      "1: this replica has other maps than its master, so a failover changes how keys behave"},
+    // -- Search
+    {"Search", "search_number_of_indexes", kGauge,
+     [](const Facts& f) -> Value { return uint64_t{f.indexes.size()}; }, "search indexes"},
+    {"Search", "search_documents", kGauge, of_indexes<&IndexFacts::documents>,
+     "documents in all indexes"},
+    {"Search", "search_used_memory_indexes", kGauge, of_indexes<&IndexFacts::bytes>,
+     "the part of used_memory that indexes and their queues take"},
+    {"Search", "search_errors_indexing_failures", kGauge, of_indexes<&IndexFacts::failures>,
+     "writes that the present indexes have left out for a bad value"},
+    {"Search", "search_queue_bytes", kGauge, of_indexes<&IndexFacts::queue_bytes>,
+     "changes that wait to be indexed"},
+    {"Search", "search_tail_vectors", kGauge, of_indexes<&IndexFacts::tail_vectors>,
+     "vectors that queries scan, because they are not in their graph yet"},
+    {"Search", "search_backfills", kGauge, of_indexes<&IndexFacts::backfilling>,
+     "indexes that still read the existing keys"},
 };
 
 }  // namespace

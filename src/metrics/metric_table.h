@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "metrics/index_facts.h"
 #include "metrics/map_facts.h"
 
 namespace cobnut {
@@ -145,6 +146,8 @@ struct MetricFacts {
   std::string maps_digest;
   bool maps_differ_from_master = false;
 
+  // search indexes, by name
+  std::vector<IndexFacts> indexes;
   // databases, by number
   struct Database {
     uint64_t keys = 0, expiring = 0;

@@ -32,6 +32,7 @@ struct ClusterState {
   std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
   // How often a slot was lost, or the cluster went down, after the lease had run out.
   std::atomic<uint32_t> lease_losses{0};
+  std::atomic<uint32_t> key_losses{0};  // how often a slot has left while it had keys here
   SlotStates slots;
   std::vector<SlotUse> use;  // by slot
 

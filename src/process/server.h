@@ -38,6 +38,7 @@
 #include "process/module_keys.h"
 #include "process/replication.h"
 #include "process/saver.h"
+#include "process/search_indexes.h"
 #include "process/set_dueling.h"
 #include "process/side_data.h"
 #include "process/stores.h"
@@ -109,6 +110,7 @@ struct Server {
   std::function<void(ClientInfo&)> kick;
   Users users{*this, options.current()};
   ClusterState cluster;  // late, since it is large
+  std::unique_ptr<SearchIndexes> search = std::make_unique<SearchIndexes>();
   Stores stores{*this};  // last, since its threads use all the others
 
   // Each calls its namesake in every loop's LoopWaker.

@@ -165,6 +165,7 @@ Options Replicator::options() {
 
 bool Replicator::may_apply() {
   if (copy_keeper_ != nullptr && !copy_keeper_->may_follow()) return false;
+  if (server_.holds.has(Hold::kIndexBehind)) return false;
   return !server_.holds.any() || !server_.holds_writes(monotonic_clock_ms());
 }
 

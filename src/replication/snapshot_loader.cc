@@ -139,6 +139,7 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   effects.begin(server_.change_listeners, server_.shards.all());
   if (effects.if_begun() != nullptr) effects.reloaded();
   effects.finish();
+  server_.search->follow();
   return {loaded.ok() ? Outcome::kLoaded : Outcome::kHalf, loaded.ok() ? "" : loaded.error()};
 }
 

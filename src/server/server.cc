@@ -43,6 +43,7 @@
 #include "config/shard_count.h"
 #include "executor/held_shards.h"
 #include "http/http_port.h"
+#include "indexing/install.h"
 #include "keyspace/maps/shard_maps.h"
 #include "memory/large.h"
 #include "memory/size_classes.h"
@@ -179,6 +180,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
   server.shards.build(count, setup);
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
+  indexing::install(server);
   const auto tenure = std::make_shared<store::Tenure>(server, options);
   server.stores.open = [&server, tenure](const MapDefinition& map) {
     return store::open_store(server, *tenure, map);
@@ -264,6 +266,7 @@ class Tender {
     memory_.tick();
     maps_.tick();
     server_.compression.tend();
+    server_.search->tend();
     server_.stores.tend();
     server_.stores.save_tenure();
   }
@@ -308,6 +311,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
   await_stopped(loops, INT64_MAX);
   if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
   if (server.lifecycle.has_data()) server.stores.save_tenure();
+  server.search->stop();
   server.stores.stop();
   ending.finish();
   server.stores.await_stop();
@@ -380,6 +384,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
                  static_cast<long long>(keys));
   }
   server.stores.save_tenure();
+  server.search->start();
   server.lifecycle.enter(Phase::kServing);
 }
 

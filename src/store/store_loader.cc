@@ -175,6 +175,10 @@ void StoreLoader::answer(Fetch& load, Row row, std::string error) const {
 
 // False: the fill has ended.
 bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
+  if (context_.server.holds.has(Hold::kIndexBehind)) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    return true;
+  }
   std::vector<std::string> keys;
   std::string cause;
   if (const Failed failed = link.scan(&fill.cursor, &keys)) cause = failed->cause;

@@ -131,12 +131,13 @@ def test_loadmodule(scene: Stage) -> None:
     file.write_text("".join(f"loadmodule modules/{name}\n" for name in (
         "rejson.so", "redisbloom.so ERROR_RATE 0.1", "libjson.so", "libvalkey_bloom.so")), encoding="ascii")
     node = scene.server({}, *LOGGED, "--loadmodule", "rejson.so", file=str(file))
-    assert node.log().count("JSON and Bloom filters are built in") == 5
+    assert node.log().count("JSON, Bloom filters and search are built in") == 5
     listed = node.ask("MODULE", "LIST")
-    assert [(each["name"], each["ver"]) for each in map(fields_of, listed)] == [("ReJSON", 80800), ("bf", 80800)]
+    assert [(each["name"], each["ver"]) for each in map(fields_of, listed)] == [
+        ("ReJSON", 80800), ("bf", 80800), ("search", 80800)]
     assert fields_of(node.ask("HELLO"))["modules"] == listed
     script(scene.connect(node), "INFO modules -> *name=ReJSON,ver=80800*name=bf,ver=80800* \n CONFIG REWRITE -> OK")
     node.restart(node.terminate).ok("JSON.SET k $ 1")
-    file.write_text("loadmodule rejson/redisearch.so\n", encoding="ascii")
+    file.write_text("loadmodule rejson/redistimeseries.so\n", encoding="ascii")
     refused = scene.spare().tool("--check-config", file)
     assert refused.returncode == 1 and "loadmodule" in refused.stdout, refused

@@ -65,9 +65,9 @@ def test_rules_of_other_servers(scene: Scene) -> None:
             app.expect("MODULE LOAD x", "ERR*")
             admin.ok("ACL SETUSER new +vadd", "ACL SAVE")
             assert f"{kept} (resetchannels -@all +hotkeys|get)\n" in file.read_text(), file.read_text()
-            file.write_text("user default on nopass +@all -@search\n")
+            file.write_text("user default on nopass +@all -@topk\n")
             admin.ok("ACL LOAD")
-            assert "have no effect: vadd\n" in node.log() and "have no effect: @search\n" in node.log(), node.log()
+            assert "have no effect: vadd\n" in node.log() and "have no effect: @topk\n" in node.log(), node.log()
         for rule, why in (("db=0,1", "single databases"), ("resetdbs", "single databases"),
                           ("(db=0)", "single databases"), ("-flushal", "Unknown command"),
                           ("-@dangerus", "Unknown command")):

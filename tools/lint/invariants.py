@@ -16,9 +16,10 @@ import files
 from layers import LAYERS
 
 RULES = "src/README.md"
-RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_program/follow/README.md")
+RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_program/follow/README.md",
+              "src/indexing/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
-# Whose letter no rule has, a word such as L1 or X86 is a citation only where it stands in parentheses.
+# Whose letter no rule has, a word such as L1 is a citation only where it stands in parentheses.
 IN_PARENTHESES = re.compile(r"\(([A-Z]\d{1,2})\)")
 
 
@@ -48,7 +49,7 @@ def check_comments(path: str, text: str, known: set[str]) -> Iterator[str]:
         if not comment.startswith("/"):
             continue
         where = f"{path}:{text.count(chr(10), 0, token.start()) + 1}"
-        for rule in sorted({*cited.findall(comment), *IN_PARENTHESES.findall(comment)} - known):
+        for rule in sorted({*cited.findall(comment), *IN_PARENTHESES.findall(comment)} - known - {"X86"}):
             yield f"{where}: no rule is called {rule}: {RULES} and the first lines of headers define them"
         for name in re.findall(r"[\w./-]+\.md\b", comment):
             if not any(os.path.exists(os.path.join(files.ROOT, folder, name)) for folder in ("src", "")):

@@ -98,6 +98,10 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   for (const SlotChange& change : changes) {
     const SlotState before = server.cluster.slots.state(change.slot);
     server.cluster.slots.set(change.slot, change.state);
+    const Keyspace& keyspace = server.shards[server.shards.index_of_slot(change.slot)]->keyspace;
+    if (before != change.state && !is_owned(change.state) &&
+        keyspace.reader(0).keys_in_slot(change.slot) > 0)
+      server.cluster.key_losses++;  // a search that has seen the old state sees this change
     changed.add_shard(server.shards.index_of_slot(change.slot));
     loses |= is_owned(before) && !is_owned(change.state);
     drops |= change.drops_keys;

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command/request.h"
 #include "command/table.h"
+#include "executor/admission/eviction_round.h"
 #include "executor/background/background_eviction.h"
 #include "executor/held_shards.h"
 #include "keyspace/eviction/evictor.h"
@@ -23,10 +24,7 @@ constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for s
 bool is_out_of_memory(const Server& server) {
   const Options& options = server.options.current();
   if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
-  return std::ranges::none_of(server.shards.all(), [&](const Shard* shard) {
-    return shard->keyspace.evictor().candidates(server.maps.eviction()) > 0 ||
-           shard->keyspace.maps().evicted_last.get() > 0;
-  });
+  return !has_evictable_keys(server);
 }
 
 // Clients still read the keys on the source, so these must not idle here.
@@ -78,7 +76,8 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
     least_used_ = used;
     shrank_ms_ = now_ms;
   }
-  if (!is_out_of_memory(server_) && now_ms - shrank_ms_ < kEvictionStallMs) return !rests;
+  if (!is_out_of_memory(server_) && now_ms - shrank_ms_ < kEvictionStallMs)
+    return !rests && !server_.holds.has(Hold::kIndexBehind);
   return Error{
       "Ran out of memory (OOM) during slot import: the keys take more than maxmemory, and " +
       server_.options.current().maxmemory_policy + " finds none to evict"};

@@ -41,6 +41,7 @@ void drop_group_data(Server& server, Effects* outer) {
     if (kind->traits.belongs_to_group) kind->clear(effects.if_begun());
   }
   effects.finish();
+  server.search->follow();
   if (outer != nullptr) {
     for (Shard* shard : outer->shards()) shard->keyspace.set_recorder(outer);
   }

@@ -76,12 +76,14 @@ constexpr char kHelloResp2[] =
     "[\"server\", \"redis\", \"version\", \"7.2.4\", \"proto\", :2, \"id\", :1, \"mode\", "
     "\"standalone\", \"role\", \"master\", \"modules\", ["
     R"(["name", "ReJSON", "ver", :80800, "path", "", "args", []], )"
-    R"(["name", "bf", "ver", :80800, "path", "", "args", []]]])";
+    R"(["name", "bf", "ver", :80800, "path", "", "args", []], )"
+    R"(["name", "search", "ver", :80800, "path", "", "args", []]]])";
 constexpr char kHelloResp3[] =
     "{\"server\": \"redis\", \"version\": \"7.2.4\", \"proto\": :3, \"id\": :1, \"mode\": "
     "\"standalone\", \"role\": \"master\", \"modules\": ["
     R"({"name": "ReJSON", "ver": :80800, "path": "", "args": []}, )"
-    R"({"name": "bf", "ver": :80800, "path": "", "args": []}]})";
+    R"({"name": "bf", "ver": :80800, "path": "", "args": []}, )"
+    R"({"name": "search", "ver": :80800, "path": "", "args": []}]})";
 
 TEST_CASE("HELLO chooses the protocol and keeps it") {
   TestServer server;

@@ -51,9 +51,9 @@ constexpr WayToWrite kWaysToWrite[] = {
 
 // The exceptions, which wait_reason.cc explains.
 bool lets_pass(Hold reason, const WayToWrite& write) {
-  constexpr HoldSet kSpareGranted = {Hold::kClientPause,   Hold::kLogBehind, Hold::kReplicasBehind,
-                                     Hold::kSaverBehind,   Hold::kFailover,  Hold::kClusterFailover,
-                                     Hold::kEvictionBehind};
+  constexpr HoldSet kSpareGranted = {
+      Hold::kClientPause, Hold::kLogBehind,       Hold::kReplicasBehind, Hold::kSaverBehind,
+      Hold::kFailover,    Hold::kClusterFailover, Hold::kEvictionBehind, Hold::kIndexBehind};
   const bool is_script =
       (std::string(write.before) + write.request).find("EVAL") != std::string::npos;
   if (reason == Hold::kSubscribersBehind) return write.way != WaitWay::kAlone || is_script;

@@ -26,9 +26,16 @@ bool flush_mode_valid(Context& cx, Args args) {
   return valid;
 }
 
+// A replay obeys only the records of these drops: its threads meet a flush each at its own pace.
+void drop_indexes(Context& cx) {
+  if (!cx.client.replays)
+    cx.server.search->note_flush(SearchIndexes::Flusher::kClient, cx.keys.effects());
+}
+
 void cmd_flushdb(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush(cx.keys.db());
+  if (cx.keys.db() == 0) drop_indexes(cx);
   cx.reply.ok();
 }
 
@@ -42,6 +49,7 @@ void save_empty(const Context& cx) {
 void cmd_flushall(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush_all();
+  drop_indexes(cx);
   save_empty(cx);
   cx.reply.ok();
 }

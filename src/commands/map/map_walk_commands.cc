@@ -80,11 +80,21 @@ class EntryProcessor final : public SlicedCommand {
     words_.insert(words_.end(), query_.arguments.begin(), query_.arguments.end());
     results_.set_limit(reply_bytes_max(session_, cx.server.options.current()));
     running_scripts().begin_walk(is_killed_);
+    if (cx.keys.db() == 0) ask_indexes();
   }
   ~EntryProcessor() override { running_scripts().end_walk(is_killed_); }
 
  private:
   static constexpr size_t kKeyAt = 3;
+
+  void ask_indexes() {
+    const std::string prefix = glob_beginning(query_.pattern).literal;
+    for (const FieldCondition& condition : query_.conditions) {
+      if (condition.if_less || condition.if_greater) continue;
+      if (auto found = server().search->candidates({prefix, condition.field, condition.value}))
+        return keep_to(std::move(*found));
+    }
+  }
 
   Bytes reason_to_end() const override {
     return is_killed_.load(std::memory_order_relaxed) ? "ERR killed by the user" : Bytes();

@@ -167,6 +167,7 @@ void debug_reload(Context& cx, Args args) {
       return cx.reply.error("ERR " + saved.error());
   }
   const Status reloaded = saver.reload(how);
+  cx.server.search->follow();
   if (cx.keys.effects() != nullptr) record_libraries(*cx.keys.effects());
   reloaded.ok() ? cx.reply.ok() : cx.reply.error("ERR " + reloaded.error());
 }
@@ -185,6 +186,7 @@ void debug_loadaof(Context& cx, Args) {
     effects->begin(cx.server.change_listeners, cx.keys.shards());
     if (effects->if_begun() != nullptr) effects->reloaded();
   }
+  cx.server.search->follow();
   loaded.ok() ? cx.reply.ok() : cx.reply.error("ERR " + loaded.error());
 }
 

@@ -227,6 +227,7 @@ uint64_t resident_peak_bytes() {
 void gather_memory(Server& server, MetricFacts& facts) {
   const HeapStats heap = heap_stats();
   facts.keyspace_bytes = server.used_memory();
+  facts.indexes = server.search->facts();
   facts.compression = server.compression.facts();
   facts.compression_overhead = server.compression.overhead_bytes();
   facts.withheld_bytes = server.budget.withheld();

@@ -19,7 +19,8 @@ constexpr Step kServerSteps[] = {
     {"INFO Modules",
      R"("# Modules\x0d\x0a)"
      R"(module:name=ReJSON,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a)"
-     R"(module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a")"},
+     R"(module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a)"
+     R"(module:name=search,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a")"},
     {"INFO cluster", "\"# Cluster\\x0d\\x0acluster_enabled:0\\x0d\\x0a\""},
     {"CONFIG", "-ERR wrong number of arguments for 'config' command"},
     {"CONFIG NOSUCH", "-ERR unknown subcommand 'NOSUCH'. Try CONFIG HELP."},
@@ -136,17 +137,18 @@ TEST_CASE("nothing that loads keys is changed while keys are loaded") {
 TEST_CASE("INFO chooses sections") {
   TestServer server;
   const std::string all = server.run("info");
-  for (const char* section : {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication",
-                              "CPU", "Modules", "Errorstats", "Cluster", "Maps", "Keyspace"}) {
+  for (const char* section :
+       {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules",
+        "Errorstats", "Cluster", "Maps", "Search", "Keyspace"}) {
     CHECK(all.find("# " + std::string(section) + "\\x0d\\x0a") != std::string::npos);
   }
   const auto headings = [&](const char* request) {
     const std::string text = server.run(request);
     return std::ranges::count(text, '#');
   };
-  CHECK_EQ(headings("info default"), 12);
-  CHECK_EQ(headings("info all nosuch"), 14);
-  CHECK_EQ(headings("info cpu everything"), 14);
+  CHECK_EQ(headings("info default"), 13);
+  CHECK_EQ(headings("info all nosuch"), 15);
+  CHECK_EQ(headings("info cpu everything"), 15);
   CHECK_EQ(headings("info SERVER server"), 1);
   CHECK(server.run("info keyspace CLUSTER").starts_with("\"# Cluster\\x0d\\x0acluster_enabled:0"));
 }

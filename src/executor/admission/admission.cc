@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/errors.h"
+#include "base/modules.h"
 #include "base/text.h"
 #include "clients/transaction.h"
 #include "executor/admission/access_check.h"
@@ -32,6 +33,9 @@ constexpr size_t kNameShown = 128;  // bytes of client input that an error repea
 // ---- the checks: each returns an error, or nothing. Those that GET and SET pass are in line.
 
 [[gnu::cold]] Bytes unknown_command(Args args) {
+  if (const std::string name = to_upper(args[0].substr(0, kNameShown));
+      std::ranges::count(kUnsupportedModuleCommands, name) > 0)
+    return say("ERR " + name + " is not supported");
   std::string shown;
   for (size_t i = 1; i < args.size() && shown.size() < kNameShown; i++) {
     shown += "'";
@@ -75,11 +79,15 @@ Bytes script_may_call(const AdmissionRequest& q) {
   return {};
 }
 
+bool uses_only_named_keys(const CommandSpec& spec) {
+  return spec.route <= Route::kKeys && !(spec.flags & kSearches);
+}
+
 Bytes script_keeps_to_its_key(const AdmissionRequest& q) {
   const auto& [db, its_key] = *q.script->only_key;
   const Args& args = q.request.args;
   bool is_kept =
-      q.request.spec->route <= Route::kKeys && (args.key_count() == 0 || q.client.db == db);
+      uses_only_named_keys(*q.request.spec) && (args.key_count() == 0 || q.client.db == db);
   for (size_t i = 0; i < args.key_count(); i++) is_kept &= args.key(i).bytes == its_key;
   const bool leaves_database = (q.flags() & kMovesKey) && (q.flags() & kReachesFurther);
   return is_kept && !leaves_database ? Bytes() : err::kOtherThanItsKey;
@@ -89,7 +97,7 @@ Bytes script_keeps_to_its_key(const AdmissionRequest& q) {
 Bytes script_declared_keys(const AdmissionRequest& q) {
   if (q.script->only_key) return script_keeps_to_its_key(q);
   if (!q.script->declared_keys_only) return {};
-  if (q.request.spec->route > Route::kKeys) return err::kScriptUndeclaredKey;
+  if (!uses_only_named_keys(*q.request.spec)) return err::kScriptUndeclaredKey;
   for (size_t i = 0; i < q.request.args.key_count(); i++) {
     if (!q.keys->holds(q.keys->shard_index(q.request.args.key(i).position)))
       return err::kScriptUndeclaredKey;

@@ -8,6 +8,8 @@
 #include <functional>
 #include <span>
 
+#include "keyspace/eviction/evictor.h"
+#include "keyspace/maps/shard_maps.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -26,6 +28,12 @@ inline bool evicts_at_maxmemory(const Server& server) {
   return server.options.current().maxmemory_policy != "noeviction" || server.maps.any_evicts();
 }
 
+inline bool has_evictable_keys(const Server& server) {
+  return std::ranges::any_of(server.shards.all(), [&](const Shard* shard) {
+    return shard->keyspace.evictor().candidates(server.maps.eviction()) > 0 ||
+           shard->keyspace.maps().evicted_last.get() > 0;
+  });
+}
 // Above it keys are evicted.
 inline uint64_t data_limit(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;

@@ -25,7 +25,7 @@ bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server
   const SlotMigrations* mover =
       server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
   if (mover == nullptr || !mover->has_closed() || (spec.flags & kPubsub)) return false;
-  if ((spec.flags & kRests) || spec.prefix != nullptr) return true;  // any key
+  if ((spec.flags & (kRests | kSearches)) || spec.prefix != nullptr) return true;  // any key
   bool may = false;
   for_each_key(spec, args, [&](const Key& key) { may |= mover->is_closed(slot_of(key.position)); });
   return may;

@@ -18,7 +18,7 @@ bool needs_lapsed_lease(const Request& request, const Server& server, int64_t no
 
 // Whether the reply to this command is only right while the lease holds.
 constexpr bool needs_lease(const CommandSpec& spec) {
-  return (spec.flags & kWrite) || spec.prefix != nullptr ||
+  return (spec.flags & (kWrite | kSearches)) || spec.prefix != nullptr ||
          (spec.keys.first != 0 && !(spec.flags & kPubsub));
 }
 

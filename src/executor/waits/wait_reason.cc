@@ -4,6 +4,7 @@
 
 #include "clients/transaction.h"
 #include "executor/admission/admission_request.h"
+#include "executor/admission/request_keys.h"
 #include "executor/waits/slot_waits.h"
 
 namespace cobnut {
@@ -37,6 +38,17 @@ bool may_need_memory(const WaitRequest& w) {
   constexpr uint64_t kWritingScript = kRests | kMayReplicate;
   return (w.flags & kDenyOom) != 0 || (w.flags & kWritingScript) == kWritingScript ||
          (w.request.spec->prefix != nullptr && (w.flags & kMayReplicate));
+}
+
+// A script and a walk over a prefix may write to any key.
+bool may_feed_slow_index(const WaitRequest& w) {
+  if (!may_write(w) || !routable(w.request.spec, w.request.args.words())) return false;
+  bool may = (w.flags & kRests) || w.request.spec->prefix != nullptr;
+  for_each_command(w.request, [&](const CommandSpec& spec, const Args& args) {
+    for_each_key(spec, args,
+                 [&](const Key& key) { may = may || !w.server.search->keeps_up_with(key.bytes); });
+  });
+  return may;
 }
 
 bool meets_closed_slot(const WaitRequest& w) { return uses_closed_slot(w.request, w.server); }
@@ -77,6 +89,7 @@ constexpr WaitRule kWaitRules[] = {
     {Hold::kFailover, needs_master, kFromInput},
     {Hold::kClusterFailover, may_write, kFromInput},
     {Hold::kEvictionBehind, may_need_memory, kFromInput},
+    {Hold::kIndexBehind, may_feed_slow_index, kFromInput},
     {Hold::kClosedSlots, meets_closed_slot},
     {Hold::kLeaseLapsed, lacks_lease},
     {Hold::kSubscribersBehind, may_publish, wait_ways({WaitWay::kAlone, WaitWay::kSlice})},

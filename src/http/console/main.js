@@ -1,6 +1,7 @@
 // The console. It asks the server once a second, and rests while its tab is hidden.
 
 import * as format from "./format.js";
+import {showIndexes} from "./indexes.js";
 import {KeysPanel} from "./keys.js";
 import {showMaps} from "./maps.js";
 import {showNodes} from "./nodes.js";
@@ -80,6 +81,7 @@ function showAll() {
   ].join(" · ");
   showVerdict(now.verdict, figuresOf(server, seconds.all.slice(-SENTENCE_SAMPLES)));
   showMaps(byId("maps"), now);
+  showIndexes(byId("indexes"), now);
   showSlowCommands(byId("slow"), now);
   showClients(byId("clients"), now);
   showNodes(byId("nodes"), now);

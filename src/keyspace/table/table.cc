@@ -231,6 +231,17 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
   return {};
 }
 
+void Table::visit_position(Position position, const std::function<void(Found)>& visit) const {
+  const SegmentRef ref = leaf(position);
+  if (!ref) return;
+  const uint8_t tag = tag_of(position, ref.depth());
+  for_keys_of_home(ref, home_of(position, ref.depth(), ref.homes()), [&](Spot spot, bool) {
+    if ((spot.line->matches(tag) >> spot.index & 1) == 0) return;
+    const Found found = found_at(spot);
+    if (key_position(found->key()) == position) visit(found);
+  });
+}
+
 // Where a key that is there sits, by its handle.
 Found Table::locate(Position position, Handle handle) const {
   const SegmentRef ref = leaf(position);

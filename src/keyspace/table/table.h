@@ -72,6 +72,8 @@ class alignas(64) Table final : public SegmentOwner {
   // -- lookups
   Found find(const Key& key) const;  // it keeps its result for the next call, and charge()s
   Found peek(const Key& key) const;  // it writes nothing
+  // Visits the keys with this position: nearly always one or none. It writes nothing either.
+  void visit_position(Position position, const std::function<void(Found)>& visit) const;
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;

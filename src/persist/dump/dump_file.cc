@@ -110,6 +110,7 @@ std::vector<std::string> libraries_now(const Server& server) {
 void drop_everything(Server& server) {
   for (const std::unique_ptr<SideData>& kind : server.side_data) kind->clear(nullptr);
   for (Shard* shard : server.shards) shard->keyspace.flush_all();
+  server.search->follow();
 }
 
 rdb::Origin origin_now(const Server& server) {

@@ -1,0 +1,57 @@
+// The command by which the nodes of a cluster search each other. Its user needs all keys, since
+// only the node that a client has asked checks that client's permissions.
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "commands/search/search_support.h"
+#include "indexing/cluster/own_answer.h"
+#include "process/cluster_errors.h"
+
+namespace cobnut {
+namespace {
+
+void answer_node(indexing::Task& task, Args args, Reply& reply) {
+  if (!task.server.cluster.enabled()) return task.fail(std::string(err::kClusterDisabled));
+  const bool may_write = (task.request().spec->flags & kWrite) != 0;
+  if (!task.require({.prefixes = {""}}, may_write ? acl::kReadsAndWrites : acl::kReads)) return;
+  const indexing::Question question = indexing::decode_question(args[2], task);
+  if (question.writes() && !may_write) task.fail("ERR this message needs FT._NODE WRITE");
+  if (!task.ok()) return;
+  task.set_timeout(question.timeout_ms);
+  const std::string answer = indexing::encode(indexing::own_answer(task, question), task);
+  if (task.ok()) reply.bulk(answer);
+}
+
+constexpr uint64_t kBetweenNodes = kAdmin | kNoscript | kNoMulti | kSystem;
+
+constexpr CommandSpec kSearchNodeRows[] = {
+    search_row({.name = "ft._node|read",
+                .run = as_task<answer_node>,
+                .arity = 3,
+                .flags = kReadsIndex | kBetweenNodes,
+                .complexity = "O(N) where N is the number of matches",
+                .summary = "Returns this master's part of a query, or its definitions.",
+                .syntax = "message"}),
+    search_row({.name = "ft._node|write",
+                .run = as_task<answer_node>,
+                .arity = 3,
+                .flags = kChangesIndex | kBetweenNodes,
+                .complexity = "O(N) where N is the number of keys, if documents are deleted",
+                .summary = "Takes definitions from another node, or deletes documents for it.",
+                .syntax = "message"}),
+};
+
+constexpr CommandSpec kSearchClusterRows[] = {
+    search_row({.name = "ft._node",
+                .arity = -2,
+                .flags = kSystem,
+                .complexity = "Depends on subcommand.",
+                .summary = "A container for the searches between the nodes of a cluster.",
+                .subcommands = kSearchNodeRows}),
+};
+static_assert(well_formed(kSearchClusterRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kSearchClusterCommands{kSearchClusterRows};
+
+}  // namespace cobnut

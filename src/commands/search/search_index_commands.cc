@@ -1,0 +1,279 @@
+// The commands that define search indexes and their aliases. They change the catalog, and the
+// indexes follow it.
+#include <algorithm>
+
+#include "base/text.h"
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "commands/search/search_support.h"
+#include "indexing/reach.h"
+#include "search/schema/create.h"
+
+namespace cobnut {
+namespace {
+
+using indexing::CatalogEntry;
+using indexing::Task;
+using IndexCatalog = indexing::Catalog;
+
+// What happens if the thing to add exists, or the thing to remove does not.
+enum class Conflict : uint8_t { kFails, kIsFine, kReplaces };
+
+void change_catalog(Task& task, Reply& reply, const std::function<void(IndexCatalog&)>& edit) {
+  const auto reach = indexing::reach_of(task);
+  reach->pull_catalog();
+  if (task.edit_catalog(edit)) reach->spread_catalog();
+  reply.ok();
+}
+
+void put_entry(Task& task, IndexCatalog& catalog, CatalogEntry entry) {
+  entry.version = task.client.replays ? CatalogEntry::kFromRedis : catalog.next_version();
+  const std::string name = entry.words[0];
+  if (task.ok()) task.check(catalog.put(name, std::move(entry)));
+}
+
+// A definition that this version cannot read may cover any key.
+bool require_index(Task& task, const CatalogEntry& entry) {
+  Result<search::Definition> definition = entry.definition();
+  return task.require(definition.ok() ? *definition : search::Definition{.prefixes = {""}},
+                      acl::kReads);
+}
+
+// ---- indexes
+
+template <Conflict kConflict>
+void create_index(Task& task, Args args, Reply& reply) {
+  if (task.client.db != 0) return task.fail("Cannot create index on db != 0");
+  const auto definition = task.check(search::parse_create(args.words().subspan(1)));
+  if (!definition || !task.check(search::Extractor::make(*definition)) ||
+      !task.require(*definition, acl::kReads))
+    return;
+  change_catalog(task, reply, [&](IndexCatalog& catalog) {
+    if (catalog.find(definition->name) == nullptr)
+      return put_entry(task, catalog, {.words = search::canonical_words(*definition)});
+    if (kConflict == Conflict::kFails) task.fail(err::kIndexExists);
+  });
+}
+
+template <Conflict kConflict>
+void alter_index(Task& task, Args args, Reply& reply) {
+  change_catalog(task, reply, [&](IndexCatalog& catalog) {
+    const CatalogEntry* const entry = catalog.find(args[1]);
+    if (entry == nullptr) return task.fail(err::kNoIndex);
+    const auto before = task.check(entry->definition());
+    if (!before || !task.require(*before, acl::kReads)) return;
+    if (kConflict == Conflict::kIsFine && before->find(args[4]) != nullptr) return;
+    const auto after = task.check(search::parse_alter(*before, args.words().subspan(2)));
+    if (after && task.check(search::Extractor::make(*after)))
+      put_entry(task, catalog,
+                {.aliases = entry->aliases, .words = search::canonical_words(*after)});
+  });
+}
+
+enum class Documents : uint8_t { kStay, kGo };
+
+// Older clients send an empty word for no option. Redis tells replicas _FORCEKEEPDOCS.
+Result<Documents> read_drop_option(Args args, Documents usual) {
+  Documents fate = usual;
+  for (const Bytes word : args.words().subspan(2)) {
+    if (usual == Documents::kStay && equal_ignore_case(word, "dd")) {
+      fate = Documents::kGo;
+    } else if (equal_ignore_case(word, "keepdocs") || equal_ignore_case(word, "_forcekeepdocs")) {
+      fate = Documents::kStay;
+    } else if (!word.empty()) {
+      return Error{"Unknown argument"};
+    }
+  }
+  return fate;
+}
+
+void remove_documents(Task& task, Bytes name) {
+  const auto reach = indexing::reach_of(task);
+  reach->pull_catalog();
+  const IndexCatalog catalog(task.server);
+  const CatalogEntry* const entry = catalog.find(name);
+  const auto definition = entry != nullptr ? task.check(entry->definition()) : std::nullopt;
+  if (definition && task.require(*definition, acl::kReadsAndWrites))
+    reach->remove_documents(*definition);
+}
+
+// The documents go first. So a drop that fails half way can be repeated.
+template <Conflict kConflict, Documents kUsual>
+void drop_index(Task& task, Args args, Reply& reply) {
+  if (task.check(read_drop_option(args, kUsual)) == Documents::kGo) remove_documents(task, args[1]);
+  if (!task.ok()) return;
+  change_catalog(task, reply, [&](IndexCatalog& catalog) {
+    const CatalogEntry* const entry = catalog.find(args[1]);
+    if (entry == nullptr && kConflict == Conflict::kFails) task.fail(err::kNoIndexToDrop);
+    if (entry != nullptr && require_index(task, *entry)) catalog.drop(std::string(entry->words[0]));
+  });
+}
+
+void list_indexes(Task& task, Args, Reply& reply) {
+  indexing::reach_of(task)->pull_catalog();
+  const auto listing = task.indexes.listing();
+  std::vector<Bytes> names;
+  for (const auto& [name, named] : listing->by_name) {
+    if (task.may_use(named.index->definition(), acl::kReads)) names.emplace_back(name);
+  }
+  reply.set(names.size());
+  for (const Bytes name : names) reply.bulk(name);
+}
+
+// ---- aliases
+
+void take_alias(Task& task, IndexCatalog& catalog, CatalogEntry owner, Bytes alias) {
+  std::erase(owner.aliases, alias);
+  put_entry(task, catalog, std::move(owner));
+}
+
+template <Conflict kConflict>
+void add_alias(Task& task, Args args, Reply& reply) {
+  const Bytes alias = args[1], name = args[2];
+  change_catalog(task, reply, [&](IndexCatalog& catalog) {
+    const CatalogEntry* const target = catalog.find(name);
+    if (target == nullptr || target->words[0] != name)
+      return task.fail("Unknown index name (or name is an alias itself)");
+    const CatalogEntry* const owner = catalog.of_alias(alias);
+    if (!require_index(task, *target) || (owner != nullptr && !require_index(task, *owner))) return;
+    if (catalog.find(alias) != owner)
+      return task.fail("Alias conflicts with an existing index name");
+    if (owner != nullptr && kConflict == Conflict::kFails) return task.fail("Alias already exists");
+    if (owner == target || (owner != nullptr && kConflict == Conflict::kIsFine)) return;
+    CatalogEntry changed = *target;
+    changed.aliases.emplace_back(alias);
+    put_entry(task, catalog, std::move(changed));
+    if (owner != nullptr) take_alias(task, catalog, *owner, alias);
+  });
+}
+
+template <Conflict kConflict>
+void delete_alias(Task& task, Args args, Reply& reply) {
+  change_catalog(task, reply, [&](IndexCatalog& catalog) {
+    const CatalogEntry* const owner = catalog.of_alias(args[1]);
+    if (owner == nullptr && kConflict == Conflict::kFails) task.fail("Alias does not exist");
+    if (owner != nullptr && require_index(task, *owner)) take_alias(task, catalog, *owner, args[1]);
+  });
+}
+
+void list_aliases(Task& task, Args args, Reply& reply) {
+  indexing::reach_of(task)->pull_catalog();
+  const IndexCatalog catalog(task.server);
+  const CatalogEntry* const entry = catalog.find(args[1]);
+  if (entry == nullptr || entry->words[0] != args[1]) return task.fail(err::kNoIndex);
+  if (!require_index(task, *entry)) return;
+  reply.set(entry->aliases.size());
+  for (const std::string& alias : entry->aliases) reply.bulk(alias);
+}
+
+constexpr CommandSpec kSearchIndexRows[] = {
+    search_row({.name = "ft._aliasaddifnx",
+                .run = as_task<add_alias<Conflict::kIsFine>>,
+                .arity = 3,
+                .flags = kChangesIndex | kDenyOom | kSystem,
+                .summary = "FT.ALIASADD, as Redis sends it to replicas.",
+                .syntax = "alias index:string"}),
+    search_row({.name = "ft._aliasdelifx",
+                .run = as_task<delete_alias<Conflict::kIsFine>>,
+                .arity = 2,
+                .flags = kChangesIndex | kSystem,
+                .summary = "FT.ALIASDEL, as Redis sends it to replicas.",
+                .syntax = "alias"}),
+    search_row({.name = "ft._alterifnx",
+                .run = as_task<alter_index<Conflict::kIsFine>>,
+                .arity = -5,
+                .flags = kChangesIndex | kDenyOom | kSystem,
+                .summary = "FT.ALTER, as Redis sends it to replicas.",
+                .syntax = "index:string argument..."}),
+    search_row({.name = "ft._createifnx",
+                .run = as_task<create_index<Conflict::kIsFine>>,
+                .arity = -3,
+                .flags = kChangesIndex | kDenyOom | kSystem,
+                .summary = "FT.CREATE, as Redis sends it to replicas.",
+                .syntax = "index:string argument..."}),
+    search_row({.name = "ft._dropifx",
+                .run = as_task<drop_index<Conflict::kIsFine, Documents::kGo>>,
+                .arity = -2,
+                .flags = kChangesIndex | kSystem,
+                .acl = "@dangerous @search",
+                .complexity = "O(N) where N is the number of keys, if documents are deleted",
+                .summary = "FT.DROP, as Redis sends it to replicas.",
+                .syntax = "index:string [KEEPDOCS]"}),
+    search_row({.name = "ft._dropindexifx",
+                .run = as_task<drop_index<Conflict::kIsFine, Documents::kStay>>,
+                .arity = -2,
+                .flags = kChangesIndex | kSystem,
+                .acl = "@dangerous @search",
+                .complexity = "O(N) where N is the number of keys, if documents are deleted",
+                .summary = "FT.DROPINDEX, as Redis sends it to replicas.",
+                .syntax = "index:string [DD]"}),
+    search_row({.name = "ft._list",
+                .run = as_task<list_indexes>,
+                .arity = 1,
+                .flags = kReadsIndex,
+                .acl = "@admin @search",
+                .summary = "Lists the indexes that the user may query."}),
+    search_row({.name = "ft.aliasadd",
+                .run = as_task<add_alias<Conflict::kFails>>,
+                .arity = 3,
+                .flags = kChangesIndex | kDenyOom,
+                .summary = "Gives an index another name.",
+                .syntax = "alias index:string"}),
+    search_row({.name = "ft.aliasdel",
+                .run = as_task<delete_alias<Conflict::kFails>>,
+                .arity = 2,
+                .flags = kChangesIndex,
+                .summary = "Removes an alias.",
+                .syntax = "alias"}),
+    search_row({.name = "ft.aliaslist",
+                .run = as_task<list_aliases>,
+                .arity = 2,
+                .flags = kReadsIndex,
+                .summary = "Lists the aliases of an index.",
+                .syntax = "index:string"}),
+    search_row({.name = "ft.aliasupdate",
+                .run = as_task<add_alias<Conflict::kReplaces>>,
+                .arity = 3,
+                .flags = kChangesIndex | kDenyOom,
+                .summary = "Adds an alias, or moves it to another index.",
+                .syntax = "alias index:string"}),
+    search_row(
+        {.name = "ft.alter",
+         .run = as_task<alter_index<Conflict::kFails>>,
+         .arity = -5,
+         .flags = kChangesIndex | kDenyOom,
+         .summary = "Adds fields to an index.",
+         .syntax = "index:string SCHEMA ADD field{identifier [AS name] type [option...]}..."}),
+    search_row({.name = "ft.create",
+                .run = as_task<create_index<Conflict::kFails>>,
+                .arity = -3,
+                .flags = kChangesIndex | kDenyOom,
+                .summary = "Creates an index of hashes or JSON documents.",
+                .syntax = "index:string [ON on{HASH | JSON}] [PREFIX prefixes{count prefix...}] "
+                          "[FILTER expression] [LANGUAGE language] [STOPWORDS stopwords{count "
+                          "[word...]}] [SKIPINITIALSCAN] SCHEMA field{identifier [AS name] "
+                          "type{TEXT | TAG | NUMERIC | GEO | VECTOR} [option...]}..."}),
+    search_row({.name = "ft.drop",
+                .run = as_task<drop_index<Conflict::kFails, Documents::kGo>>,
+                .arity = -2,
+                .flags = kChangesIndex,
+                .acl = "@dangerous @search",
+                .complexity = "O(N) where N is the number of keys, if documents are deleted",
+                .summary = "Removes an index and its documents.",
+                .syntax = "index:string [KEEPDOCS]"}),
+    search_row({.name = "ft.dropindex",
+                .run = as_task<drop_index<Conflict::kFails, Documents::kStay>>,
+                .arity = -2,
+                .flags = kChangesIndex,
+                .acl = "@dangerous @search",
+                .complexity = "O(N) where N is the number of keys, if documents are deleted",
+                .summary = "Removes an index, and with DD its documents.",
+                .syntax = "index:string [DD]"}),
+};
+static_assert(well_formed(kSearchIndexRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kSearchIndexCommands{kSearchIndexRows};
+
+}  // namespace cobnut

@@ -1,0 +1,266 @@
+// The commands that ask a search index. src/search reads their arguments and writes their replies.
+#include "base/clock.h"
+#include "base/errors.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "command/well_formed.h"
+#include "commands/families.h"
+#include "commands/search/search_support.h"
+#include "indexing/reach.h"
+#include "search/aggregate/hybrid.h"
+#include "search/run/search.h"
+
+namespace cobnut {
+namespace {
+
+using indexing::Cursors;
+using indexing::Task;
+
+// The index that a command names. It is usable unless the task has failed.
+class AskedIndex final : public search::Finder {
+ public:
+  AskedIndex(Task& task, Bytes name, std::span<const Bytes> query, const char* absent = nullptr)
+      : reach(indexing::reach_of(task)),
+        index(indexing::index_for(task.indexes, name, query)),
+        task_(task),
+        name_(name),
+        query_(query),
+        absent_(absent) {
+    if (index != nullptr && task.may_use(definition(), acl::kReads)) {
+      task.require(definition(), acl::kReads);
+    } else {
+      pull();
+    }
+  }
+
+  // True: this node may have been behind its cluster, so the name was looked up again.
+  bool refresh() {
+    if (is_pulled_ || !reach->may_be_behind()) return false;
+    pull();
+    return true;
+  }
+
+  const search::Definition& definition() const { return index->definition(); }
+  search::Rows find(const search::Selection& selection, search::Budget&) override {
+    return task_.ok() ? reach->find(index, selection) : search::Rows();
+  }
+
+  template <typename Parsed>
+  std::optional<Parsed> parse(Result<Parsed> (*parser)(std::span<const Bytes>,
+                                                       const search::Definition&, int)) {
+    if (!task_.ok()) return std::nullopt;
+    const auto dialect = static_cast<int>(task_.server.options.current().search_default_dialect);
+    Result<Parsed> parsed = parser(query_, definition(), dialect);
+    if (parsed && parsed->timeout_ms) task_.set_timeout(*parsed->timeout_ms);
+    return refresh() ? parse(parser) : task_.check(std::move(parsed));  // TIMEOUT bounds the pull
+  }
+
+  Cursors::Owner cursor_owner() const {
+    const ClientInfo* const info = task_.client.info;
+    return {definition().name, info != nullptr ? task_.server.users.newest_of(*info)->name() : ""};
+  }
+
+  const std::unique_ptr<indexing::Reach> reach;
+  indexing::IndexPointer index;
+
+ private:
+  void pull() {
+    constexpr size_t kNameShown = 256;
+    is_pulled_ = true;
+    reach->pull_catalog();
+    index = indexing::index_for(task_.indexes, name_, query_);
+    if (index != nullptr) {
+      task_.require(definition(), acl::kReads);
+    } else {
+      task_.fail(absent_ != nullptr ? absent_ : printable(name_, kNameShown) + ": no such index");
+    }
+  }
+
+  Task& task_;
+  const Bytes name_;
+  const std::span<const Bytes> query_;
+  const char* const absent_;
+  bool is_pulled_ = false;
+};
+
+// ---- cursors
+
+// Returns 0 if the task has failed.
+int64_t open_cursor(Task& task, const AskedIndex& asked, const search::Table& table,
+                    const search::CursorOptions& options) {
+  task.indexes.follow_options();
+  if (task.indexes.workers.is_out_of_memory()) task.fail(std::string(err::kOutOfMemory));
+  if (!task.ok()) return 0;
+  return task
+      .check(task.indexes.cursors.open(asked.cursor_owner(), table, options, monotonic_clock_ms()))
+      .value_or(0);
+}
+
+// The rows of a page that fails are lost, so its cursor ends.
+void write_page(Task& task, const AskedIndex& asked, int64_t id, size_t count, Reply& reply) {
+  Cursors& cursors = task.indexes.cursors;
+  const auto page = cursors.read(asked.cursor_owner(), id, count, monotonic_clock_ms());
+  if (!page) return task.fail("Cursor not found, id: " + std::to_string(id));
+  reply.array(2);
+  search::write_table(reply, page->table, page->first, page->count, task);
+  reply.integer(page->cursor);
+  if (!task.ok()) cursors.close(asked.cursor_owner(), id);
+}
+
+void read_cursor(Task& task, Args args, Reply& reply) {
+  const std::optional<int64_t> id = parse_int(args[3]);
+  if (!id) return task.fail("Bad cursor ID");
+  const bool has_count = args.size() == 6 && equal_ignore_case(args[4], "count");
+  if (args.size() > 4 && !has_count) return task.fail(std::string(err::kSyntax));
+  const std::optional<uint64_t> count = has_count ? parse_uint(args[5]) : 0;
+  if (!count) return task.fail("Bad value for COUNT");
+  const AskedIndex asked(task, args[2], {});
+  if (task.ok()) write_page(task, asked, *id, *count, reply);
+}
+
+void delete_cursor(Task& task, Args args, Reply& reply) {
+  const std::optional<int64_t> id = parse_int(args[3]);
+  if (!id) return task.fail("Bad cursor ID");
+  const AskedIndex asked(task, args[2], {});
+  if (task.ok() && !task.indexes.cursors.close(asked.cursor_owner(), *id))
+    task.fail("Cursor does not exist");
+  reply.ok();
+}
+
+// ---- queries
+
+void search_index(Task& task, Args args, Reply& reply) {
+  AskedIndex asked(task, args[1], args.words().subspan(2));
+  const auto request = asked.parse(search::parse_search);
+  if (!request) return;
+  const search::Rows rows = asked.find(request->selection, task);
+  if (task.ok()) search::write_search(reply, *request, rows, task);
+}
+
+void aggregate_index(Task& task, Args args, Reply& reply) {
+  AskedIndex asked(task, args[1], args.words().subspan(2));
+  const auto request = asked.parse(search::parse_aggregate);
+  if (!request) return;
+  const search::Table table = search::run_aggregate(*request, asked.definition(), asked, task);
+  if (!task.ok()) return;
+  if (!request->cursor) return search::write_table(reply, table, task);
+  write_page(task, asked, open_cursor(task, asked, table, *request->cursor), 0, reply);
+}
+
+void search_hybrid(Task& task, Args args, Reply& reply) {
+  AskedIndex asked(task, args[1], args.words().subspan(2));
+  const auto request = asked.parse(search::parse_hybrid);
+  if (!request) return;
+  if (request->cursor) {
+    const search::HybridSides sides = search::run_hybrid_sides(*request, asked, task);
+    const int64_t of_text = open_cursor(task, asked, sides.search, *request->cursor);
+    const int64_t of_vector = open_cursor(task, asked, sides.vsim, *request->cursor);
+    if (!task.ok()) task.indexes.cursors.close(asked.cursor_owner(), of_text);
+    return search::write_hybrid_cursors(reply, of_text, of_vector);
+  }
+  const search::Table table = search::run_hybrid(*request, asked.definition(), asked, task);
+  if (task.ok())
+    search::write_hybrid(reply, table, static_cast<double>(task.elapsed_us()) / 1000, task);
+}
+
+void list_tags(Task& task, Args args, Reply& reply) {
+  AskedIndex asked(task, args[1], args.words().subspan(2));
+  asked.refresh();
+  if (!task.ok()) return;
+  const search::Field* const field = asked.definition().find(args[2]);
+  if (field == nullptr) return task.fail("No such field");
+  if (field->type != search::FieldType::kTag) return task.fail("Not a tag field");
+  const std::vector<std::string> tags = asked.reach->tag_values(asked.index, field->number);
+  reply.set(tags.size());
+  for (const std::string& tag : tags) {
+    if (task.step(2)) reply.bulk(tag);
+  }
+}
+
+void describe_index(Task& task, Args args, Reply& reply) {
+  AskedIndex asked(task, args[1], {}, err::kNoIndex);
+  asked.refresh();
+  if (!task.ok()) return;
+  const indexing::Reach::Report report = asked.reach->report(asked.index);
+  search::write_info(reply, asked.definition(), report.stats, report.state);
+}
+
+constexpr CommandSpec kSearchCursorRows[] = {
+    search_row({.name = "ft.cursor|del",
+                .run = as_task<delete_cursor>,
+                .arity = 4,
+                .flags = kReadsIndex,
+                .complexity = "O(1)",
+                .summary = "Closes a cursor.",
+                .syntax = "index:string cursor"}),
+    search_row({.name = "ft.cursor|read",
+                .run = as_task<read_cursor>,
+                .arity = -4,
+                .flags = kReadsIndex,
+                .complexity = "O(N) where N is the number of rows returned",
+                .summary = "Returns the next rows of a cursor.",
+                .syntax = "index:string cursor [COUNT count]"}),
+};
+
+constexpr CommandSpec kSearchQueryRows[] = {
+    search_row(
+        {.name = "ft.aggregate",
+         .run = as_task<aggregate_index>,
+         .arity = -3,
+         .flags = kReadsIndex,
+         .complexity = "O(N) where N is the number of matches",
+         .summary = "Groups, computes and sorts over the matches of a query.",
+         .syntax =
+             "index:string query [LOAD load{count field...}] [GROUPBY... groupby{count property... "
+             "[REDUCE... reduce{function count argument... [AS name]}]}] [APPLY... "
+             "apply{expression AS name}] [FILTER... expression] [SORTBY sortby{count property...}] "
+             "[LIMIT limit{offset count}] [WITHCURSOR] [PARAMS params{count pair{name value}...}] "
+             "[TIMEOUT milliseconds] [DIALECT dialect:integer]"}),
+    search_row({.name = "ft.cursor",
+                .arity = -2,
+                .complexity = "Depends on subcommand.",
+                .summary = "A container for commands on the cursors of aggregations.",
+                .subcommands = kSearchCursorRows}),
+    search_row({.name = "ft.hybrid",
+                .run = as_task<search_hybrid>,
+                .arity = -3,
+                .flags = kReadsIndex,
+                .complexity = "O(N) where N is the number of matches",
+                .summary = "Fuses the best matches of a text query and of a vector query.",
+                .syntax = "index:string SEARCH query VSIM vsim{field vector [option...]} [COMBINE "
+                          "combine{method{RRF | LINEAR} count [option...]}] [LOAD load{count "
+                          "field...}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
+                          "value}...}] [TIMEOUT milliseconds]"}),
+    search_row({.name = "ft.info",
+                .run = as_task<describe_index>,
+                .arity = 2,
+                .flags = kSolo | kSearches,  // as on Redis, @read does not allow it
+
+                .complexity = "O(N) where N is the number of fields",
+                .summary = "Returns the definition and the sizes of an index.",
+                .syntax = "index:string"}),
+    search_row({.name = "ft.search",
+                .run = as_task<search_index>,
+                .arity = -3,
+                .flags = kReadsIndex,
+                .complexity = "O(N) where N is the number of matches",
+                .summary = "Returns the documents that match a query.",
+                .syntax = "index:string query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN "
+                          "return{count field...}] [SCORER scorer] [SORTBY sortby{field [order{ASC "
+                          "| DESC}]}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
+                          "value}...}] [TIMEOUT milliseconds] [DIALECT dialect:integer]"}),
+    search_row({.name = "ft.tagvals",
+                .run = as_task<list_tags>,
+                .arity = 3,
+                .flags = kReadsIndex,
+                .complexity = "O(N) where N is the number of tags",
+                .summary = "Returns the distinct tags of a field.",
+                .syntax = "index:string field"}),
+};
+static_assert(well_formed(kSearchQueryRows));
+
+}  // namespace
+
+constinit const std::span<const CommandSpec> kSearchQueryCommands{kSearchQueryRows};
+
+}  // namespace cobnut

@@ -1,0 +1,223 @@
+#include "indexing/index_view.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "search/match/listings.h"
+#include "search/run/local_finder.h"
+
+namespace cobnut::indexing {
+namespace {
+
+// A chunk that was taken has to be published, also if its query fails meanwhile.
+class PacedBudget final : public search::Budget {
+ public:
+  explicit PacedBudget(Task& task) : task_(task) {}
+
+ private:
+  void checkpoint() override { task_.step(kUnitsPerCheckpoint); }
+  Task& task_;
+};
+
+bool covers_part_of(const search::Definition& definition, Bytes map_name) {
+  const Bytes map = prefix_of_map(map_name);
+  return std::ranges::any_of(definition.prefixes, [&](Bytes prefix) {
+    return prefix.starts_with(map) || map.starts_with(prefix);
+  });
+}
+
+}  // namespace
+
+// A search thread takes longer to wake than a few documents take to build.
+void catch_up(Task& task, LiveIndex& index) {
+  ChangeQueue& queue = index.queue;
+  const uint64_t end = queue.appended();
+  const auto lags = [&] { return queue.published() < end && index.is_live() && task.ok(); };
+  const auto wish = task.may_rest() ? ChangeQueue::Wish::kSmall : ChangeQueue::Wish::kAny;
+  while (lags()) {
+    if (PacedBudget budget(task); queue.build_next(wish, budget)) continue;
+    if (!task.may_rest()) return;
+    const SignalPointer progress = queue.next_progress();
+    task.indexes.workers.wake();
+    if (lags()) task.await(*progress);
+  }
+}
+
+// ---- the snapshot
+
+// A follower drops keys before it opens its gate. So the gates come before the queue.
+IndexView::IndexView(Task& task, IndexPointer index) : task_(task), index_(std::move(index)) {
+  if (task.server.write_guards.has(WriteGuard::kStores)) {
+    for (const StorePointer& store : task.server.stores.all()) {
+      if (covers_part_of(index_->definition(), store->name)) pass_gate(*store);
+    }
+  }
+  if (task.ok()) task.may_rest() ? take_snapshot() : take_private_snapshot();
+}
+
+// These are the rules of StoreGate for a hit.
+void IndexView::pass_gate(Store& store) {
+  constexpr int64_t kShutMostMs = 10'000;
+  const ReplicationState& replication = task_.server.replication;
+  if (replication.is_replica.load()) {
+    if (store.source.follows) task_.fail(std::string(err::kStoreOnReplica));
+    return;
+  }
+  writes_through_ |= store.source.write == StoreWrite::kThrough && task_.may_rest();
+  const uint64_t role = replication.epoch.load();
+  const int64_t until_ms = monotonic_clock_ms() + kShutMostMs;
+  const auto is_open = [&] { return store.is_open(role, monotonic_clock_ms()); };
+  while (!is_open()) {
+    const SignalPointer change = store.next_change();
+    if (is_open() || (task_.may_rest() && task_.await(*change, until_ms))) continue;
+    return task_.fail(
+        std::string(store.takes_over(role) ? err::kStoreTakesOver : err::kStoreTooStale));
+  }
+}
+
+void IndexView::take_snapshot() {
+  do {
+    await_backfill();
+    catch_up(task_, *index_);
+  } while (task_.ok() && follow_alter());
+  task_.depend_on(index_);
+  task_.admit();
+  batch_ = index_->queue.published();
+  snapshot_ = index_->index.snapshot();
+}
+
+// True: FT.ALTER has put another index in this one's place. The old fields keep their numbers.
+bool IndexView::follow_alter() {
+  if (index_->life() != LiveIndex::Life::kSuperseded) return false;
+  index_ = index_->successor();
+  return true;
+}
+
+// Only an empty queue tells whether the index fits, since the queue counts too.
+void IndexView::await_backfill() {
+  constexpr int64_t kLookMs = 10;
+  const auto waits = [&] { return index_->is_backfilling() && index_->is_live() && task_.ok(); };
+  while (waits()) {
+    task_.indexes.follow_options();
+    if (index_->queue.bytes() == 0 && task_.indexes.workers.is_out_of_memory())
+      return task_.fail("OOM the index does not fit under maxmemory, so its backfill rests");
+    const SignalPointer progress = index_->queue.next_progress();
+    if (waits()) task_.await(*progress, monotonic_clock_ms() + kLookMs);
+  }
+}
+
+// No other query may see half a transaction, so its changes go into a segment of its own.
+void IndexView::take_private_snapshot() {
+  batch_ = index_->queue.appended();
+  const Effects* const own = task_.own_changes();
+  if (index_->is_backfilling() || (own != nullptr && replaces_all_keys(*own)))
+    return index_all_keys();
+  catch_up(task_, *index_);
+  ChangeQueue::Documents documents;
+  index_->queue.for_each_unpublished([&](const auto& each) { documents.push_back(each); });
+  if (own != nullptr) std::ranges::move(index_->documents_of(*own), std::back_inserter(documents));
+  snapshot_ = index_->index.snapshot();
+  if (!documents.empty()) snapshot_ = index_->index.overlay(snapshot_, documents, task_);
+}
+
+// A transaction cannot wait for a backfill. It does without one while the database is small.
+void IndexView::index_all_keys() {
+  constexpr size_t kKeysMax = 1000;
+  const ShardMap& shards = task_.server.shards;
+  size_t keys = 0;
+  for (const Shard* shard : shards) keys += shard->keyspace.size(0);
+  if (keys > kKeysMax)
+    return task_.fail("TRYAGAIN the index is backfilling, and a transaction or script cannot wait");
+  ChangeQueue::Documents documents;
+  for (CoveredWalk walk(index_->definition()); walk.shard() < shards.size() && task_.ok();) {
+    walk.run_slice(*shards[walk.shard()], [&](const search::StoredKey& key) {
+      return task_.take(documents.emplace_back(index_->extractor.extract(key)).bytes());
+    });
+  }
+  const search::Index empty(std::make_shared<const search::Definition>(index_->definition()));
+  snapshot_ = empty.overlay(empty.snapshot(), documents, task_);
+}
+
+// ---- questions
+
+search::Rows IndexView::find(const search::Selection& selection, const search::Slots* slots) {
+  if (!task_.ok()) return {};
+  search::LocalFinder finder(index_->definition(), index_->extractor, snapshot_, *this,
+                             task_.now_ms(), slots);
+  search::Rows rows = finder.find(selection, task_);
+  await_tickets();
+  if (task_.admit()) index_->count_use(selection.options.dialect);
+  return rows;
+}
+
+std::vector<std::string> IndexView::tag_values(search::FieldNumber field,
+                                               const search::Slots* slots) {
+  if (!task_.ok()) return {};
+  return search::tag_values(snapshot_, field, task_.now_ms(), slots, task_);
+}
+
+// ---- keys
+
+void IndexView::read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) {
+  constexpr size_t kSortedMax = 1024;  // at once, in 50 us
+  const ShardMap& shards = task_.server.shards;
+  std::vector<size_t> order;
+  for (size_t first = 0; first < ids.size() && task_.ok(); first += kSortedMax) {
+    order.resize(std::min(kSortedMax, ids.size() - first));
+    std::iota(order.begin(), order.end(), first);
+    std::ranges::sort(order, {}, [&](size_t at) { return ids[at].position; });
+    for (Reads reads{ids, order, purpose, visit}; !reads.left.empty() && task_.ok();) {
+      const auto shard = shards.all().subspan(shards.index_of(reads.next().position), 1);
+      const auto step = [&](Effects* = nullptr) { read_in(*shard[0], reads); };
+      // A ticket is a change to the shard's outbox.
+      writes_through_ ? task_.hold(shard, std::cref(step))
+                      : task_.share(*shard[0], std::cref(step));
+    }
+  }
+}
+
+// Reads the next keys that lie in this shard, for the rest of the slice.
+void IndexView::read_in(Shard& shard, Reads& reads) {
+  Keyspace& keyspace = shard.keyspace;
+  const Moment now = task_.may_rest()
+                         ? moment_at(std::max(monotonic_clock_ms(), keyspace.clock_ms()))
+                         : Moment{keyspace.clock_ms(), task_.now_ms()};
+  reading_.begin(now);
+  reading_.begin_command(reads.purpose == Purpose::kUse && !task_.client.no_touch);
+  const bool has_changed = index_->has_changed_after(batch_, shard.lock.id());
+  const auto visit_entry = [&](const Entry& entry) {
+    const Key key(entry.key(), reads.next().position);
+    if (search::id_of(key) != reads.next()) return;
+    if (writes_through_ && reads.purpose == Purpose::kUse) take_ticket(shard, key);
+    const bool has_lost_fields = entry.next_deadline_ms() < now.unix_ms;
+    reads.visit(reads.left[0], {key, entry, now.unix_ms}, has_changed || has_lost_fields);
+  };
+  do {
+    reading_.visit_position(keyspace, 0, reads.next().position, std::cref(visit_entry));
+    reads.left = reads.left.subspan(1);
+  } while (!reads.left.empty() && &task_.server.shards.of(reads.next().position) == &shard &&
+           task_.ok() && !task_.is_slice_over());
+}
+
+// O10: a row waits until the store has the write that it shows.
+void IndexView::take_ticket(Shard& shard, const Key& key) {
+  const Store* const store = task_.server.stores.of_key(0, key.bytes);
+  if (store == nullptr || store->source.write != StoreWrite::kThrough ||
+      shard.outbox.unsent(key.bytes) == nullptr)
+    return;
+  store_wait_.tickets.push_back(shard.outbox.ticket(key));
+  store_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
+}
+
+void IndexView::await_tickets() {
+  if (store_wait_.tickets.empty()) return;
+  task_.server.stores.wake_all();
+  while (Signal* const ticket =
+             task_.ok() ? store_wait_.next_ticket(monotonic_clock_ms()) : nullptr)
+    task_.await(*ticket, store_wait_.tickets_until_ms);
+  if (std::string error = store_wait_.tickets_error(); !error.empty()) task_.fail(std::move(error));
+}
+
+}  // namespace cobnut::indexing

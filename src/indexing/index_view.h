@@ -1,0 +1,58 @@
+// What one query sees of an index of this node: a snapshot with every write that was acknowledged
+// before, and the keys behind it (X4). Owner: the task. Every failure is the task's.
+#pragma once
+
+#include <vector>
+
+#include "executor/stores/store_wait.h"
+#include "indexing/task.h"
+#include "keyspace/reading.h"
+#include "search/run/selection.h"
+
+namespace cobnut::indexing {
+
+class IndexView final : private search::Keys {
+ public:
+  // It waits for the stores of the covered maps, for the backfill, and for the queue.
+  IndexView(Task& task, IndexPointer index);
+
+  // `slots`: only keys of these count; nullptr: all.
+  search::Rows find(const search::Selection& selection, const search::Slots* slots);
+  std::vector<std::string> tag_values(search::FieldNumber field, const search::Slots* slots);
+
+ private:
+  struct Reads {
+    std::span<const search::KeyId> ids;
+    std::span<const size_t> left;  // places in `ids`, by position
+    Purpose purpose;
+    const Visit& visit;
+
+    const search::KeyId& next() const { return ids[left[0]]; }
+  };
+
+  void pass_gate(Store& store);
+  bool follow_alter();
+  void await_backfill();
+  void take_snapshot();
+  void take_private_snapshot();
+  void index_all_keys();
+
+  void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;
+  void read_in(Shard& shard, Reads& reads);
+  void take_ticket(Shard& shard, const Key& key);
+  void await_tickets();
+
+  Task& task_;
+  IndexPointer index_;
+  search::Snapshot snapshot_;
+  uint64_t batch_ = 0;           // the snapshot has the queue up to here, at least
+  bool writes_through_ = false;  // a covered map does
+  StoreWait store_wait_;
+  Reading reading_{task_.server.counters[0]};  // it counts nothing there
+};
+
+// Returns when the index has all that is in its queue now, or has ended, or the task has failed. A
+// task that runs in place does not wait for what other threads are building.
+void catch_up(Task& task, LiveIndex& index);
+
+}  // namespace cobnut::indexing

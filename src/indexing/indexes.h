@@ -1,0 +1,89 @@
+// All indexes of a server. They follow the catalog (X1), and hear every change of a key (X2).
+// The set changes only while all shards are held, so a writer reads it without a lock.
+#pragma once
+
+#include <future>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "command/change_listeners.h"
+#include "indexing/catalog.h"
+#include "indexing/cluster/links.h"
+#include "indexing/cursors.h"
+#include "indexing/live_index.h"
+#include "indexing/scheduler.h"
+#include "indexing/workers.h"
+
+namespace cobnut::indexing {
+
+// The indexes of one moment. It never changes.
+struct Listing {
+  struct Named {
+    std::vector<std::string> words;  // of its entry in the catalog
+    IndexPointer index;
+    IndexPointer previous = nullptr;  // from before FT.ALTER. It serves during the backfill
+  };
+  std::map<std::string, Named, std::less<>> by_name;
+  std::map<std::string, std::string, std::less<>> aliases;
+  uint64_t digest = 0;  // Catalog::digest()
+
+  const Named* find(Bytes name) const;  // also by an alias. nullptr: there is none
+};
+
+class Indexes final : public SearchIndexes, private ChangeListener {
+ public:
+  explicit Indexes(Server& server);
+  static Indexes& of(const Server& server) { return static_cast<Indexes&>(*server.search); }
+
+  std::shared_ptr<const Listing> listing() const;  // any thread
+
+  // As follow(), for a caller that changes no key before it leaves the shards. So a new index hears
+  // all later writes, and may do without a backfill.
+  void follow_command() { reconcile(Cause::kCommand); }
+  void follow_options();  // REQUIRES: the thread may read them
+
+  // -- SearchIndexes
+  void follow() override { reconcile(Cause::kRecords); }
+  void note_flush(Flusher flusher, Effects* effects) override;
+  bool keeps_up_with(Bytes key) const override;
+  std::vector<IndexFacts> facts() const override;
+  std::optional<std::vector<Position>> candidates(const Equality& equality) const override;
+  void start() override;
+  void tend() override;
+  void stop() override {
+    workers.stop();
+    links.stop();
+  }
+
+ private:
+  enum class Cause : uint8_t { kCommand, kRecords };
+
+  void hear(const Effects& effects) override;
+  bool wants_records() const override { return false; }
+
+  void reconcile(Cause cause);
+  Result<Listing::Named> begin(const CatalogEntry& entry, const Listing::Named* before,
+                               Cause cause);
+  void put_in_force(Listing next);
+
+  Server& server_;
+  Backpressure backpressure_{server_};
+  // These two change while all shards are held.
+  bool has_started_;
+  Workers::List live_;
+
+  mutable Mutex mutex_;
+  std::shared_ptr<const Listing> listing_ GUARDED_BY(mutex_) = std::make_shared<const Listing>();
+  std::future<void> retiring_;  // of the main thread
+
+ public:
+  Cursors cursors{server_.budget};
+  Links links;
+  std::atomic<uint64_t> pulled_epoch{UINT64_MAX};  // in which this master last pulled the catalog
+  std::vector<Scheduler> schedulers;               // by loop
+  Workers workers;                                 // last, since its threads use the others
+};
+
+}  // namespace cobnut::indexing

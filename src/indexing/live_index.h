@@ -1,0 +1,97 @@
+// An index that follows the keys of this server. Writers and its backfill copy the indexed fields
+// into its queue while they hold the key's shard, so neither overtakes the other (X2).
+// Any thread, unless a function says otherwise.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "command/effects.h"
+#include "indexing/change_queue.h"
+#include "indexing/covered_walk.h"
+#include "search/document/extractor.h"
+#include "search/info.h"
+
+namespace cobnut::indexing {
+
+class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
+ public:
+  enum class Start : uint8_t { kBackfill, kNoKeys, kSkipKeys };
+  LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
+            search::Extractor its_extractor, Start its_start);
+
+  const search::Definition& definition() const { return *definition_; }
+
+  // -- REQUIRES: the shards of these changes are held
+  void hear(const Effects& effects);
+  // What hear() would append now.
+  ChangeQueue::Documents documents_of(const Effects& effects) const;
+  // Whether a key of this shard has changed after this batch. REQUIRES: it is held or shared.
+  bool has_changed_after(uint64_t batch, size_t shard) const {
+    return last_batches_[shard] > batch || !is_live();
+  }
+
+  // -- the backfill
+  bool is_backfilling() const { return backfilled_shards_.load() < last_batches_.size(); }
+  // Works for some slices. False: it could do nothing now. REQUIRES: the thread is no loop.
+  bool backfill();
+
+  // -- the end. An index that has ended hears no more changes
+  enum class Life : uint8_t {
+    kLive,
+    kSuperseded,  // by one with more fields. Its queries may finish
+    kDropped,     // or its keys were replaced. Its queries fail
+  };
+  Life life() const { return life_.load(); }
+  bool is_live() const { return life() == Life::kLive; }
+  void end(std::shared_ptr<LiveIndex> successor);  // or nullptr. REQUIRES: all shards are held
+  std::shared_ptr<LiveIndex> successor() const { return successor_; }  // REQUIRES: kSuperseded
+
+  // -- for FT.INFO and INFO
+  void count_use(int dialect);
+  void count_work(int64_t us) { indexing_us_ += us; }
+  search::IndexState state() const;  // without the cursors and out_of_memory
+  IndexFacts facts() const;
+
+ private:
+  class QueuedSlice;
+  using Changes = std::vector<const Effects::Change*>;
+  Changes covered_changes(const Effects& effects) const;
+  search::Document document_of(const Key& key) const;
+  void note_failure(Bytes key, const search::Document& document);
+  void backfill_slice(Shard& shard);  // REQUIRES: it is held
+
+  Server& server_;
+  const std::shared_ptr<const search::Definition> definition_;
+
+ public:
+  const search::Extractor extractor;
+  const Start start;
+  search::Index index{definition_};
+  ChangeQueue queue;
+
+ private:
+  std::vector<uint64_t> last_batches_;  // by shard, whose holder writes it
+  std::atomic<Life> life_{Life::kLive};
+  std::shared_ptr<LiveIndex> successor_;
+
+  std::atomic<bool> is_walking_{false};  // who has set it owns walk_
+  CoveredWalk walk_{*definition_};
+  std::atomic<size_t> backfilled_shards_;
+
+  std::array<std::atomic<uint64_t>, 4> uses_{};  // by dialect
+  std::atomic<int64_t> indexing_us_{0};
+  mutable Mutex mutex_;
+  uint64_t failures_ GUARDED_BY(mutex_) = 0;
+  std::string last_error_ GUARDED_BY(mutex_), last_error_key_ GUARDED_BY(mutex_);
+};
+using IndexPointer = std::shared_ptr<LiveIndex>;
+
+// Whether these changes have flushed database 0, or put another in its place.
+bool replaces_all_keys(const Effects& effects);
+
+}  // namespace cobnut::indexing
