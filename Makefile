@@ -29,6 +29,7 @@ MAPS ?=
 MIXED ?=
 REPLICAS ?=
 SOAK ?=
+SEARCH ?=
 STORES ?=
 # Elements of each value of `make big`; strings have 512 MB from a million on.
 ELEMENTS ?= 1000000
@@ -37,7 +38,7 @@ ELEMENTS ?= 1000000
 UNITS ?=
 UPDATE ?=
 MODE ?= external
-# The directories of the git clones with the suites for JSON and Bloom filters: redis-compat/README.md.
+# The directories of the git clones with the suites for JSON, Bloom filters and search: redis-compat/README.md.
 CLONES ?=
 
 # Where `make install` puts things: Debian's folders for /usr, else all below PREFIX. DESTDIR goes before each path:
@@ -59,7 +60,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster compaction compression follow maps stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
+  asan-build ubsan-build tsan-build backups chart cluster compaction compression follow maps search stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
   arm64 arm64-configure arm64-package arm64-package-files
 
 help:           ## this list
@@ -185,6 +186,12 @@ compression:    ## compressed values beside every other feature; COMPRESSION=--h
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut)
 	@tests/run compression $(COMPRESSION)
+
+search:         ## search indexes against a model, beside the other features and in clusters; SEARCH=--help
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut)
+	@tests/run search --rounds 30 --laps 5 --writes 2000 $(SEARCH)
 
 maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
 	@tools/setup run test

@@ -29,9 +29,9 @@ SUPERUSER = "postgres"
 FOR_STREAMS = "wal_level = logical\nmax_replication_slots = 32\nmax_wal_senders = 32\n"
 
 
-def program(name: str) -> str:
-    found = sorted(glob.glob(f"/usr/lib/postgresql/*/bin/{name}"))
-    assert found, f"PostgreSQL's {name} is missing: run tools/setup test"
+def program(name: str, folder: str = "") -> str:
+    found = sorted(glob.glob(f"{folder or '/usr/lib/postgresql/*/bin'}/{name}"))
+    assert found, f"PostgreSQL's {name} is missing" + (f" in {folder}" if folder else ": run tools/setup test")
     return found[-1]
 
 
@@ -43,10 +43,13 @@ def has_ended(pid: int) -> bool:
 
 
 class Postgres:
-    """`settings` are like "fsync=on", which is off otherwise. Every login needs a password."""
+    """`settings` are like "fsync=on", which is off otherwise. Every login needs a password.
 
-    def __init__(self, *settings: str, standby_of: "Postgres | None" = None) -> None:
-        self.primary = standby_of
+    `programs` is the folder of another PostgreSQL than Debian's.
+    """
+
+    def __init__(self, *settings: str, standby_of: "Postgres | None" = None, programs: str = "") -> None:
+        self.primary, self.programs = standby_of, programs
         self.endings = contextlib.ExitStack()
         self.port = self.endings.enter_context(reserved_ports(1))
         self.settings = [f"port={self.port}", f"listen_addresses={HOST}", "unix_socket_directories=", "fsync=off",
@@ -80,10 +83,10 @@ class Postgres:
     def start(self) -> None:
         """Returns when it accepts logins. After `kill()` it has the same data and the same port."""
         if not (self.folder / "data").exists():
-            words = [program("initdb"), "--locale=C", "--encoding=UTF8", f"--username={SUPERUSER}",
+            words = [program("initdb", self.programs), "--locale=C", "--encoding=UTF8", f"--username={SUPERUSER}",
                      "--auth=scram-sha-256", "--pwfile=password"]
             if self.primary:
-                words = [program("pg_basebackup"), "--write-recovery-conf", "--checkpoint=fast",
+                words = [program("pg_basebackup", self.programs), "--write-recovery-conf", "--checkpoint=fast",
                          f"--dbname={self.primary.address()} password={self.password}"]
             run = subprocess.run([*words, "--pgdata=data", "--no-sync"],
                                  capture_output=True, text=True, check=False, **self.as_owner)
@@ -91,7 +94,8 @@ class Postgres:
             with open(self.folder / "data/postgresql.conf", "a", encoding="utf-8") as file:
                 file.write(FOR_STREAMS)
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen([program("postgres"), "-D", "data", *(f"--{s}" for s in self.settings)],
+            self.process = subprocess.Popen([program("postgres", self.programs), "-D", "data",
+                                             *(f"--{s}" for s in self.settings)],
                                             stdout=log, stderr=log, preexec_fn=belong_to_parent_only, **self.as_owner)
         until("PostgreSQL is ready", self.is_ready)
 
@@ -140,7 +144,7 @@ class Postgres:
 
     def psql(self, database: str = "postgres") -> subprocess.Popen[str]:
         """A session of the superuser, which reads statements from its stdin and ends at the first error."""
-        return subprocess.Popen([program("psql"), "-XqAt", "-vON_ERROR_STOP=1", self.address(database)],
+        return subprocess.Popen([program("psql", self.programs), "-XqAt", "-vON_ERROR_STOP=1", self.address(database)],
                                 env={"PGPASSWORD": self.password, "PGCLIENTENCODING": "UTF8"}, encoding="utf-8",
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

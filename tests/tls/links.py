@@ -156,6 +156,19 @@ def cluster(place: Place) -> None:
         words, capture_output=True, timeout=WAIT_SECONDS, check=False).stdout == b"%d\n" % len(LARGE))
 
 
+def search(place: Place) -> None:
+    """masters ask each other on their TLS ports, also one that announces a name"""
+    one, other = start_node(place, place.binary), start_node(place, place.binary, "--cluster-announce-ip", "localhost")
+    one.order("CLUSTER", "ADDSLOTSRANGE", 1, THIRDS[-1][-1])
+    other.order("CLUSTER", "ADDSLOTS", 0)
+    other.order("CLUSTER", "MEET", HOST, one.tls_port)
+    until("both serve", lambda: one.is_ready() and other.is_ready())
+    one.order(*"FT.CREATE i SCHEMA n NUMERIC".split())
+    other.ask("HSET", key := tag_of(0).encode(), "large", LARGE)
+    assert one.ask("FT.SEARCH", "i", "*", "INKEYS", 2, key, LARGE) == [1, key, [b"large", LARGE]]
+    assert re.search(rf"laddr=\S+:{other.tls_port} .* cmd=ft._node", other.text("CLIENT", "LIST"))
+
+
 def closed_bus(place: Place) -> None:
     """the bus wants a certificate though clients need none, and takes no client's ticket for one"""
     node = start_node(place, place.binary, "--tls-auth-clients", "no", "--cluster-announce-tls-port", "7777")

@@ -20,7 +20,7 @@ SCENARIOS = named([
     identities.expired_sessions, identities.server_names, identities.certificate_users,
     links.closed_bus, connections.client_certificates, connections.rush, connections.cut_records,
     connections.large_replies, connections.tickets, renewals.wrong_starts, renewals.config_set,
-    renewals.new_authority])
+    renewals.new_authority, links.search])
 WITH_PEERS = ("cluster", "replicas")
 
 

@@ -125,6 +125,17 @@ set(real_types old_release_as_replica old_release_as_target old_release_starts v
 add_test(NAME types COMMAND ${suite} types --except ${real_types} --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(types PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Search indexes against a model, beside the other features and in clusters; more rounds: `make search`.
+# Sanitizers do not start under the cap on memory that the limits are tried with.
+set(capped_search limits_of_memory limits_of_queries limits_of_queues limits_of_schemas)
+add_test(NAME searches COMMAND ${suite} search --except limits_of_indexes old_master old_release ${capped_search}
+         --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(searches PROPERTIES TIMEOUT 600 LABELS integration)
+if(NOT SANITIZE)
+  add_test(NAME search_limits COMMAND ${suite} search ${capped_search} --binary $<TARGET_FILE:cobnut>)
+  set_tests_properties(search_limits PROPERTIES TIMEOUT 600 LABELS integration)
+endif()
+
 # The HTTP port, with redis_exporter and promtool as judges; with Prometheus and a browser: `make compat`.
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)

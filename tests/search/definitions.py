@@ -1,0 +1,107 @@
+"""Definitions: aliases, FT.ALTER, databases, and their ways through files and between servers."""
+from tests.harness import HOST, resp, until
+from tests.http.observed import answers, request
+from tests.maps.stage import NO_MAPS, lines, run
+from tests.stores.stage import script
+from tests.types.valkey import ScriptedMaster
+
+from .stage import CREATE, Stage, await_indexed, fill, found, hold_backfill, index_info, total
+
+
+def test_aliases(scene: Stage) -> None:
+    """an alias moves between indexes, reaches the log and replicas, and ends with its index"""
+    master = scene.logged()
+    replica, client = scene.replica(master, NO_MAPS), scene.connect(master)
+    run(client, lines(f"{CREATE}; FT.CREATE k PREFIX 1 e: SCHEMA n NUMERIC; HSET d:1 n 1; HSET e:1 n 1"))
+    script(client, f"""
+        {CREATE} -> Index already exists
+        FT.ALIASADD live i -> OK
+        FT.ALIASADD live k -> *Alias already exists*
+        FT.SEARCH live * NOCONTENT -> [1 d:1]
+        FT.ALIASUPDATE live k -> OK
+        FT.ALIASADD old i -> OK
+        FT.DROPINDEX i -> OK
+        FT.DROPINDEX i -> Unknown Index name""")
+    replica.await_synced(master)
+    assert resp.is_error(replica.ask("FT.DROPINDEX", "k"), "READONLY")
+    for reader in (scene.connect(replica), None):
+        script(reader or master.restart(master.kill), """
+            FT.SEARCH live * NOCONTENT -> [1 e:1]
+            FT.SEARCH old * -> old: no such index
+            FT.INFO i -> Unknown index name
+            FT._LIST -> [k]""")
+
+
+def test_alter(scene: Stage) -> None:
+    """the old fields are served while the new ones are indexed, and the change lasts"""
+    node = scene.logged()
+    keys = fill(client := scene.connect(node), 500)
+    client.ok("FT.CREATE i PREFIX 1 d: SCHEMA tag TAG", "FT.ALIASADD live i")
+    await_indexed(client)
+    hold_backfill(client, "FT.ALTER i SCHEMA ADD n AS rank NUMERIC")
+    client.call("DEL", "d:0")
+    assert total(client, "@tag:{even}") == 249
+    client.ok("CONFIG SET maxmemory 0")
+    assert found(client, "@rank:[0 inf]") == found(node.restart(node.kill), "@rank:[0 inf]", "live") == keys[1:]
+
+
+def test_databases(scene: Stage) -> None:
+    """only database 0 has indexes; a start keeps the index that was made after a flush, and MAP.CLEAR keeps it too"""
+    node = scene.logged(maps={"d:*": ""})
+    client = scene.connect(node)
+    client.ok("FT.CREATE gone SCHEMA n NUMERIC", "FLUSHALL", CREATE, "SELECT 1")
+    assert resp.is_error(client.call(*"FT.CREATE other SCHEMA n NUMERIC".split()))
+    fill(client, 5)
+    client.ok("SELECT 0")
+    keys = fill(client, 3)
+    client = node.restart(node.kill)
+    assert client.call("FT._LIST") == [b"i"] and found(client) == keys
+    run(client, [("MAP.CLEAR", "d:*")])
+    assert found(client) == []
+
+
+def test_redis_as_master(scene: Stage) -> None:
+    """a replica takes FT._CREATEIFNX and its kin from a scripted Redis, and warns of what it refuses"""
+    master = ScriptedMaster(scene, "redis")
+    master.send(lines("""
+        FT._CREATEIFNX i PREFIX 1 d: SCHEMA tag TAG; FT._CREATEIFNX i SCHEMA other TAG; HSET d:1 tag a n 1;
+        FT._ALTERIFNX i SCHEMA ADD n NUMERIC; FT._ALTERIFNX i SCHEMA ADD n NUMERIC; FT._ALIASADDIFNX live i;
+        FT._ALIASADDIFNX live i; FT._ALIASDELIFX none; FT._CREATEIFNX gone SCHEMA n NUMERIC; FT._DROPINDEXIFX gone;
+        FT._DROPINDEXIFX gone; FT._CREATEIFNX shapes SCHEMA area GEOSHAPE; SET done 1"""))
+    replica = master.replica
+    until("the replica has it all", lambda: replica.ask("GET", "done"))
+    replica.await_log("GEOSHAPE")
+    assert found(scene.connect(replica), "@n:[1 1]", "live") == ["d:1"]
+    script(replica.restart(replica.terminate), "FT._LIST -> [i] \n FT.SEARCH live * NOCONTENT -> [1 d:1]")
+
+
+def test_old_release(scene: Stage) -> None:
+    """--old-binary keeps the definitions as a replica and in its log, and they work again after an upgrade"""
+    program, master = scene.old_release(), scene.logged()
+    keys = fill(client := scene.connect(master), 20)
+    client.ok(CREATE)
+    old = scene.replica(master, NO_MAPS, program=program)
+    client.ok("FT.ALIASADD live i")
+    old.await_synced(master)
+    old.order("REPLICAOF", "NO", "ONE")
+    assert found(scene.connect(scene.replica(old, NO_MAPS)), index="live") == keys
+    master.program = program
+    master.restart(master.terminate).expect("DEL d:0", "1")
+    master.compact()
+    master.program = scene.binary
+    assert found(master.restart(master.terminate), index="live") == keys[1:]
+
+
+def test_operators(scene: Stage) -> None:
+    """INFO search, FT.INFO and the metrics count documents and failures; after a start, readiness awaits the index"""
+    port = scene.free_port()
+    node, client = scene.node("--http-bind", HOST, "--http-port", port)
+    fill(client, 1000)
+    run(client, lines(f"{CREATE}; HSET d:bad n many; SAVE"))
+    client = node.restart(node.terminate)
+    until("the server is ready", lambda: answers(port, "/health/ready?strict"))
+    info = index_info(client)
+    assert [int(info[name]) for name in ("indexing", "num_docs", "hash_indexing_failures")] == [0, 1000, 1], info
+    assert "d:bad" in resp.as_text(info["Index Errors"])
+    client.expect("INFO search", "*name=i,documents=1000,*failures=1,*")
+    assert b"search_documents 1000" in request(port, "/metrics").body
