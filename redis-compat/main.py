@@ -8,7 +8,7 @@ that list pass. The exit status is 1 when a test that RESULTS.md counts as passe
 or when a unit ends early in external mode; --update writes RESULTS.md again (the rows of what ran).
 --binary valkey tests the reference server itself.
 
-The SUITES of module_suites.py test JSON and Bloom filters; `--units modules` names them all. Each runs
+The SUITES of module_suites.py test JSON, Bloom filters and search; `--units modules` names them all. Each runs
 only if --clones has a clone of its repository. RESULTS.md must give a reason for each test that fails.
 
 In spawn mode the suite starts the servers: the units of reference/spawn.txt need that, and
@@ -29,6 +29,7 @@ from typing import List
 
 import clients
 import cluster_suite
+import library_suites
 import module_results
 import module_suites
 import spawn_suite
@@ -39,7 +40,7 @@ from tests.harness import ROOT, libraries
 from tests.harness.programs import fetched
 
 FOLDER = os.path.join(ROOT, "build", "compat")
-GROUPS = {"modules": list(module_suites.SUITES)}  # of --units
+GROUPS = {"modules": list(module_suites.SUITES), "libraries": list(library_suites.SUITES)}  # of --units
 
 
 class Progress:
@@ -108,14 +109,14 @@ def run_clients(names: List[str], binary: str, server: str) -> List[table.Row]:
 
 
 def run_modules(tests: suite.Suite, names: List[str], options: argparse.Namespace) -> List[str]:
-    """Runs these suites of JSON and Bloom filters. Returns what fails the run."""
+    """Runs these suites of JSON, Bloom filters and search. Returns what fails the run."""
     if not names:
         return []
     ready, known = module_suites.prepare(names, options.clones), module_results.read()
     rows, faults = [], []
     for name in names:
-        if name not in ready:
-            repository, commit = module_suites.SUITES[name].source
+        if name not in ready and (source := module_suites.SUITES[name].source):
+            repository, commit, _ = source
             print(f"{name} ... NOT RUN: it needs a clone of github.com/{repository} with {commit:.12} in CLONES")
             faults += [f"not run: {name}"] if options.units else []
             continue
@@ -162,7 +163,7 @@ def arguments():
     parser.add_argument("--mode", choices=["external", "spawn", "cluster"], default="external")
     parser.add_argument("--units", default="", help="units and clients, between blanks; all without it")
     parser.add_argument("--clones", nargs="*", default=[], metavar="DIRECTORY",
-                        help="git clones with the suites for JSON and Bloom filters, in any order")
+                        help="git clones with the suites for JSON, Bloom filters and search, in any order")
     parser.add_argument("--update", action="store_true", help="write down the results")
     parser.add_argument("--jobs", type=int, default=3,
                         help="with --mode spawn or cluster: units at once; they mostly wait")

@@ -10,18 +10,20 @@ import table
 
 RESULTS = Path(table.RESULTS["external"])
 HEAD = """
-These are [the suites of other projects](README.md#json-and-bloom-filters). "tests" counts all that were run. A test
-ends at its first difference, and is listed under that one. Reasons are edited here, and an update keeps them.
+These are [the suites of other projects](README.md#json-bloom-filters-and-search). Those of valkey-search are recorded
+replies of Redis Stack. "tests" counts all that were run. A test ends at its first difference, and is listed under that
+one. Reasons are edited here, and an update keeps them.
 
 | suite | passed | tests | missing |
 |---|---|---|---|
 """
 UNEXPLAINED = "**Not explained.**"
-GROUP = re.compile(r"\| (.+) \| (`.+`) \|$")
+GROUP = re.compile(r"\| (.+) \| (`.+) \|$")
+TEST = re.compile(r"`(.+?)`(?: × (\d+))?")
 
 
 def row_of(outcome: suite.Outcome) -> table.Row:
-    return table.row_of(outcome.unit, outcome.passed, outcome.passed + collections.Counter(outcome.failed.keys()))
+    return table.row_of(outcome.unit, outcome.passed, outcome.passed + outcome.failed_times)
 
 
 def read() -> dict[str, table.Row]:
@@ -32,7 +34,7 @@ def read() -> dict[str, table.Row]:
         elif line.startswith("### "):
             current = rows[line[4:]]
         elif found := GROUP.match(line):
-            tests = re.findall("`(.+?)`", found[2])
+            tests = [test for test, times in TEST.findall(found[2]) for _ in range(int(times or 1))]
             current.missing += tests
             current.reasons.update(dict.fromkeys(tests, found[1]))
     return rows
@@ -40,7 +42,9 @@ def read() -> dict[str, table.Row]:
 
 def complaints(row: table.Row, known: table.Row) -> list[str]:
     """A missing test without a reason stays among them after an update."""
-    texts = [test for test in row.missing if known.reasons.get(test, UNEXPLAINED) == UNEXPLAINED]
+    before = collections.Counter(known.missing)
+    texts = [test for test, times in collections.Counter(row.missing).items()
+             if known.reasons.get(test, UNEXPLAINED) == UNEXPLAINED or times > before[test]]
     if row.reference < known.reference:
         texts.append(f"only {row.reference} of {known.reference} tests have run")
     return [f"{row.name}: {text}" for text in texts]
@@ -48,8 +52,8 @@ def complaints(row: table.Row, known: table.Row) -> list[str]:
 
 def differences(row: table.Row) -> str:
     groups: dict[str, list[str]] = {reason: [] for reason in [UNEXPLAINED, *row.reasons.values()]}
-    for test in row.missing:
-        groups[row.reasons.get(test, UNEXPLAINED)].append(f"`{test}`")
+    for test, times in collections.Counter(row.missing).items():
+        groups[row.reasons.get(test, UNEXPLAINED)].append(f"`{test}` × {times}" if times > 1 else f"`{test}`")
     lines = [f"| {reason} | {', '.join(tests)} |\n" for reason, tests in groups.items() if tests]
     return f"\n### {row.name}\n\n| why | missing |\n|---|---|\n{''.join(lines)}"
 

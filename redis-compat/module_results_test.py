@@ -44,6 +44,13 @@ class Results(unittest.TestCase):
                              ["valkey-json: new, test"])
             self.update(row)
 
+    def test_a_reason_covers_only_as_many_failures_as_are_written_down(self) -> None:
+        old = self.known["valkey-json"]
+        row = table.Row(old.name, old.passed - 1, old.reference, [*old.missing, old.missing[0]])
+        self.assertEqual(module_results.complaints(row, old), [f"valkey-json: {old.missing[0]}"])
+        self.update(row)
+        self.assertCountEqual(module_results.read()[row.name].missing, row.missing)
+
     def test_tests_that_vanish_are_missed(self) -> None:
         self.assertEqual(module_results.complaints(table.Row("a", 2, 2, []), table.Row("a", 3, 3, [])),
                          ["a: only 2 of 3 tests have run"])

@@ -55,6 +55,7 @@ class Outcome:
         self.unit = unit
         self.passed = collections.Counter()
         self.failed = {}  # name: what it said
+        self.failed_times = collections.Counter()  # by name; only the suites of module_suites.py count them
         self.outside = []  # exceptions outside of any test: each cost the rest of its block
         self.ended_early = None  # why the unit did not come to its end
         self.seconds = 0.0

@@ -31,7 +31,7 @@ master and replicas are all Cobnut. [README.md](README.md#servers-that-the-suite
 Written by `make compat MODE=cluster UPDATE=yes`, and read as [RESULTS.md](RESULTS.md). All nodes are Cobnut. A reason
 that is added after the name of a missing test stays there until the test passes.
 """}
-MODULES_HEADING = "\n## JSON and Bloom filters\n"  # module_results.py owns the rest of RESULTS.md
+MODULES_HEADING = "\n## JSON, Bloom filters and search\n"  # module_results.py owns the rest of RESULTS.md
 
 ROW = re.compile(r"\| (\S+) \| (\d+) \| (\d+) \| (\d+) \|$")
 MISSING = re.compile(r"- `(.*?)`(: .*)?$")

@@ -1,11 +1,12 @@
 """A pytest plugin for valkey-json's tests. It stands in for their client, their framework and their error codes."""
 import sys
-import types
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 import redis
+
+from stand_ins import provide
 
 TIMEOUT_SECONDS = 60
 
@@ -43,11 +44,6 @@ class AnyErrorCode:
         if not name.startswith("is_"):
             raise AttributeError(name)
         return lambda error: not error.startswith("unknown command")
-
-
-def provide(name: str, **members: object) -> None:
-    sys.modules[name] = types.ModuleType(name)
-    vars(sys.modules[name]).update(members)
 
 
 sys.modules.update({"valkey": redis, "valkey.exceptions": redis.exceptions})
