@@ -1,5 +1,5 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters and compression. The peer is Debian's
+on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search and compression. The peer is Debian's
 redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
@@ -33,6 +33,8 @@ from .figures import Table
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
+from .search import rows as search_rows
+from .search.setting import Setting
 
 KEYS = 1_000_000
 ROUNDS = 3
@@ -75,7 +77,7 @@ def row_names() -> list[str]:
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            compression.ROW_NAMES + cores.ROW_NAMES)
+            list(search_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -91,6 +93,7 @@ class Bench:
     def __init__(self, options: argparse.Namespace, ours: Kind, peer: Kind) -> None:
         self.options, self.ours, self.peer = options, ours, peer
         self.keys, self.amount = keys_of(options), functools.partial(amount_of, options)
+        self.alone = Run([ours], options.rounds, self.keys, self.amount, options.steady_writes)
 
     def wanted(self, name: str) -> bool:
         return not self.options.rows or any(
@@ -177,7 +180,7 @@ class Bench:
         """Rows that have a section of the manual to themselves."""
         if not self.ours.is_cobnut or not any(map(self.wanted, rows)):
             return
-        tables = measure(Run([self.ours], self.options.rounds, self.keys, self.amount, self.options.steady_writes))
+        tables = measure(self.alone)
         print(f"\n{pages.for_terminal(tables)}", flush=True)
         if self.options.write_docs:
             page = pages.write_section(name, tables, report.machine(), command_of(self.options), Path(ROOT))
@@ -229,6 +232,9 @@ class Bench:
         self.section(pages.JSON_AND_BLOOM, json_rows.ROW_NAMES + bloom_rows.ROW_NAMES,
                      lambda run: json_rows.measure(self.wanted, run, self.peer, self.options.json_module) +
                      bloom_rows.measure(self.wanted, run))
+        if self.ours.is_cobnut:
+            search_rows.run(self.wanted, Setting(self.alone, self.options.scale, self.options.pgvector),
+                            self.options.write_docs, functools.partial(command_of, self.options))
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
@@ -237,13 +243,15 @@ class Bench:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
 
-def command_of(options: argparse.Namespace) -> str:
-    """The command that repeats a run, without the paths of this machine."""
+def command_of(options: argparse.Namespace, row: str = "") -> str:
+    """The command that repeats a run or one row of it, without the paths of this machine."""
     words = ["--compare"] if options.compare else []
     words += [f"/path/to/{os.path.basename(program)}" for program in options.compare]
-    words += [f"--rows {options.rows}"] if options.rows else []
+    words += [f"--rows {row or options.rows}"] if options.rows else []
     words += [f"{option} /path/to/{os.path.basename(path)}"
               for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
+    words += ["--pgvector /path/to/bin"] if options.pgvector else []
+    words += [f"--scale {options.scale:g}"] if options.scale != 1 else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
     words += ["--quick"] if options.quick else []
@@ -268,12 +276,15 @@ def parse_options() -> argparse.Namespace:
                         help="the other server, such as /path/to/valkey-server (default: Debian's redis-server)")
     parser.add_argument("--json-module", default="", metavar="FILE",
                         help="the module that --peer loads for the rows json; without it they have no peer")
+    parser.add_argument("--pgvector", default="", metavar="FOLDER",
+                        help="the programs of a PostgreSQL with pgvector, as a peer of the rows search")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the documents of the rows search")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores` too: rewrite only the section on several cores;\n"
-                             "with `--rows follow` or `--rows json,bloom` alone: rewrite the section of these rows")
+                             "with `--rows follow`, `--rows json,bloom` or search rows alone: rewrite their sections")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -290,8 +301,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
-    if options.write_docs and not options.compare and options.rows not in ("follow", "json,bloom"):
-        parser.error("--write-docs needs --compare, `--rows follow` or `--rows json,bloom`")
+    is_search = all(word.startswith("search") for word in options.rows.split(","))
+    if options.write_docs and not (options.compare or is_search or options.rows in ("follow", "json,bloom")):
+        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search rows")
+    if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):
+        parser.error("--pgvector needs the folder that has the program postgres")
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
     if options.compare and (options.peer or options.rows not in ("", "cores")):

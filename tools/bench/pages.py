@@ -73,14 +73,18 @@ def filled(text: str, parts: dict[str, str]) -> str:
     return MARKED.sub(fill, text)
 
 
+def write_part(page: Path, name: str, part: str) -> None:
+    text = page.read_text(encoding="utf-8")
+    if MARKED.findall(text).count(name) != 1:
+        raise RuntimeError(f"{page} needs one {BEGIN.format(name)} with its {END}")
+    page.write_text(filled(text, {name: part}), encoding="utf-8")
+
+
 def write_section(name: str, tables: Sequence[Table], machine: str, command: str, root: Path) -> str:
     """Writes one of SECTIONS. Returns the name of the file."""
-    text = (root / PAGES[1]).read_text(encoding="utf-8")
-    if MARKED.findall(text).count(name) != 1:
-        raise RuntimeError(f"{PAGES[1]} needs one {BEGIN.format(name)} with its {END}")
     part = "\n\n".join([origin("The figures of this section", machine, command),
                         *(markdown(table, ()) for table in tables)])
-    (root / PAGES[1]).write_text(filled(text, {name: part}), encoding="utf-8")
+    write_part(root / PAGES[1], name, part)
     return PAGES[1]
 
 

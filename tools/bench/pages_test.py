@@ -1,5 +1,7 @@
 """Tests the plot and the rewriting of the manual: `python3 -m tools.bench.pages_test`."""
+import math
 import re
+import shutil
 import tempfile
 import unittest
 from pathlib import Path
@@ -9,6 +11,8 @@ from tests.harness import ROOT
 
 from . import cores, pages, plot
 from .figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
+from .search import curves, rows
+from .search.setting import Result
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
@@ -128,6 +132,24 @@ class Pages(unittest.TestCase):
             before = self.files()
             self.assertRaises(RuntimeError, pages.write, COMPARISON, self.root)
             self.assertEqual(self.files(), before)
+
+
+class Search(unittest.TestCase):
+    CURVE = [curves.Point(100, 80), curves.Point(400, 90), curves.Point(900, 98)]
+
+    def test_the_cost_at_a_recall_is_never_extrapolated(self) -> None:
+        self.assertEqual([curves.cost_at(self.CURVE, recall) for recall in (50, 85, 94, 98)], [100, 200, 600, 900])
+        self.assertTrue(math.isnan(curves.cost_at(self.CURVE, 99)))
+
+    def test_each_row_is_written_alone_into_the_real_page(self) -> None:
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "docs").mkdir()
+        shutil.copy(Path(ROOT, rows.PAGE), root / rows.PAGE)
+        result = Result(COMPARISON.tables[1:], curves.draw("Recall", COMPARISON.servers, [self.CURVE] * 2))
+        for written, row in enumerate(rows.ROWS, 1):
+            rows.write(row, result, "a machine", "make it", root)
+            self.assertEqual((root / rows.PAGE).read_text(encoding="utf-8").count("`make it`"), written)
+            self.assertEqual(len(ElementTree.parse(root / f"docs/{row}.svg").findall(f"{SVG}polyline")), 2)
 
 
 class Manual(unittest.TestCase):

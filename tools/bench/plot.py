@@ -85,10 +85,13 @@ def draw(comparison: Comparison) -> str:
     for line in textwrap.wrap(note, NOTE_COLUMNS):
         shapes.append(text(MARGIN, y + 8, line, "faint"))
         y += NOTE_PITCH
-    height = y + MARGIN - 8
+    return card(", ".join(comparison.servers), y + MARGIN - 8, shapes)
+
+
+def card(title: str, height: int, shapes: list[str]) -> str:
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}">',
-        f"<title>{escape(', '.join(comparison.servers))}</title>",
+        f"<title>{escape(title)}</title>",
         f"<style>{STYLE}</style>",
         f'<rect x="0.5" y="0.5" width="{WIDTH - 1}" height="{height - 1}" rx="10" class="card"/>',
         *shapes,
