@@ -42,7 +42,7 @@ std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint1
     positions.push_back(id.position);
   if (!budget.ok()) return std::nullopt;
   std::ranges::sort(positions);
-  positions.erase(std::ranges::unique(positions).begin(), positions.end());
+  positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
   return positions;
 }
 

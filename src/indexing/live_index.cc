@@ -47,7 +47,8 @@ LiveIndex::Changes LiveIndex::covered_changes(const Effects& effects) const {
     return std::pair(at->key.position, at->key.bytes);
   };
   std::ranges::sort(covered, std::greater(), [&](auto* at) { return std::pair(key_of(at), at); });
-  covered.erase(std::ranges::unique(covered, {}, key_of).begin(), covered.end());
+  const auto has_same_key = [&](auto* one, auto* other) { return key_of(one) == key_of(other); };
+  covered.erase(std::unique(covered.begin(), covered.end(), has_same_key), covered.end());
   std::ranges::sort(covered);
   return covered;
 }
