@@ -1,5 +1,5 @@
-// Who wants to know what commands change: the data log, keyspace notifications and client tracking.
-// command/effects.h says what they get.
+// Who wants to know what commands change: the data log, keyspace notifications, client tracking
+// and search indexes. command/effects.h says what they get.
 //
 // The list changes only while all shards are held, or before the loops start. So a reader gets all
 // changes from one moment on, and a thread that holds a shard may read the list without a lock.

@@ -1,6 +1,6 @@
 // Named texts that belong to the data of a master and its replicas, but are no keys: the roster of
-// the group's copies, its slots, and those that are moving. Clients see none of them, and FLUSHALL
-// keeps them.
+// the group's copies, its slots, those that are moving, and the definitions of search indexes.
+// FLUSHALL keeps all except these definitions.
 //
 // They are side data. A change is the record "GROUPRECORD name value", and dump.rdb has one
 // auxiliary field for each name.
