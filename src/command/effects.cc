@@ -241,12 +241,12 @@ bool Effects::collect_changed() {
   return whole;
 }
 
-void Effects::write_changed(Context& cx, Args args) {
+void Effects::write_changed(Context& cx, const Args& args) {
   if (collect_changed()) write_databases(cx, args);
-  const bool own_words = changed_.size() == 1 && cx.spec.route == Route::kKeys &&
-                         args.key_count() == 1 && changed_[0].db == cx.keys.db() &&
-                         changed_[0].key.bytes == args.key().bytes && cx.spec.record == nullptr &&
-                         !cx.reply.failed();
+  const bool own_words = cx.spec.record == nullptr && changed_.size() == 1 &&
+                         cx.spec.route == Route::kKeys && args.key_count() == 1 &&
+                         changed_[0].db == cx.keys.db() &&
+                         changed_[0].key.bytes == args.key().bytes && !cx.reply.failed();
   for (const Change& change : changed_) {
     write_one(cx, args, change, own_words);
     if (has_map_ttl_ || log_lacks_keys_) write_for_maps(cx.keys.at(change.key), change);
@@ -263,7 +263,7 @@ void Effects::write_databases(Context& cx, Args args) {
   append({.key_word = 0, .words = {&flushall, 1}});
 }
 
-void Effects::write_one(Context& cx, Args args, const Change& change, bool own_words) {
+void Effects::write_one(Context& cx, const Args& args, const Change& change, bool own_words) {
   Keyspace& keyspace = cx.keys.at(change.key);
   const Found found = keyspace.peek(change.db, change.key);
   const auto written = written_.find({change.db, change.key.bytes});
@@ -287,11 +287,13 @@ void Effects::write_own_words(Context& cx, Args args, size_t key_word, uint8_t f
                               Subject subject) {
   words_.assign(args.words().begin(), args.words().end());
   words_[0] = cx.spec.name.substr(0, cx.spec.name.find('|'));
-  append_words({.flags = flags,
-                .key_word = static_cast<uint8_t>(key_word),
-                .db = static_cast<uint16_t>(cx.keys.db()),
-                .words = words_},
-               subject);
+  append(
+      {.flags = flags,
+       .key_word = static_cast<uint8_t>(key_word),
+       .db = static_cast<uint16_t>(cx.keys.db()),
+       .is_unlogged = key_word != 0 && needs_unlogged_value(flags, cx.keys.db(), words_[key_word]),
+       .words = words_},
+      subject);
 }
 
 void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word) {
@@ -305,19 +307,26 @@ void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, ui
   } else {
     const bool has_map_ttl = found && (found->has_map_ttl() || repeats_map_ttl_) &&
                              (whole_ == key.position || words[0] == "PEXPIREAT");
-    append_words({.flags = flags,
-                  .key_word = key_word,
-                  .db = db,
-                  .has_map_ttl = has_map_ttl,
-                  .words = words},
-                 {&keys.at(key), found.entry});
+    append({.flags = flags,
+            .key_word = key_word,
+            .db = db,
+            .is_unlogged = needs_unlogged_value(flags, db, key.bytes),
+            .has_map_ttl = has_map_ttl,
+            .words = words},
+           {&keys.at(key), found.entry});
   }
   written_.emplace(Place(db, keep(key).bytes), gone);
 }
 
-void Effects::write_whole(Keys& keys, const Key& key, Words words) {
-  made_ = whole_ = key.position;
-  write(keys, key, words);
+void Effects::write_whole(Keys& keys, const Key& key, Found found, Words words) {
+  DEBUG_ASSERT(with_records_ && found);
+  made_.reset();
+  whole_ = key.position;
+  append({.flags = Record::kMade,
+          .db = static_cast<uint16_t>(keys.db()),
+          .has_map_ttl = found->has_map_ttl() || repeats_map_ttl_,
+          .words = {words.begin(), words.size()}},
+         {&keys.at(key), found.entry});
 }
 
 void Effects::write_value(Keys& keys, const Key& key, Found found) {
@@ -373,11 +382,10 @@ uint8_t Effects::made_flag(const Key& key) {
   return Record::kMade;
 }
 
-// For words that need the value that the key had before.
-void Effects::append_words(Record record, Subject subject) {
-  if (log_lacks_keys_ && record.has_key() && !(record.flags & (Record::kMade | Record::kGone)))
-    record.is_unlogged = log_may_lack(record.db, Key(record.key_name()));
-  append(record, subject);
+// Whether words with these flags need the earlier value of the key, and the log may lack that.
+bool Effects::needs_unlogged_value(uint8_t flags, int db, Bytes key) const {
+  return log_lacks_keys_ && !(flags & (Record::kMade | Record::kGone)) &&
+         log_may_lack(db, Key(key));
 }
 
 void Effects::append(Record record, Subject subject) {
@@ -412,11 +420,12 @@ void record_string(Context& cx, Args args, const Key& key, Found found) {
   TextBuffer buffer;
   const Bytes value = found->text(buffer);
   Effects& effects = *cx.keys.effects();
-  if (!found->has_expiry()) return effects.write_whole(cx.keys, key, {"SET", key.bytes, value});
+  if (!found->has_expiry())
+    return effects.write_whole(cx.keys, key, found, {"SET", key.bytes, value});
   // A request that has this form already keeps its spelling, as on Redis.
   const bool same_form = args.size() == 5 && equal_ignore_case(args[3], "pxat");
   effects.write_whole(
-      cx.keys, key,
+      cx.keys, key, found,
       {"SET", key.bytes, value, same_form ? args[3] : "PXAT", to_text(found->expiry_ms())});
 }
 

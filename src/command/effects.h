@@ -191,8 +191,9 @@ class Effects final : public MutationListener {
   void write(Keys& keys, const Key& key, Words words, uint8_t key_word = 1) {
     write(keys, key, std::span(words.begin(), words.size()), key_word);
   }
-  // The same for words that make all of the value, whatever was there: SET.
-  void write_whole(Keys& keys, const Key& key, Words words);
+  // Words that make all of the value, whatever was there: SET. REQUIRES: the caller is a
+  // CommandSpec::record, which runs once for each key.
+  void write_whole(Keys& keys, const Key& key, Found found, Words words);
   // The whole value of a key that is there.
   void write_value(Keys& keys, const Key& key, Found found);
   // A key of the selected database has given its value to another key. Called after the change.
@@ -241,9 +242,9 @@ class Effects final : public MutationListener {
   Key keep(const Key& key);
   void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
   bool collect_changed();
-  void write_changed(Context& cx, Args args);
+  void write_changed(Context& cx, const Args& args);
   void write_databases(Context& cx, Args args);
-  void write_one(Context& cx, Args args, const Change& change, bool own_words);
+  void write_one(Context& cx, const Args& args, const Change& change, bool own_words);
   // The key that a record is about, if it is there afterwards.
   struct Subject {
     Keyspace* home;
@@ -256,7 +257,7 @@ class Effects final : public MutationListener {
   void write_expired(const Mutation& mutation);
   void write_removed();
   void append(Record record, Subject subject = {});
-  void append_words(Record record, Subject subject = {});
+  bool needs_unlogged_value(uint8_t flags, int db, Bytes key) const;
   // -- effects_maps.cc
   void restart_ttls(Context& cx);
   void restart_unchanged(Keys& keys);

@@ -1,5 +1,6 @@
 #include "command/record.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -21,6 +22,8 @@ constexpr uint16_t kMapTtlBit = 1 << 13;
 using record_bytes::append_fixed;
 using record_bytes::append_length;
 using record_bytes::append_text;
+using record_bytes::bytes_of_length;
+using record_bytes::put_length;
 using record_bytes::Rest;
 
 // The field of the database, as the log has it.
@@ -28,10 +31,42 @@ uint16_t logged_database(const Record& record) {
   return record.has_map_ttl ? record.db | kMapTtlBit : record.db;
 }
 
+// The header of a record, with a size of 0.
+uint64_t record_header(const Record& record) {
+  const uint64_t kind = static_cast<uint64_t>(record.kind) | uint64_t{record.flags} << kFlagsShift;
+  const uint64_t key_word =
+      record.last_use_s == Record::kNoLastUse ? record.frequency : record.key_word;
+  const uint64_t database = uint64_t{logged_database(record)} |
+                            (record.is_unlogged ? kUnloggedBit : 0u) |
+                            (record.is_log_only ? kLogOnlyBit : 0u);
+  return kind << 32 | key_word << 40 | database << 48;
+}
+
+// Grows the string once for all words. False: the record is so long that zeroing its room would cost
+// more than that saves, and nothing was appended.
+bool append_short_words(std::string& to, const Record& record) {
+  constexpr size_t kShortBytesMax = 1024;
+  size_t bytes = kHeaderBytes + bytes_of_length(record.words.size());
+  for (const Bytes& word : record.words) bytes += bytes_of_length(word.size()) + word.size();
+  if (bytes > kShortBytesMax) return false;
+  const size_t begin = to.size(), units = (bytes + kUnit - 1) / kUnit;
+  to.append(units * kUnit, '\0');
+  const uint64_t header = record_header(record) | units;
+  memcpy(&to[begin], &header, sizeof header);
+  char* at = put_length(&to[begin + kHeaderBytes], record.words.size());
+  for (const Bytes& word : record.words)
+    at = std::copy_n(word.data(), word.size(), put_length(at, word.size()));
+  return true;
+}
+
 bool read_words(Rest& rest, std::vector<Bytes>* words, Record* record) {
   const uint64_t count = rest.length();
   words->clear();
-  for (uint64_t i = 0; i < count && !rest.failed; i++) words->push_back(rest.text());
+  for (uint64_t i = 0; i < count && !rest.failed; i++) {
+    // Copying the view as a whole would stall on store forwarding.
+    const Bytes word = rest.text();
+    words->emplace_back(word.data(), word.size());
+  }
   record->words = *words;
   return !rest.failed && count > record->key_word;
 }
@@ -52,8 +87,8 @@ bool read_cycle(Rest& rest, Record* record) {
   return !rest.failed && record->from != 0;
 }
 
-bool read_other(Rest& rest, Record* record) {
-  record->value = rest.bytes;
+[[gnu::noinline]] bool read_other(Bytes content, Record* record) {
+  record->value = content;
   switch (record->kind) {
     case Record::Kind::kBookmark:
       return bookmark_in(*record).has_value();
@@ -73,19 +108,13 @@ bool read_other(Rest& rest, Record* record) {
 }  // namespace
 
 void append_record(std::string& to, const Record& record) {
+  if (record.kind == Record::Kind::kWords && append_short_words(to, record)) return;
   end_record(to, begin_record(to, record));
 }
 
 size_t begin_record(std::string& to, const Record& record) {
   const size_t begin = to.size();
-  append_fixed(to, uint32_t{0});
-  to.push_back(static_cast<char>(static_cast<unsigned>(record.kind) |
-                                 static_cast<unsigned>(record.flags) << kFlagsShift));
-  const bool counted = record.last_use_s == Record::kNoLastUse;
-  to.push_back(static_cast<char>(counted ? record.frequency : record.key_word));
-  append_fixed(
-      to, static_cast<uint16_t>(logged_database(record) | (record.is_unlogged ? kUnloggedBit : 0) |
-                                (record.is_log_only ? kLogOnlyBit : 0)));
+  append_fixed(to, record_header(record));
   if (record.kind == Record::Kind::kWords) {
     append_length(to, record.words.size());
     for (const Bytes word : record.words) append_text(to, word);
@@ -131,7 +160,7 @@ void append_logged_records(std::string& to, Bytes records) {
   }
 }
 
-bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
+[[gnu::flatten]] bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   *record = {};
   Rest rest{*bytes};
   const uint64_t size = uint64_t{rest.fixed<uint32_t>()} * kUnit;
@@ -152,7 +181,7 @@ bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record) {
   if (record->kind == Record::Kind::kWords) return read_words(rest, words, record);
   if (record->kind == Record::Kind::kCycle) return read_cycle(rest, record);
   if (record->kind == Record::Kind::kValue) return read_value(rest, record);
-  if (record->kind != Record::Kind::kPart) return read_other(rest, record);
+  if (record->kind != Record::Kind::kPart) return read_other(rest.bytes, record);
   return read_value(rest, record) && part_in(*record).has_value();
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <cstring>
+#include <iterator>
 #include <string>
 
 #include "base/bytes.h"
@@ -14,9 +15,22 @@ void append_fixed(std::string& to, Number value) {
   to.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 
+inline size_t bytes_of_length(uint64_t length) {
+  size_t bytes = 1;
+  for (; length >= 128; length >>= 7) bytes++;
+  return bytes;
+}
+
+// Writes a length through an output iterator, and returns the iterator after it.
+template <typename Iterator>
+Iterator put_length(Iterator to, uint64_t length) {
+  for (; length >= 128; length >>= 7) *to++ = static_cast<char>(length | 128);
+  *to++ = static_cast<char>(length);
+  return to;
+}
+
 inline void append_length(std::string& to, uint64_t length) {
-  for (; length >= 128; length >>= 7) to.push_back(static_cast<char>(length | 128));
-  to.push_back(static_cast<char>(length));
+  put_length(std::back_inserter(to), length);
 }
 
 // A long text leaves room for what follows it. Otherwise the next byte would move all of it.
@@ -51,8 +65,9 @@ struct Rest {
   }
   uint64_t length() {
     uint64_t length = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      const auto byte = fixed<uint8_t>();
+    for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
+      const auto byte = static_cast<uint8_t>(bytes.front());
+      bytes.remove_prefix(1);
       length |= uint64_t{byte & 127u} << shift;
       if (byte < 128) return length;
     }

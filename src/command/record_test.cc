@@ -46,6 +46,18 @@ TEST_CASE("record: what was written is read, one behind the other") {
   CHECK(record.from == 12);
 }
 
+TEST_CASE("record: words of any length have the same bytes, written at once or in two halves") {
+  for (size_t length = 0; length < 1100; length++) {
+    const std::string value(length, 'v');
+    const Bytes words[] = {"HSET", "key", Bytes(), value};
+    const Record record{.flags = Record::kJoined, .db = 9, .has_map_ttl = true, .words = words};
+    std::string at_once = "earlier", in_halves = at_once;
+    append_record(at_once, record);
+    end_record(in_halves, begin_record(in_halves, record));
+    REQUIRE(at_once == in_halves);
+  }
+}
+
 TEST_CASE("record: one that is cut or damaged anywhere is refused, or read within its bytes") {
   const Bytes words[] = {"SET", "key", "value"};
   std::string whole;
