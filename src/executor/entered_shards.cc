@@ -1,11 +1,24 @@
 #include "executor/entered_shards.h"
 
+#include <sched.h>
+
 #include <algorithm>
 
 #include "base/clock.h"
 #include "base/prefetch.h"
 
 namespace cobnut {
+namespace {
+
+bool runs_on_one_cpu() noexcept {
+  cpu_set_t cpus;
+  return sched_getaffinity(0, sizeof cpus, &cpus) == 0 && CPU_COUNT(&cpus) == 1;
+}
+
+// In a process that starts on one CPU, the holder of a shard cannot run while a loop spins for it.
+const bool kSpinsInVain = runs_on_one_cpu();
+
+}  // namespace
 
 EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& counters)
     : server_(server),
@@ -42,7 +55,7 @@ Entering EnteredShards::await(std::span<Shard* const> shards, LockMode mode) {
   leave();
   awaited_.clear();
   for (Shard* shard : shards) awaited_.push_back(&shard->lock);
-  Patience patience(Patience::kUsualUs - waited_us_);
+  Patience patience(kSpinsInVain ? 0 : Patience::kUsualUs - waited_us_);
   const Entering end = enter_in_order(awaited_, mode, port_, patience);
   waited_us_ += std::max(patience.waited_us(), Patience::kUsualUs / 4);
   if (end == Entering::kInterrupted && waited_us_ < Patience::kUsualUs) return end;
