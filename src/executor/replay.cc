@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "command/arguments.h"
@@ -40,6 +41,23 @@ bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
   if (spec.name == "set") return has_option(words.subspan(3), {"ex", "px"});
   if (spec.name == "getex") return has_option(words.subspan(2), {"ex", "px"});
   return spec.type == Type::kStream || (spec.flags & kCountsFromNow);
+}
+
+// Applies what record_string() writes, which is most of a usual log, without the cost of a call.
+// False: the command has to run, since the record has another form or the value was not stored.
+bool store_plain_set(const Record& record, const Key& key, Keyspace& home, int64_t now_ms) {
+  const std::span<const Bytes> words = record.words;
+  if (words[0] != "SET" || record.key_word != 1 || (record.flags & Record::kGone)) return false;
+  int64_t expiry_ms = kNoExpiry;
+  if (words.size() != 3) {
+    if (words.size() != 5 || words[3] != "PXAT") return false;
+    expiry_ms = parse_int(words[4]).value_or(0);
+    if (expiry_ms <= std::max<int64_t>(now_ms, 0)) return false;
+  }
+  const AtTime then(home, now_ms);
+  const ModeScope as_recorded(Keyspace::kWithoutMapTtl, home);
+  return home.put(record.db, key, home.edit(record.db, key), string_value(words[2]), expiry_ms,
+                  Event::kSet) == Written::kOk;
 }
 
 std::string text_of(const Output& output) {
@@ -175,6 +193,7 @@ Status Replay::rename(const Record& record) {
 
 Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keyspace,
                            int64_t now_ms) {
+  if (store_plain_set(record, key, keyspace, nothing_due_ ? kNothingDue : now_ms)) return Ok{};
   if (SideData* const kind = server_.side_data.of_command(record.words[0])) {
     if (kind->traits.has_keys && record.key_word == 1) return kind->apply(record.words, nullptr);
     return Error{shown(record) + " names another key than its record"};

@@ -30,7 +30,9 @@ Result<std::unique_ptr<FileBytes>> FileBytes::take(int file) {
   const auto size = static_cast<size_t>(facts.st_size);
   void* at = nullptr;
   if (ready.ok() && size > 0) {
-    at = mmap(nullptr, size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    // Newer kernels align a mapping of this length for huge pages.
+    at = mmap(nullptr, whole_steps(size), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
+              -1, 0);
     if (at == MAP_FAILED) ready = failed("find addresses for it: ");
   }
   if (!ready.ok()) {
@@ -44,6 +46,8 @@ Result<std::unique_ptr<FileBytes>> FileBytes::read(const std::string& path) {
   auto opened = open(path);
   if (!opened.ok()) return opened;
   FileBytes& file = **opened;
+  // Faulting in small pages takes several times as long as the copy. A kernel may refuse the advice.
+  madvise(file.at_, file.size_, MADV_HUGEPAGE);
   file.bring(file.at_ + file.size_);
   close(std::exchange(file.file_, -1));
   if (!file.problem_.empty()) return Error{file.problem_};
@@ -51,14 +55,14 @@ Result<std::unique_ptr<FileBytes>> FileBytes::read(const std::string& path) {
 }
 
 FileBytes::~FileBytes() {
-  if (begin_ < size_) munmap(at_ + begin_, size_ - begin_);
+  if (begin_ < size_) munmap(at_ + begin_, whole_steps(size_) - begin_);
   if (file_ >= 0) close(file_);
 }
 
 const char* FileBytes::bring(const char* end) {
   const auto wanted = static_cast<size_t>(end - at_);
   while (there_ < wanted && problem_.empty()) {
-    const size_t to = std::min(size_, (wanted + kStep - 1) / kStep * kStep);
+    const size_t to = std::min(size_, whole_steps(wanted));
     if (mprotect(at_ + there_, to - there_, PROT_READ | PROT_WRITE) != 0) {
       problem_ = failed("get memory for it: ").message;
     } else if (copy(there_, at_ + there_, to - there_)) {

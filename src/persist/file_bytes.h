@@ -36,6 +36,8 @@ class FileBytes final : public rdb::FileInput {
     all_ = {at, size};
   }
 
+  static size_t whole_steps(size_t bytes) { return (bytes + kStep - 1) / kStep * kStep; }
+
   int file_;
   char* const at_;  // addresses for the whole file
   const size_t size_;

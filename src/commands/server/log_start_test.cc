@@ -249,6 +249,40 @@ TEST_CASE("log start: a value that was due when a cycle copied it is there until
   CHECK(started.server.run("lrange l 0 -1") == "[\"a\", \"b\"]");
 }
 
+// A start stores the value of "SET" directly, and runs the command for "set".
+TEST_CASE("log start: a SET that is stored directly has the effect of the command") {
+  Started started;
+  const int64_t now_ms = started.server.now_ms;
+  const auto state_after = [&](const std::string& request) {
+    TestLog log;
+    log.begin(1);
+    for (const std::string& each : {std::string("rpush k a"), request}) {
+      const std::vector<std::string> words = split_line(each);
+      log.frame(data_log::testing::words_record({words.begin(), words.end()}), 0, now_ms);
+    }
+    if (!started.load(log.folder).ok()) return std::string("refused");
+    std::string state = started.digest(now_ms);
+    for (const char* query : {"object encoding k", "pexpiretime k"})
+      state += started.server.run(query);
+    return state;
+  };
+  const std::string rests[] = {"",
+                               "v",
+                               "12",
+                               std::string(20'000, 'v'),
+                               "v NX",
+                               "v PX 9000000000000",
+                               "v PXAT 9000000000000",
+                               "v PXAT " + std::to_string(now_ms),
+                               "v PXAT -1",
+                               "v PXAT soon"};
+  for (const std::string& rest : rests) {
+    CAPTURE(rest);
+    CHECK(state_after("SET k " + rest) == state_after("set k " + rest));
+  }
+  CHECK(state_after("SET k v") != state_after("SET k v NX"));
+}
+
 TEST_CASE("log start: a record that cannot be applied stops it, unless its value follows") {
   TestLog log;
   log.begin(1);

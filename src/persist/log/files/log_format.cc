@@ -26,11 +26,12 @@ Number number_at(Bytes bytes, size_t offset) {
 
 // `header`: a whole one, whose first 4 bytes are the place of this sum.
 uint32_t frame_sum(Bytes header, uint64_t salt, uint64_t offset) {
-  std::string summed;
-  append(summed, salt);
-  append(summed, offset);
-  summed.append(header.substr(sizeof(uint32_t), FrameHeader::kBytes - sizeof(uint32_t)));
-  return sum_of(summed);
+  constexpr size_t kRestBytes = FrameHeader::kBytes - sizeof(uint32_t);
+  char summed[sizeof salt + sizeof offset + kRestBytes];
+  memcpy(summed, &salt, sizeof salt);
+  memcpy(summed + sizeof salt, &offset, sizeof offset);
+  memcpy(summed + sizeof salt + sizeof offset, header.data() + sizeof(uint32_t), kRestBytes);
+  return sum_of({summed, sizeof summed});
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/prefetch.h"
 #include "command/value_record.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
@@ -19,6 +20,20 @@ namespace {
 // The generation of a kept file is not on disk. What survives either one goes to an old file.
 LogPlace::Area area_of(const CheckedFile& file) {
   return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
+}
+
+// Reads a record, and prefetches as many bytes further on in the file. Each record says where the next
+// one begins, so their cache misses would not overlap otherwise.
+bool read_ahead(const CheckedFile& file, Bytes* records, std::vector<Bytes>* words,
+                Record* record) {
+  constexpr size_t kAheadBytes = 4096, kFetchedBytesMax = 512, kCacheLineBytes = 64;
+  const Bytes all = file.bytes->bytes(), before = *records;
+  if (!read_record(records, words, record)) return false;
+  const size_t begin = static_cast<size_t>(before.data() - all.data()) + kAheadBytes;
+  const size_t end =
+      std::min(begin + std::min(before.size() - records->size(), kFetchedBytesMax), all.size());
+  for (size_t at = begin; at < end; at += kCacheLineBytes) prefetch(&all[at]);
+  return true;
 }
 
 }  // namespace
@@ -37,6 +52,7 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
       whole_(reader.from() == 0) {}
 
 void LogApplier::begin() {
+  began_ms_ = moment_at(monotonic_clock_ms()).unix_ms;
   expires_ = shards_[0]->keyspace.upkeep().active_expire();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
@@ -89,7 +105,7 @@ Status LogApplier::apply_stream(const CheckedFile& file) {
 Status LogApplier::take(const CheckedFile& file, const Frame& frame) {
   for (Bytes records = frame.records; !records.empty();) {
     Item& item = batch_[batch_size_];
-    if (!read_record(&records, &item.words, &item.record)) {
+    if (!read_ahead(file, &records, &item.words, &item.record)) {
       if (Status applied = apply_batch(file); !applied.ok()) return applied;
       return judge(file, frame, Error{"it is malformed"});
     }
@@ -150,7 +166,7 @@ void LogApplier::count_rest(const CheckedFile& file, size_t first, MarkedRecords
 Status LogApplier::take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked) {
   for (Bytes records = frame.records; !records.empty();) {
     Item& item = batch_[batch_size_];
-    if (!read_record(&records, &item.words, &item.record)) {
+    if (!read_ahead(file, &records, &item.words, &item.record)) {
       if (Status applied = apply_batch(file); !applied.ok()) return applied;
       return judge(file, frame, Error{"it is malformed"});
     }
@@ -234,7 +250,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
 }
 
 // What the record and its marks say of the key beside its value.
-void LogApplier::note_use(const Item& item) {
+void LogApplier::note_use(const Item& item) const {
   Keyspace& home = *item.home;
   Found found = home.stored(item.record.db, item.key);
   if (!found) return;
@@ -248,8 +264,7 @@ void LogApplier::note_use(const Item& item) {
   }
   if (record.kind == Record::Kind::kPart) home.set_map_ttl(record.db, item.key, record.has_map_ttl);
   if (used_ms != 0) {
-    const int64_t now_ms = moment_at(monotonic_clock_ms()).unix_ms;
-    home.set_past_use(found, {.idle_seconds = std::max<int64_t>(now_ms - used_ms, 0) / 1000});
+    home.set_past_use(found, {.idle_seconds = std::max<int64_t>(began_ms_ - used_ms, 0) / 1000});
   }
   if ((record.flags & Record::kStays) != 0) home.set_stays(record.db, item.key, found, true);
 }

@@ -61,7 +61,7 @@ class LogApplier {
   Status take(const CheckedFile& file, const Frame& frame);
   Status apply_marked(const CheckedFile& file);
   static void count_rest(const CheckedFile& file, size_t first, MarkedRecords& marked);
-  static void note_use(const Item& item);
+  void note_use(const Item& item) const;
   void count(const CheckedFile& file, Item& item) const;
   static void give_place(const Item& item);
   Status apply_stream(const CheckedFile& file);
@@ -87,6 +87,7 @@ class LogApplier {
   bool has_store_ = false;   // it has seen a record of a store
   bool whole_;               // all keys that the log holds are there
   bool expires_ = true;      // what DEBUG SET-ACTIVE-EXPIRE said before
+  int64_t began_ms_ = 0;     // Unix time of begin(), at which the clocks of the shards stand still
   uint64_t failures_ = 0;
   std::string removals_;
   Item batch_[kBatch];
