@@ -37,8 +37,13 @@ constexpr Bytes kLcsMemory =
     "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
 constexpr Bytes kNumkeys = "ERR invalid numkeys value";                  // Redis 8.4
 constexpr Bytes kKeyValuePairs = "ERR wrong number of key-value pairs";  // Redis 8.4
-constexpr Bytes kDelexCondition =
-    "ERR Invalid condition. Use IFEQ or IFNE";  // Redis 8.4 names two more
+// conditions on a value, Redis 8.8
+constexpr Bytes kDelexCondition = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE";
+constexpr Bytes kDelexType = "ERR Key should be of string type if conditions are specified";
+constexpr Bytes kDigestLength = "ERR must be exactly 16 hexadecimal characters";
+// CL.THROTTLE
+constexpr Bytes kThrottleRate = "ERR the rate must be above 0, and at most 1000000000 a second";
+constexpr Bytes kThrottleRefill = "ERR the burst takes too long to refill at this rate";
 // INCREX, Redis 8.8
 constexpr Bytes kEnxAlone = "ERR ENX flag requires an expiration";
 constexpr Bytes kBoundsCrossed = "ERR LBOUND can't be greater than UBOUND";

@@ -91,6 +91,7 @@ TEST_CASE("key access: options change it") {
       {"set k v xx get", "2:k rwgo+"},
       {"set k v keepttl", "2:k wgo"},
       {"set k v ifne nx", "2:k wgo"},
+      {"set k v ifdeq nx", "2:k wgo+"},
       {"msetex 2 a 1 b 2 ex 10", "2:a wg, 2:b wg"},
       {"msetex 2 a 1 b 2 xx", "2:a wgo+, 2:b wgo+"},
       {"delex k", "2:k wdo"},

@@ -35,6 +35,7 @@ constexpr const char* kSharingSamples[] = {
     "bitcount K 1 -2 bit",
     "bitfield_ro K get u8 3",
     "bitpos K 1",
+    "digest K",
     "exists K h:none K",
     "expiretime K",
     "geodist K 101 102",

@@ -38,9 +38,34 @@ constexpr Step kConditions[] = {
     {"delex k", ":0"},
     {"set k v", "+OK"},
     {"delex k ifeq", "-ERR wrong number of arguments for 'delex' command"},
-    {"delex k foo v", "-ERR Invalid condition. Use IFEQ or IFNE"},
+    {"delex k foo v", "-ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"},
     {"delex k ifeq v x", "-ERR wrong number of arguments for 'delex' command"},
     {"delex k", ":1"},
+};
+
+// The digests are those of redis-server 8.8.
+constexpr Step kDigests[] = {
+    {"digest k", "nil"},
+    {"set k v ifdeq short", "nil"},
+    {"delex k ifdne short", ":0"},
+    {"set k v ifdne short", "+OK"},
+    {"digest k", R"("f7042be43fb80714")"},
+    {"set k w ifdne f7042be43fb80714", "nil"},
+    {"set k w ifdeq 0000000000000000 get", R"("v")"},
+    {"set k 123 IFDEQ F7042BE43FB80714 ex 100", "+OK"},
+    {"ttl k", ":100"},
+    {"digest k", R"("404a763b3f4c8c9a")"},
+    {"set k w ifdeq short get", "-ERR must be exactly 16 hexadecimal characters"},
+    {"delex k ifdne short", "-ERR must be exactly 16 hexadecimal characters"},
+    {"set k w ifeq 123 ifdeq 404a763b3f4c8c9a", "-ERR syntax error"},
+    {R"(set k "" ifdeq short ifdeq 404a763b3f4c8c9a)", "+OK"},
+    {"delex k ifdeq 404a763b3f4c8c9a", ":0"},
+    {"delex k ifdne 2d06800538d394c2", ":0"},
+    {"delex k ifdeq 2d06800538d394c2", ":1"},
+    {"rpush k a", ":1"},
+    {"digest k", "-WRONGTYPE Operation against a key holding the wrong kind of value"},
+    {"set k v ifdne short", "-WRONGTYPE Operation against a key holding the wrong kind of value"},
+    {"delex k ifdne short", "-ERR Key should be of string type if conditions are specified"},
 };
 
 constexpr Step kMsetex[] = {
@@ -125,6 +150,11 @@ constexpr Step kIncrex[] = {
 TEST_CASE("compare and set, compare and delete") {
   TestServer server;
   replay(server, kConditions);
+}
+
+TEST_CASE("DIGEST, IFDEQ and IFDNE") {
+  TestServer server;
+  replay(server, kDigests);
 }
 
 TEST_CASE("MSETEX") {

@@ -8,6 +8,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/map_room.h"
+#include "commands/string/comparison.h"
 #include "commands/values.h"
 #include "process/server.h"
 #include "types/string/lcs.h"
@@ -129,29 +130,40 @@ void cmd_setrange(Context& cx, Args args) {
   cx.reply.integer(static_cast<int64_t>(size));
 }
 
-// -- conditional delete (Redis 8.4, Valkey 9.0)
+// -- digests and conditional deletes (Redis 8.4, Valkey 9.0)
 
-void delete_if(Context& cx, Args args, Bytes value, bool wanted_equal) {
-  const Found found = cx.keys.edit(args.key());
-  if (!string_or_absent(cx, found)) return;
+void cmd_digest(Context& cx, Args args) {
+  const Entry* const entry = cx.keys.read(args.key());
+  if (entry == nullptr) return cx.reply.null();
+  if (!string_or_absent(cx, entry)) return;
   TextBuffer buffer;
-  if (!found || (found->text(buffer) == value) != wanted_equal) return cx.reply.integer(0);
-  cx.keys.remove(args.key(), found, Event::kDel);
-  cx.reply.integer(1);
+  cx.reply.bulk(string_digest(entry->text(buffer)));
 }
 
-void cmd_delifeq(Context& cx, Args args) { delete_if(cx, args, args[2], true); }
+void delete_if(Context& cx, const Key& key, Found found, const Comparison& comparison) {
+  const std::optional<bool> holds = comparison.holds(cx, found);
+  if (!holds.has_value()) return;
+  if (*holds) cx.keys.remove(key, found, Event::kDel);
+  cx.reply.integer(*holds ? 1 : 0);
+}
+
+void cmd_delifeq(Context& cx, Args args) {
+  delete_if(cx, args.key(), cx.keys.edit(args.key()), {.operand = args[2]});
+}
 
 void cmd_delex(Context& cx, Args args) {
+  if (args.size() != 2 && args.size() != 4) return reply_wrong_arity(cx);
+  const Key key = args.key();
+  const Found found = cx.keys.edit(key);
+  if (!found) return cx.reply.integer(0);
   if (args.size() == 2) {  // plain DEL of a key of any type
-    const Found found = cx.keys.edit(args.key());
-    if (found) cx.keys.remove(args.key(), found, Event::kDel);
-    return cx.reply.integer(found ? 1 : 0);
+    cx.keys.remove(key, found, Event::kDel);
+    return cx.reply.integer(1);
   }
-  if (args.size() != 4) return reply_wrong_arity(cx);
-  const bool equal = equal_ignore_case(args[2], "ifeq");
-  if (!equal && !equal_ignore_case(args[2], "ifne")) return cx.reply.error(err::kDelexCondition);
-  delete_if(cx, args, args[3], equal);
+  if (found->type() != Type::kString) return cx.reply.error(err::kDelexType);
+  const std::optional<Comparison> comparison = Comparison::parse(args[2], args[3]);
+  if (!comparison) return cx.reply.error(err::kDelexCondition);
+  delete_if(cx, key, found, *comparison);
 }
 
 // -- LCS
@@ -279,8 +291,8 @@ constexpr CommandSpec kStringRows[] = {
      .group = "string",
      .since = "8.4.0",
      .complexity = "O(N) where N is the length of the value that is compared",
-     .summary = "Deletes a key if its value equals, or differs from, the given one.",
-     .syntax = "key [condition{IFEQ value | IFNE value}]"},
+     .summary = "Deletes a key if its value or digest equals, or differs from, the given one.",
+     .syntax = "key [condition{IFEQ value | IFNE value | IFDEQ digest | IFDNE digest}]"},
     {.name = "delifeq",
      .run = cmd_delifeq,
      .arity = 3,
@@ -295,6 +307,19 @@ constexpr CommandSpec kStringRows[] = {
      .complexity = "O(N) where N is the length of the value that is compared",
      .summary = "Deletes a key if its value equals the given one.",
      .syntax = "key value"},
+    {.name = "digest",
+     .run = cmd_digest,
+     .arity = 2,
+     .flags = kReadonly | kFast | kShares,
+     .keys = {1, 1, 1},
+     .key_flags = "RO access",
+     .route = Route::kKeys,
+     .acl = "@string",
+     .group = "string",
+     .since = "8.4.0",
+     .complexity = "O(N) where N is the length of the string",
+     .summary = "Returns the digest of the string of a key, for IFDEQ and IFDNE.",
+     .syntax = "key"},
     {.name = "get",
      .run = cmd_get,
      .arity = 2,

@@ -7,6 +7,7 @@
 #include "command/arguments.h"
 #include "command/effects.h"
 #include "command/well_formed.h"
+#include "commands/string/comparison.h"
 #include "commands/values.h"
 #include "memory/loan.h"
 #include "process/server.h"
@@ -22,18 +23,18 @@ void announce(Context& cx, const Key& key, Event event) {
 // -- the options of SET, GETEX and MSETEX
 
 struct SetOptions {
-  enum class When : uint8_t { kAlways, kNx, kXx, kIfEq, kIfNe };
+  enum class When : uint8_t { kAlways, kNx, kXx, kCompared };
   enum class Ttl : uint8_t { kNone, kKeep, kPersist, kExpiry };
   When when = When::kAlways;
   Ttl ttl = Ttl::kNone;
   bool get = false;
-  Bytes compared;         // IFEQ, IFNE
+  Comparison comparison;  // When::kCompared
   ExpiryArgument expiry;  // Ttl::kExpiry
   Bytes expiry_name;
 };
 
 // Which options a command takes besides EX, PX, EXAT and PXAT.
-enum SetWords : uint8_t { kNxXx = 1, kIfEqIfNe = 2, kGet = 4, kKeepTtl = 8, kPersist = 16 };
+enum SetWords : uint8_t { kNxXx = 1, kCompares = 2, kGet = 4, kKeepTtl = 8, kPersist = 16 };
 
 // The same option twice is fine, and the last one counts; two that contradict each other are a
 // syntax error.
@@ -41,6 +42,15 @@ bool take_when(SetOptions* options, SetOptions::When when) {
   if (options->when != SetOptions::When::kAlways && options->when != when) return false;
   options->when = when;
   return true;
+}
+
+bool take_comparison(SetOptions* options, Bytes name, Bytes operand) {
+  const std::optional<Comparison> next = Comparison::parse(name, operand);
+  if (!next) return false;
+  const Comparison last = std::exchange(options->comparison, *next);
+  if (options->when == SetOptions::When::kCompared)
+    return last.wants_equal == next->wants_equal && last.of_digest == next->of_digest;
+  return take_when(options, SetOptions::When::kCompared);
 }
 
 bool take_ttl(SetOptions* options, SetOptions::Ttl ttl, Bytes name) {
@@ -63,12 +73,6 @@ bool parse_set_options(std::span<const Bytes> words, uint8_t allowed, SetOptions
       taken = take_when(options, When::kNx);
     } else if ((allowed & kNxXx) && equal_ignore_case(word, "xx")) {
       taken = take_when(options, When::kXx);
-    } else if ((allowed & kIfEqIfNe) && more && equal_ignore_case(word, "ifeq")) {
-      taken = take_when(options, When::kIfEq);
-      options->compared = words[++i];
-    } else if ((allowed & kIfEqIfNe) && more && equal_ignore_case(word, "ifne")) {
-      taken = take_when(options, When::kIfNe);
-      options->compared = words[++i];
     } else if ((allowed & kGet) && equal_ignore_case(word, "get")) {
       taken = options->get = true;
     } else if ((allowed & kKeepTtl) && equal_ignore_case(word, "keepttl")) {
@@ -78,6 +82,8 @@ bool parse_set_options(std::span<const Bytes> words, uint8_t allowed, SetOptions
     } else if (more && expiry_option(word, &options->expiry)) {
       taken = take_ttl(options, Ttl::kExpiry, word);
       options->expiry.text = words[++i];
+    } else if (more && (allowed & kCompares)) {
+      taken = take_comparison(options, word, words[++i]);
     }
     if (!taken) return false;
   }
@@ -90,8 +96,8 @@ std::optional<int64_t> expiry_of(Context& cx, const SetOptions& options) {
   return options.ttl == SetOptions::Ttl::kKeep ? Keyspace::kKeepExpiry : kNoExpiry;
 }
 
-bool condition_holds(const SetOptions& options, Found found) {
-  TextBuffer buffer;
+// Returns nothing after an error reply.
+std::optional<bool> condition_holds(Context& cx, const SetOptions& options, Found found) {
   switch (options.when) {
     case SetOptions::When::kAlways:
       return true;
@@ -99,10 +105,8 @@ bool condition_holds(const SetOptions& options, Found found) {
       return !found;
     case SetOptions::When::kXx:
       return static_cast<bool>(found);
-    case SetOptions::When::kIfEq:
-      return found && found->text(buffer) == options.compared;
-    case SetOptions::When::kIfNe:
-      return !found || found->text(buffer) != options.compared;
+    case SetOptions::When::kCompared:
+      return options.comparison.holds(cx, found);
   }
   return false;
 }
@@ -147,18 +151,17 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   const Key key = args.key();
   const Bytes value = args[2];
   SetOptions options;
-  constexpr uint8_t kWords = kNxXx | kIfEqIfNe | kGet | kKeepTtl;
+  constexpr uint8_t kWords = kNxXx | kCompares | kGet | kKeepTtl;
   if (!parse_set_options(args.words().subspan(3), kWords, &options))
     return cx.reply.error(err::kSyntax);
   const std::optional<int64_t> expiry_ms = expiry_of(cx, options);
   if (!expiry_ms) return;
-  const bool compares =
-      options.when == SetOptions::When::kIfEq || options.when == SetOptions::When::kIfNe;
   const Found found = options.get ? cx.keys.find(key) : cx.keys.edit(key);
-  if ((options.get || compares) && !string_or_absent(cx, found)) return;
-  const bool holds = condition_holds(options, found);
-  if (options.get) return set_and_get(cx, args, found, value, holds, *expiry_ms);
-  if (!holds) return cx.reply.null();
+  if (options.get && !string_or_absent(cx, found)) return;
+  const std::optional<bool> holds = condition_holds(cx, options, found);
+  if (!holds.has_value()) return;
+  if (options.get) return set_and_get(cx, args, found, value, *holds, *expiry_ms);
+  if (!*holds) return cx.reply.null();
   if (store(cx, args, key, found, value, *expiry_ms)) cx.reply.ok();
 }
 
@@ -420,11 +423,12 @@ constexpr CommandSpec kStringSetRows[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key, whatever it held before.",
-     .syntax = "key value [condition@2.6.12{NX | XX | IFEQ compared@8.4.0 | IFNE compared@8.4.0}] "
+     .syntax = "key value [condition@2.6.12{NX | XX | IFEQ compared@8.4.0 | IFNE compared@8.4.0 | "
+               "IFDEQ digest@8.4.0 | IFDNE digest@8.4.0}] "
                "[GET@6.2.0] [expiration{EX seconds@2.6.12 | PX milliseconds@2.6.12 | EXAT "
                "unix-time-seconds@6.2.0 | PXAT unix-time-milliseconds@6.2.0 | KEEPTTL@6.0.0}]",
      .history = "2.6.12 EX, PX, NX and XX.\n6.0.0 KEEPTTL.\n6.2.0 GET, EXAT and PXAT.\n7.0.0 GET "
-                "together with NX.\n8.4.0 IFEQ and IFNE.\n"},
+                "together with NX.\n8.4.0 IFEQ, IFNE, IFDEQ and IFDNE.\n"},
     {.name = "setex",
      .run = cmd_setex,
      .arity = 4,

@@ -22,12 +22,22 @@ Request without(std::span<const Bytes> words, size_t first, size_t count) {
   return request;
 }
 
-// The condition, on a digest of the old value, was true.
+// A comparison with the old value was true on the master, so it is left out. It could fail here:
+// the bytes of a HyperLogLog may differ, and Redis accepts NX or XX after a comparison.
 std::optional<Requests> set_in_known_words(std::span<const Bytes> words) {
-  for (size_t i = 3; i + 1 < words.size(); i++) {
-    if (is(words[i], "ifdeq") || is(words[i], "ifdne")) return Requests{without(words, i, 2)};
+  const auto compares = [](Bytes word) {
+    return is(word, "ifeq") || is(word, "ifne") || is(word, "ifdeq") || is(word, "ifdne");
+  };
+  if (words.size() <= 3 || std::ranges::none_of(words.subspan(3), compares)) return std::nullopt;
+  Request request(words.begin(), words.begin() + 3);
+  for (size_t i = 3; i < words.size(); i++) {
+    if (compares(words[i])) {
+      i++;
+    } else {
+      request.emplace_back(words[i]);
+    }
   }
-  return std::nullopt;
+  return Requests{std::move(request)};
 }
 
 // IDMP producer id, or IDMPAUTO producer. An entry that was added has its id. One that was known
