@@ -30,12 +30,7 @@ bool has_option(std::span<const Bytes> words, std::initializer_list<Bytes> optio
 KeyFlags if_exists_with(Bytes option, const Args& args) {
   for (size_t i = 2; i < args.size(); i++) {
     if (equal_ignore_case(args[i], option)) return KeyFlags::kIfExists;
-    const std::span<const Bytes> word = args.words().subspan(i, 1);
-    if (has_option(word, {"ex", "px", "exat", "pxat"})) {
-      i++;
-    } else if (!has_option(word, {"ch", "gt", "lt", "incr", "keepttl"})) {
-      break;
-    }
+    if (!has_option(args.words().subspan(i, 1), {"ch", "gt", "lt", "incr"})) break;
   }
   return {};
 }

@@ -101,6 +101,9 @@ TEST_CASE("key access: options change it") {
       {"zadd k ch xx 1 m", "2:k wgo+"},
       {"zadd k 1 xx", "2:k wgo"},
       {"hsetex k ex 10 fxx fields 1 f v", "2:k wgo+"},
+      {"hsetex k fnx xx fields 1 f v", "2:k wgo+"},
+      {"hsetex k nx fields 1 f v", "2:k wgo-"},
+      {"hsetex k fields 1 nx xx", "2:k wgo"},
       {"xgroup create k g $", "2:k wgo+"},
       {"xgroup create k g $ mkstream", "2:k wgo"},
   });

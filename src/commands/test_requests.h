@@ -81,6 +81,7 @@ inline constexpr const char* kRequests[] = {
     "hset $hash $pairs",
     "hsetex $hash fnx px $ms fields $n_pairs",
     "hsetex $hash keepttl fields $n_pairs",
+    "hsetex $hash nx px $ms fields $n_pairs",
     "hsetex $hash pxat $time_ms fields $n_pairs",
     "hsetnx $hash $field $text",
     "incr $string",

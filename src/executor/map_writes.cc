@@ -21,7 +21,8 @@ void note_map_writes(Context& cx, Args args) {
     const MapTable& maps = home.map_table();
     if (!(maps.sets().ttl_on_write & map_bit(maps.match(access.db, key.bytes)))) return;
     const Found found = home.peek(access.db, key);
-    if (found && (!is_conditional || found->has_map_ttl()))
+    const bool spares_ttl = is_conditional || access.flags().has(KeyFlags::kIfAbsent);
+    if (found && (!spares_ttl || found->has_map_ttl()))
       cx.keys.effects()->note_written(access.db, key);
   });
 }

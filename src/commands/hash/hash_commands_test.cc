@@ -327,6 +327,28 @@ TEST_CASE("hashes: errors of the HEXPIRE family") {
   replay(s, kSteps);
 }
 
+TEST_CASE("hashes: NX and XX of HSETEX ask whether the key exists") {
+  TestServer server;
+  const Step steps[] = {
+      {"hsetex h xx fields 1 a 1", ":0"},
+      {"hsetex h nx fxx fields 1 a 1", ":0"},
+      {"exists h", ":0"},
+      {"hsetex h NX fnx px 10 fields 1 a 1", ":1"},
+      {"hsetex h nx fields 1 b 2", ":0"},
+      {"hsetex h xx fnx fields 1 a 2", ":0"},
+      {"hsetex h xx px 10 XX fields 1 b 3", ":1"},
+      {"hmget h a b", R"(["1", "3"])"},
+      {"hsetex h xx nx fields 1 a 1", "-ERR syntax error"},
+  };
+  replay(server, steps);
+  server.now_ms += 1000;
+  // As on Valkey, the key exists until its last expired field is removed.
+  CHECK_EQ(server.run("hsetex h nx fields 1 a 1"), ":0");
+  server.run_background();
+  CHECK_EQ(server.run("hsetex h xx fields 1 a 1"), ":0");
+  CHECK_EQ(server.run("hsetex h nx fields 1 a 1"), ":1");
+}
+
 TEST_CASE("hashes: HGETDEL, HGETEX and HSETEX") {
   in_both_forms([](TestServer& s) {
     constexpr Step kSteps[] = {

@@ -134,6 +134,7 @@ void cmd_hgetex(Context& cx, Args args) {
 
 struct SetexRequest {
   enum class Condition : uint8_t { kNone, kAllNew, kAllThere } condition = Condition::kNone;
+  std::optional<bool> wants_key;  // XX or NX, as on Valkey 9.1
   bool keep_ttl = false;
   Expiration expiration;
   std::span<const Bytes> pairs;
@@ -173,6 +174,15 @@ size_t parse_setex_option(Context& cx, std::span<const Bytes> words, SetexReques
     if (!expiration) return 0;
     request->expiration = *expiration;
     return 2;
+  }
+  if (has_option(words.first(1), {"nx", "xx"})) {
+    const bool wants_key = equal_ignore_case(words[0], "xx");
+    if (request->wants_key.value_or(wants_key) != wants_key) {
+      cx.reply.error(err::kSyntax);
+      return 0;
+    }
+    request->wants_key = wants_key;
+    return 1;
   }
   const bool all_new = equal_ignore_case(words[0], "fnx");
   if (!all_new && !equal_ignore_case(words[0], "fxx")) {
@@ -221,6 +231,8 @@ void cmd_hsetex(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return;
+  const bool exists = static_cast<bool>(found);
+  if (request->wants_key.value_or(exists) != exists) return cx.reply.integer(0);
   HashEdit hash = hash_edit(cx, key, found);
   if (!setex_condition_met(hash, *request)) return cx.reply.integer(0);
   const bool expires = request->expiration.given;
@@ -244,6 +256,14 @@ void cmd_hsetex(Context& cx, Args args) {
   const bool done = expires ? hash_committed(cx, hash, {Event::kHset, second})
                             : hash_committed(cx, hash, {Event::kHset});
   if (done) cx.reply.integer(1);
+}
+
+KeyFlags hsetex_key_flags(const Args& args) {
+  for (size_t i = 2; i < args.size() && !equal_ignore_case(args[i], "fields"); i++) {
+    if (has_option(args.words().subspan(i, 1), {"xx", "fxx"})) return KeyFlags::kIfExists;
+    if (equal_ignore_case(args[i], "nx")) return KeyFlags::kIfAbsent;
+  }
+  return {};
 }
 
 // HSET of those that are there, then their deadlines.
@@ -292,7 +312,7 @@ constexpr CommandSpec kHashGetexRows[] = {
      .flags = kWrite | kDenyOom | kFast | kGivesMemberTtl,
      .keys = {1, 1, 1},
      .key_flags = "RW update",
-     .key_flags_of = [](const Args& args) { return if_exists_with("fxx", args); },
+     .key_flags_of = hsetex_key_flags,
      .route = Route::kKeys,
      .record = record_set_fields,
      .acl = "@hash",
@@ -300,9 +320,10 @@ constexpr CommandSpec kHashGetexRows[] = {
      .since = "8.0.0",
      .complexity = "O(N) where N is the number of fields named",
      .summary = "Sets fields of a hash together with their time to live.",
-     .syntax = "key [condition{FNX | FXX}] [expiration{EX seconds:integer | PX "
-               "milliseconds:integer | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
-               "KEEPTTL}] FIELDS fields{numfields:integer data{field value}...}"},
+     .syntax =
+         "key [key-condition{NX | XX}] [condition{FNX | FXX}] [expiration{EX seconds:integer | PX "
+         "milliseconds:integer | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
+         "KEEPTTL}] FIELDS fields{numfields:integer data{field value}...}"},
 };
 static_assert(well_formed(kHashGetexRows));
 
