@@ -34,9 +34,10 @@ constexpr FlagName kFlagNames[] = {
 };
 
 constexpr std::string_view kCategories[] = {
-    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash",  "string",
-    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast",  "slow",
-    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom", "search",
+    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
+    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
+    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
+    "json",     "bloom",  "search",      "throttle",
 };
 static_assert(std::ranges::all_of(kTypeRows,
                                   [](const TypeRow& row) {

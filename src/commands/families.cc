@@ -17,6 +17,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kStringCommands, Type::kString},
     {&kStringSetCommands, Type::kString},
     {&kCounterCommands, Type::kString},
+    {&kThrottleCommands, Type::kString},
     {&kSetCommands, Type::kSet},
     {&kSetRandomCommands, Type::kSet},
     {&kSetAlgebraCommands, Type::kSet},

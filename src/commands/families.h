@@ -18,6 +18,7 @@ extern const std::span<const CommandSpec> kHashGetexCommands;
 extern const std::span<const CommandSpec> kStringCommands;
 extern const std::span<const CommandSpec> kStringSetCommands;
 extern const std::span<const CommandSpec> kCounterCommands;
+extern const std::span<const CommandSpec> kThrottleCommands;
 // commands/set
 extern const std::span<const CommandSpec> kSetCommands;
 extern const std::span<const CommandSpec> kSetRandomCommands;

@@ -35,6 +35,7 @@ inline constexpr const char* kRequests[] = {
     "bzmpop 0 2 $zset $zset max count $count",
     "bzpopmax $zset 0",
     "bzpopmin $zset $zset 0",
+    "cl.throttle $string 5 3 1 $count",
     "copy $any $any replace",
     "copy $any $any db $db",
     "decr $string",

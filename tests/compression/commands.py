@@ -16,7 +16,8 @@ REQUESTS = """GET a; MGET a b none; STRLEN a; GETRANGE a 5 -7; GETDEL a; GETEX a
     BITOP XOR c b a b a a; BITOP ONE c ids:0 a b a; BITOP ONE c none a b; BITOP DIFF c a b ids:0
     BITOP DIFF1 c ids:0 a b; BITOP ANDOR c a b a; PFADD a new; PFADD a 1; PFCOUNT a; PFCOUNT a b; PFMERGE a b
     PFDEBUG ENCODING a; PFDEBUG TODENSE a; SORT ids BY nosort GET *; SORT ids BY * ALPHA; DUMP a
-    DEBUG DIGEST-VALUE a; RENAME a b; COPY a c; MOVE a 1; EXPIREAT a 33000000000; LPUSH a x"""
+    DEBUG DIGEST-VALUE a; RENAME a b; COPY a c; MOVE a 1; EXPIREAT a 33000000000; LPUSH a x
+    DIGEST a; SET a new IFDNE 0123456789abcdef; DELEX a IFDEQ 0123456789abcdef; CL.THROTTLE a 1 1 1 0"""
 PASS_ON = "return redis.pcall(unpack(ARGV))"
 
 

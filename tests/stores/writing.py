@@ -95,6 +95,22 @@ def test_conditional_deletes(scene: Stage) -> None:
     assert store.rows().keys() == {"b", "d"}
 
 
+def test_digests_and_rate_limits(scene: Stage) -> None:
+    """DIGEST, its conditions and CL.THROTTLE load the row first"""
+    store = scene.own_store()
+    store.put(dict.fromkeys("abcd", 123))
+    _, client = scene.serve(store, THROUGH)
+    digest = "404a763b3f4c8c9a"
+    script(client, f"""DIGEST m:a -> {digest}
+        SET m:b new IFDEQ {digest} -> OK
+        DELEX m:c IFDEQ {digest} -> 1
+        DELEX m:d IFDNE {digest} -> 0""")
+    assert store.rows().keys() == {"a", "b", "d"}
+    for is_limited in (0, 1):
+        assert client.call("CL.THROTTLE", "m:limit", 0, 1, 3600)[0] == is_limited
+        script(client, "MAP.EVICT m:limit -> 1")
+
+
 def test_refused_commands(scene: Stage) -> None:
     """other types, RENAME, MOVE and SWAPDB are refused, also in EXEC and scripts, and change nothing"""
     store = scene.own_store()

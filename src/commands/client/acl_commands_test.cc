@@ -14,7 +14,7 @@ constexpr Step kAclSteps[] = {
      "[\"keyspace\", \"read\", \"write\", \"set\", \"sortedset\", \"list\", \"hash\", \"string\", "
      "\"bitmap\", \"hyperloglog\", \"geo\", \"stream\", \"pubsub\", \"admin\", \"fast\", \"slow\", "
      "\"blocking\", \"dangerous\", \"connection\", \"transaction\", \"scripting\", \"json\", "
-     "\"bloom\", \"search\"]"},
+     "\"bloom\", \"search\", \"throttle\"]"},
     {"ACL CAT nosuch", "-ERR Unknown category 'nosuch'"},
     {"ACL CAT string x",
      "-ERR unknown subcommand or wrong number of arguments for 'CAT'. Try ACL HELP."},

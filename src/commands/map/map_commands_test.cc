@@ -57,6 +57,10 @@ constexpr MapTtlCase kMapTtlCases[] = {
     {"set t:k 1", "multi; incr t:k; expire t:k 50; exec", 50, 50},
     {"set t:k 1", "multi; expire t:k 50; incr t:k; exec", 50, 10},
     {"hset t:k f v", "hset t:k g v", 9, 10},
+    {"hset t:k f v", "hsetex t:k nx fields 1 g v", 9, 10},
+    {"hset t:k f v; expire t:k 50", "hsetex t:k nx fields 1 g v", 49, 49},
+    {"cl.throttle t:k 1 1 50", "cl.throttle t:k 1 1 50", 99, 99},
+    {"cl.throttle t:k 0 1 50", "cl.throttle t:k 0 1 50", 49, 49},
     {"rpush t:k a b", "lpop t:k", 9, 10},
     {"rpush t:k a; rpush other b", "lmove other t:k left left", 9, 10},
     {"rpush t:k a b", "lmove t:k t:new left left", 9, 10},
@@ -229,7 +233,8 @@ TEST_CASE("maps: ttl-on create restarts only for a new value, ttl-on write unles
               "restore sdiffstore set sinterstore sort sunionstore zdiffstore zinterstore "
               "zrangestore zunionstore");
   check_among(commands_by_ttl("write", false),
-              "copy increx msetex pfcount psetex rename renamenx restore restore-asking set setex");
+              "cl.throttle copy increx msetex pfcount psetex rename renamenx restore "
+              "restore-asking set setex");
 }
 
 TEST_CASE("maps: a client's RESTORE applies the TTL of the map, that of a migration does not") {

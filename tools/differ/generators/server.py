@@ -215,7 +215,7 @@ def hello_rule(words, ours, theirs):
 def acl_rule(words, ours, theirs):
     """The reference runs without modules, so it lacks their categories."""
     if isinstance(ours, list) and [word.upper() for word in words[1:]] == [b"CAT"]:
-        ours = type(ours)(name for name in ours if name not in (b"json", b"bloom"))
+        ours = type(ours)(name for name in ours if name not in (b"json", b"bloom", b"search", b"throttle"))
     return rules.any_order(words, ours, theirs)
 
 
