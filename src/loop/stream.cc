@@ -99,6 +99,13 @@ void Stream::read() {
   }
 }
 
+int64_t Stream::try_read(Owner::Room room) const {
+  ASSERT(resting_ && !has_tls());
+  const ssize_t n = recv(fd_, room.data, room.size, MSG_DONTWAIT);
+  if (n > 0) return n;
+  return n < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -1;
+}
+
 void Stream::end(int error) {
   reading_ = false;
   poll();

@@ -58,6 +58,10 @@ class Stream {
   bool awaits_writable() const { return writing_; }
   // Leaves what comes in the kernel, so that the peer has to wait.
   void rest(bool rests);
+  // Reads once, and leaves the loop alone. Returns the bytes, or -1 if the socket has ended, which
+  // on_end() reports after the rest. REQUIRES: it rests, and has no TLS.
+  int64_t try_read(Owner::Room room) const;
+  int fd() const { return fd_; }
   void close();
   // Like close(), but the socket stays open for another Stream. REQUIRES: !closing().
   ConnectedSocket release();

@@ -28,10 +28,15 @@ LoopThread::~LoopThread() { discard_all(); }  // posted after the loop had ended
 Status LoopThread::start() {
   char name[16];
   snprintf(name, sizeof name, "loop-%zu", index_);
-  Result<Thread> started = start_thread(name, [this] { loop_.run(); });
+  Result<Thread> started = start_thread(name, [this] { run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   return Ok{};
+}
+
+void LoopThread::run() {
+  if (server_.cluster.enabled()) backups_.open(loop_);
+  loop_.run();
 }
 
 void LoopThread::join() { thread_.join(); }
@@ -74,6 +79,11 @@ void LoopThread::after_poll() {
     last_work_us_ = monotonic_clock_us();
   if (background_.relieve_memory()) set_timer(NextSlice::kOverdue);
   background_.gaps.after_turn(now_ms());
+}
+
+void LoopThread::read_acks() {
+  awake();  // so that the message for its own reply gate costs no system call
+  server_.replication.replication->read_acks();
 }
 
 void LoopThread::run_early_turn() {
@@ -156,8 +166,10 @@ void LoopThread::stop_now() {
 // closing, and commands that were dropped still stand in the queues of shards.
 void LoopThread::finish_stop() {
   if (first_ == nullptr && connections() == 0 && executor_.travelling().empty() &&
-      !executor_.has_work())
+      !executor_.has_work()) {
+    backups_.close();
     loop_.stop();
+  }
 }
 
 }  // namespace cobnut

@@ -21,6 +21,7 @@
 #include "executor/background/background_work.h"
 #include "executor/executor.h"
 #include "loop/loop.h"
+#include "loop/socket_watch.h"
 #include "net/connection.h"
 #include "net/metadata_watch.h"
 
@@ -68,7 +69,9 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void flush(Session& session) override { static_cast<Connection&>(session).flush(); }
   void close(Session& session) override { static_cast<Connection&>(session).close(); }
 
+  void run();
   void add(std::shared_ptr<ClientInfo> client, Bytes refusal);
+  void read_acks();
   void stop_now();
   void finish_stop();
   void set_timer(NextSlice next) { loop_.set_timer(static_cast<int64_t>(next)); }
@@ -87,6 +90,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   // this loop
   BackgroundWork background_;
   MetadataWatch metadata_;
+  SocketWatch backups_{[this] { read_acks(); }};  // open only in a cluster
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
   int64_t last_work_us_ = 0;  // monotonic: for busy-poll-us

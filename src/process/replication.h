@@ -139,6 +139,8 @@ class Replication {
   // The data log has more on disk. With appendfsync always, replicas get only that, and a backup
   // acknowledges only that.
   virtual void disk_moved() = 0;
+  // The SocketWatch of this loop reports a replica's socket. REQUIRES: no shard is held.
+  virtual void read_acks() = 0;
 
   // -- WAIT and WAITAOF
   // How many replicas have everything up to a position of the stream of changes.

@@ -96,6 +96,7 @@ void ChangeSender::read_changes() {
   const bool owes_send = std::exchange(owes_send_, false);
   if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
   if (!chunks.empty()) sent_us_ = monotonic_clock_us();
+  if (!chunks.empty()) acks_.note_send();
   if (backlog_.memory() != memory_before) on_news_();
 }
 
@@ -115,7 +116,7 @@ bool ChangeSender::try_read_changes() {
   const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
   owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
   sent_us_ = monotonic_clock_us();
-  return !owes_send_;
+  return acks_.note_send() && !owes_send_;
 }
 
 void ChangeSender::convert_all(const std::vector<data_log::Chunk>& chunks) {

@@ -30,6 +30,7 @@
 #include "persist/dump/dump_saver.h"
 #include "process/replication.h"
 #include "process/server.h"
+#include "replication/ack_watch.h"
 #include "replication/applier.h"
 #include "replication/backlog.h"
 #include "replication/converter.h"
@@ -71,6 +72,7 @@ class ChangeSender final : private Replicas::Host {
   bool is_traffic_light() const;
   // read_changes() for a borrower. False: the thread has to do the rest.
   bool try_read_changes();
+  AckWatch& acks() { return acks_; }
   // A command without a record, as PUBLISH, after all changes that were made before.
   void send(std::span<const Bytes> words);
   void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
@@ -115,6 +117,7 @@ class ChangeSender final : private Replicas::Host {
   void order_snapshot(const Snapshot::Order& order) override;
   void on_event() override { parts_.short_way.take_back(); }
   void on_replicas_changed() override;
+  void on_acknowledged() override { on_news_(); }
   void list_replicas();
   void close_killed();
 
@@ -137,6 +140,7 @@ class ChangeSender final : private Replicas::Host {
   Backlog backlog_;
   Converter converter_;
   Replicas replicas_;
+  AckWatch acks_{replicas_};
   std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed_;
   Replicas::Counts published_;
 

@@ -158,13 +158,32 @@ bool ReplicaLink::try_send() {
 
 void ReplicaLink::on_read(size_t bytes) {
   owner_.on_event();
+  take_input(bytes);
+  if (!bad_input_.empty()) close(bad_input_);
+}
+
+int ReplicaLink::stop_polling() {
+  stream_.rest(true);
+  return stream_.fd();
+}
+
+void ReplicaLink::resume_polling() { bad_input_.empty() ? stream_.rest(false) : close(bad_input_); }
+
+bool ReplicaLink::try_read() {
+  const int64_t bytes = stream_.try_read(on_room());
+  if (bytes > 0) take_input(static_cast<size_t>(bytes));
+  return bytes >= 0 && bad_input_.empty();
+}
+
+// It leaves the loop alone if the replica is online.
+void ReplicaLink::take_input(size_t bytes) {
   in_size_ += bytes;
-  heard_ms_ = loop_->now_ms();
+  heard_ms_ = monotonic_clock_ms();
   size_t at = 0;
-  while (at < in_size_ && !stream_.closing()) {
+  while (at < in_size_ && bad_input_.empty() && !stream_.closing()) {
     const auto outcome = parser_.next({in_ + at, in_size_ - at}, {}, arena_);
-    if (outcome == RequestParser::Outcome::kError) return close(std::string(parser_.error()));
-    if (outcome == RequestParser::Outcome::kIncomplete) break;
+    if (outcome == RequestParser::Outcome::kError) bad_input_ = parser_.error();
+    if (outcome != RequestParser::Outcome::kRequest) break;
     at += parser_.consumed();
     if (!parser_.words().empty()) take_request(parser_.words());
     parser_.reset();
@@ -172,7 +191,7 @@ void ReplicaLink::on_read(size_t bytes) {
   arena_.reset();
   in_size_ -= at;
   memmove(in_, in_ + at, in_size_);
-  if (in_size_ == kRoom) close("it sent a request that is too long");
+  if (in_size_ == kRoom && bad_input_.empty()) bad_input_ = "it sent a request that is too long";
 }
 
 void ReplicaLink::take_request(std::span<const Bytes> words) {
@@ -192,7 +211,7 @@ void ReplicaLink::refuse_request(std::span<const Bytes> words) {
   log::warning("replication",
                "Replica generated a reply to command '%s', disconnecting it: replica %s",
                name.c_str(), name_.c_str());
-  close("it sent a command");
+  bad_input_ = "it sent a command";
 }
 
 // "ACK offset [FACK offset-on-disk]", and perhaps a CopyReport.

@@ -18,6 +18,7 @@
 #include <string>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "loop/stream.h"
 #include "persist/dump/snapshot.h"
 #include "replication/backlog.h"
@@ -66,6 +67,11 @@ class ReplicaLink final : private Stream::Owner {
   // Like send(), but it leaves the loop alone, so another thread may call it. False: send() has to
   // do the rest. REQUIRES: it was level, and only the backlog has changed since.
   bool try_send();
+  // Between these two calls another thread polls the descriptor that is returned, and calls
+  // try_read(). False: resume_polling() has to do the rest. REQUIRES: it was level.
+  int stop_polling();
+  void resume_polling();
+  bool try_read();
   void tick(int64_t timeout_ms);  // about once a second: repl-timeout
   void close(const std::string& why);
 
@@ -83,7 +89,7 @@ class ReplicaLink final : private Stream::Owner {
   uint64_t on_disk() const { return on_disk_; }  // an offset; 0: it has not told one
   const CopyReport& report() const { return report_; }
   int64_t heard_ms() const { return heard_ms_; }
-  int64_t silent_ms() const { return loop_->now_ms() - heard_ms_; }
+  int64_t silent_ms() const { return monotonic_clock_ms() - heard_ms_; }
   bool was_too_slow() const { return was_too_slow_; }  // it was closed at a limit of the backlog
   bool is_closing() const { return stream_.closing(); }
 
@@ -96,6 +102,7 @@ class ReplicaLink final : private Stream::Owner {
   void on_writable() override { send(); }
   void on_closed() override { owner_.on_closed(*this); }
 
+  void take_input(size_t bytes);
   void take_request(std::span<const Bytes> words);
   void refuse_request(std::span<const Bytes> words);
   void acknowledge(std::span<const Bytes> words);
@@ -128,6 +135,7 @@ class ReplicaLink final : private Stream::Owner {
   int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic
   char in_[kRoom];
   size_t in_size_ = 0;
+  std::string bad_input_;  // why the link has to close; empty: it need not
   RequestParser parser_;
   Arena arena_;
 };

@@ -34,8 +34,10 @@ class Replicas final : private ReplicaLink::Owner {
     virtual void order_snapshot(const Snapshot::Order& order) = 0;
     // A replica's socket has something to read. Nothing has changed for it yet.
     virtual void on_event() = 0;
-    // A replica has come, has told its offset, or has gone.
+    // A replica has come or has gone.
     virtual void on_replicas_changed() = 0;
+    // A replica has told its offset. The thread that has read it calls this (ack_watch.h).
+    virtual void on_acknowledged() = 0;
   };
   struct Counts {
     uint64_t full = 0, partial = 0, partial_refused = 0;  // syncs
@@ -103,7 +105,7 @@ class Replicas final : private ReplicaLink::Owner {
   void give_snapshots();
   void on_event() override { host_.on_event(); }
   void on_sent(uint64_t bytes) override { counts_.sent_bytes += bytes; }
-  void on_acknowledged(ReplicaLink&) override { host_.on_replicas_changed(); }
+  void on_acknowledged(ReplicaLink&) override { host_.on_acknowledged(); }
   void on_closed(ReplicaLink& link) override;
 
   Loop& loop_;

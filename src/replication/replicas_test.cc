@@ -80,6 +80,7 @@ class Master final : private Replicas::Host {
   void order_snapshot(const Snapshot::Order& order) override { orders.push_back(order); }
   void on_event() override {}
   void on_replicas_changed() override {}
+  void on_acknowledged() override {}
 
   const CommandTable table_{{}};  // none is known
   TestLoop loop_;

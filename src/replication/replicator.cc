@@ -105,12 +105,18 @@ bool Replicator::before_poll() {
     loop_.stop();
     return false;
   }
-  const bool lends = link_ == nullptr && !next_role_ && !with_final_offset_ && !ends_;
-  return prepare_sleep() && short_way_.sleep(lends && sender_.may_lend());
+  const bool lends =
+      link_ == nullptr && !next_role_ && !with_final_offset_ && !ends_ && sender_.may_lend();
+  if (!prepare_sleep()) return false;
+  // With appendfsync always, each sync of the disk wakes this thread anyway.
+  if (lends && server_.backups.holds.load() && !server_.data_log.holds.load())
+    sender_.acks().begin_if_due();
+  return short_way_.sleep(lends);
 }
 
 void Replicator::after_poll() {
   short_way_.begin_turn();
+  sender_.acks().end();
   awake();
   deliver_all();
   run_all();

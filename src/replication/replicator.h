@@ -87,6 +87,7 @@ class Replicator final : public Replication,
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
   void send(std::vector<std::string> words) override;
   void disk_moved() override;
+  void read_acks() override;
   size_t count_with(uint64_t position, bool on_disk) const override;
   uint64_t position() const override { return feed_.appended(); }
   void await(Wanted wanted) override;
@@ -150,6 +151,7 @@ class Replicator final : public Replication,
   bool looks_in_each_turn() const;
   void look_at_copy();
   void report_copies(uint64_t gate);
+  void pass_reports();
   void wake_waiting();
   void end_wait(ClientInfo& client);
   void publish_facts();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "loop/socket_watch.h"
 #include "process/cluster.h"
 #include "replication/replicator.h"
 
@@ -71,10 +72,26 @@ void Replicator::look_at_copy() {
 
 // Ends the look of a master.
 void Replicator::report_copies(uint64_t gate) {
-  sender_.tell(copies_);
-  copy_keeper_->take_reports(copies_);
+  pass_reports();
   copy_keeper_->end_look(gate, sender_.counts() ? std::optional(sender_.offset()) : std::nullopt,
                          true);
+}
+
+void Replicator::pass_reports() {
+  sender_.tell(copies_);
+  copy_keeper_->take_reports(copies_);
+}
+
+// This needs no look: a copy can only acknowledge an offset that an earlier look has reported.
+void Replicator::read_acks() {
+  const auto read = [this] {
+    if (server_.replication.is_replica.load() || !sender_.acks().try_read()) return false;
+    pass_reports();
+    return true;
+  };
+  if (short_way_.borrow(read)) return;
+  SocketWatch::of_this_thread()->end();  // or this loop would spin until the thread has a core
+  wake();
 }
 
 }  // namespace cobnut::replication

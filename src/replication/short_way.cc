@@ -22,17 +22,18 @@ void ShortWay::begin_turn() {
   deliver_all();
 }
 
+// A borrower keeps the sleep protocol (I10) in the thread's place.
 void ShortWay::wake() {
-  if (!borrow()) wake_thread_();
+  const auto send = [this] {
+    deliver_all();
+    return turn_() && prepare_sleep();
+  };
+  if (!borrow(send)) wake_thread_();
 }
 
-// A borrower keeps the sleep protocol (I10) in the thread's place.
-bool ShortWay::borrow() {
+bool ShortWay::borrow(const std::function<bool()>& work) {
   if (HeldCount::of_this_thread() != 0 || !mutex_.try_lock()) return false;  // I2
-  if (is_lent_) {
-    deliver_all();
-    is_lent_ = turn_() && prepare_sleep();
-  }
+  is_lent_ = is_lent_ && work();
   const bool is_done = is_lent_;
   mutex_.unlock();
   return is_done;

@@ -29,9 +29,13 @@ class ShortWay final : public LoopPort {
   // After its poll. The thread must then read the feed.
   void begin_turn();
 
+  // -- any other thread
+  // Does `work` in the lent turn. False: the turn is not free, or `work` has returned false. Then
+  // the caller must wake the replication thread.
+  bool borrow(const std::function<bool()>& work);
+
  private:
   void wake() override;
-  bool borrow();
 
   const std::function<bool()> turn_;
   const std::function<void()> wake_thread_;
