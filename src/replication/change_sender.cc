@@ -18,11 +18,10 @@ namespace {
 
 constexpr size_t kMarksMax = 4096;
 // What a borrower takes on. Each replica costs it a system call of about 10 us.
-constexpr uint64_t kLightBytesMax = 2048;  // of the feed: about 14 SETs of 64 bytes
-constexpr int64_t kLightPauseUs = 30;      // since changes were last sent
 constexpr size_t kLightReplicasMax = 3;
-// Bytes in the backlog's last block. Commands are a few times as long as their records at most.
-constexpr uint64_t kLightRoomLeast = 8 * kLightBytesMax;
+// Commands are at most so many times as long as their records. They must fit into the last block of
+// the backlog.
+constexpr uint64_t kGrowthMax = 8;
 
 uint64_t epoch_of(const Server& server) { return server.replication.epoch.load(); }
 
@@ -89,14 +88,18 @@ void ChangeSender::begin_leading() {
 void ChangeSender::read_changes() {
   if (!converts_) return;
   const uint64_t before = backlog_.end(), memory_before = backlog_.memory();
+  const uint64_t position_before = position_;
   const std::vector<data_log::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
   convert_all(chunks);
   if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
   const bool owes_send = std::exchange(owes_send_, false);
   if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
-  if (!chunks.empty()) sent_us_ = monotonic_clock_us();
-  if (!chunks.empty()) acks_.note_send();
+  if (!chunks.empty()) {
+    const int64_t now_us = monotonic_clock_us();
+    traffic_.note_send(position_ - position_before, now_us, now_us);  // no loop has lost time
+    acks_.note_send();
+  }
   if (backlog_.memory() != memory_before) on_news_();
 }
 
@@ -106,16 +109,18 @@ bool ChangeSender::may_lend() const {
 }
 
 bool ChangeSender::is_traffic_light() const {
-  return reader_.waiting() <= kLightBytesMax && backlog_.room() >= kLightRoomLeast &&
-         monotonic_clock_us() - sent_us_ >= kLightPauseUs;
+  const uint64_t bytes = reader_.waiting();
+  return traffic_.is_light(bytes, monotonic_clock_us()) && backlog_.room() >= kGrowthMax * bytes;
 }
 
 bool ChangeSender::try_read_changes() {
+  const uint64_t position_before = position_;
+  const int64_t began_us = monotonic_clock_us();
   convert_all(reader_.take());
   show_durable();
   const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
   owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
-  sent_us_ = monotonic_clock_us();
+  traffic_.note_send(position_ - position_before, began_us, monotonic_clock_us());
   return acks_.note_send() && !owes_send_;
 }
 

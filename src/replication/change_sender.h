@@ -37,6 +37,7 @@
 #include "replication/listed_peer.h"
 #include "replication/replicas.h"
 #include "replication/short_way.h"
+#include "replication/traffic_meter.h"
 
 namespace cobnut::replication {
 
@@ -151,7 +152,7 @@ class ChangeSender final : private Replicas::Host {
   uint64_t shown_ = UINT64_MAX;  // the offset up to which replicas get the bytes
   bool asks_ = false;
   bool owes_send_ = false;  // a borrower has left bytes in the backlog
-  int64_t sent_us_ = 0;     // monotonic: when changes were last sent
+  TrafficMeter traffic_;
   int64_t pinged_ms_ = 0;
   int64_t used_ms_ = 0;  // when there was a replica
 
