@@ -10,9 +10,11 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstring>
 
+#include "memory/fit_heap.h"
 #include "memory/spare_mappings.h"
 #endif
 
@@ -100,14 +102,36 @@ int own_arena_flags() {
   return MALLOCX_ARENA(arena) | MALLOCX_TCACHE_NONE;
 }
 
-// The size alone says whether a block is mapped and how long the mapping is: nothing is kept about
-// it.
-constexpr size_t kHeapMax = 2 * 1024 * 1024;  // bytes; a mapping costs 3 us and its pages' faults
+// The size alone says where a block is from, and how long its mapping is.
+constexpr size_t kHeapMax = FitHeap::kBlockBytesMax;  // a mapping costs 3 us and its pages' faults
 // Mappings grow by this: an append costs a system call each 64 KiB, and not each page. What was
 // never written to is not resident.
 constexpr size_t kMappingStep = 64 * 1024;
 
 bool is_mapped(size_t bytes) { return bytes > kHeapMax; }
+
+// jemalloc keeps the sizes that its slabs hold without waste. The nodes of collections have such
+// sizes, and cannot be moved out of the way.
+bool is_fitted(size_t bytes) {
+  constexpr size_t kSlabBlockMax = 14 * 1024;
+  return bytes > FitHeap::kBlockBytesMin && !is_mapped(bytes) &&
+         (bytes > kSlabBlockMax || bytes != block_class(bytes));
+}
+
+bool is_in_slab(size_t bytes) { return !is_mapped(bytes) && !is_fitted(bytes); }
+
+std::array<FitHeap, 8>& fit_heaps() {
+  static auto& heaps = *new std::array<FitHeap, 8>;  // never destroyed, as the allocators
+  return heaps;
+}
+
+// One heap reuses its holes best. So a thread takes the next only if it would have to wait.
+char* allocate_fitted(size_t bytes) {
+  for (FitHeap& heap : fit_heaps()) {
+    if (char* const block = heap.try_allocate(bytes)) return block;
+  }
+  return fit_heaps().front().allocate(bytes);
+}
 
 size_t mapping_bytes(size_t bytes) {
   return (bytes + kMappingStep - 1) / kMappingStep * kMappingStep;
@@ -168,6 +192,7 @@ bool look_at_slab(const char* block, SlabUse* use) {
 class PooledAllocator final : public LargeAllocator {
  public:
   char* allocate(size_t bytes) override {
+    if (is_fitted(bytes)) return allocate_fitted(bytes);
     return is_mapped(bytes) ? map(bytes) : heap_.allocate(bytes);
   }
   char* allocate_to_fill(size_t bytes) override {
@@ -177,9 +202,10 @@ class PooledAllocator final : public LargeAllocator {
   char* reallocate(char* block, size_t old_bytes, size_t bytes) override {
     ASSERT(block != nullptr);
     if (is_mapped(old_bytes) && is_mapped(bytes)) return remap(block, old_bytes, bytes);
-    if (!is_mapped(old_bytes) && !is_mapped(bytes)) {
+    if (is_in_slab(old_bytes) && is_in_slab(bytes))
       return heap_.reallocate(block, old_bytes, bytes);
-    }
+    if (is_fitted(old_bytes) && is_fitted(bytes) && FitHeap::of(block).resize(block, bytes))
+      return block;
     char* const moved = allocate(bytes);
     if (moved == nullptr) return nullptr;
     memcpy(moved, block, std::min(old_bytes, bytes));
@@ -187,11 +213,12 @@ class PooledAllocator final : public LargeAllocator {
     return moved;
   }
   void release(char* block, size_t bytes) override {
+    if (is_fitted(bytes)) return FitHeap::of(block).release(block);
     is_mapped(bytes) ? unmap(block, mapping_bytes(bytes)) : heap_.release(block, bytes);
   }
   bool recycle(char* block, size_t bytes) override {
     if (is_mapped(bytes)) return spare_mappings().keep({block, mapping_bytes(bytes)});
-    heap_.release(block, bytes);
+    release(block, bytes);
     return true;
   }
   size_t release_part(char* block, size_t bytes, size_t part) override {
@@ -208,11 +235,13 @@ class PooledAllocator final : public LargeAllocator {
     return is_mapped(bytes) ? std::min(old_bytes, bytes) : bytes;
   }
   size_t held_bytes(const char* block, size_t bytes) const override {
+    if (is_fitted(bytes)) return FitHeap::held_bytes(bytes);
     return is_mapped(bytes) ? mapping_bytes(bytes) : heap_.held_bytes(block, bytes);
   }
   bool should_move(const char* block, size_t bytes) const override {
+    if (is_fitted(bytes)) return FitHeap::of(block).should_move(block);
     SlabUse use;
-    if (bytes > shares_pages_max_ || !look_at_slab(block, &use)) return false;
+    if (is_mapped(bytes) || !look_at_slab(block, &use)) return false;
     if (use.free == 0 || use.next_slab == nullptr) return false;
     if (block >= use.next_slab && block < use.next_slab + use.bytes) return false;
     // Not worth it while slabs of this size are nearly full, or for one that is fuller than most.
@@ -222,7 +251,6 @@ class PooledAllocator final : public LargeAllocator {
 
  private:
   HeapAllocator heap_{own_arena_flags()};
-  const size_t shares_pages_max_ = heap_page_bytes() * 7 / 2;  // bytes: the largest in a slab
 };
 
 std::atomic<size_t> allocated_seen{0}, active_seen{0};  // by heap_stats()
@@ -237,7 +265,8 @@ void for_all_arenas(const char* what) {
 
 }  // namespace
 
-LargeAllocator& large_allocator(AllocatorKind kind) {
+// Not inlined, since SET would take in the construction of both.
+[[gnu::noinline]] LargeAllocator& large_allocator(AllocatorKind kind) {
   // Never destroyed: threads may still release at exit.
   static auto& pooled = *new PooledAllocator;
   static auto& standard = *new StandardAllocator;
@@ -255,6 +284,13 @@ HeapStats heap_stats() {
   stats.active = heap_stat("stats.active");
   stats.resident = heap_stat("stats.resident");
   stats.retained = heap_stat("stats.retained");
+  for (const FitHeap& heap : fit_heaps()) {
+    const FitHeap::Use use = heap.use();
+    stats.allocated += use.allocated;
+    stats.active += use.active;
+    stats.resident += use.active + use.resting;
+    stats.retained += use.mapped - use.active - use.resting;
+  }
   allocated_seen.store(stats.allocated, std::memory_order_relaxed);
   active_seen.store(stats.active, std::memory_order_relaxed);
 #endif
@@ -283,6 +319,7 @@ std::string heap_report() {
 void decay_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("decay");
+  for (FitHeap& heap : fit_heaps()) heap.give_back(FitHeap::Pages::kRestingSinceLastCall);
   spare_mappings().decay();
 #endif
 }
@@ -292,7 +329,8 @@ void relieve_heap([[maybe_unused]] size_t rest) {
   heap_stats();  // brings the statistics up to date
   char name[48];
   snprintf(name, sizeof name, "stats.arenas.%u.pdirty", MALLCTL_ARENAS_ALL);
-  const size_t resting = heap_stat(name) * heap_page_bytes();
+  size_t resting = heap_stat(name) * heap_page_bytes();
+  for (const FitHeap& heap : fit_heaps()) resting += heap.use().resting;
   if (resting > rest) return purge_heap();
   spare_mappings().shrink_to(rest - resting);
 #endif
@@ -301,6 +339,7 @@ void relieve_heap([[maybe_unused]] size_t rest) {
 void purge_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("purge");
+  for (FitHeap& heap : fit_heaps()) heap.give_back(FitHeap::Pages::kAllResting);
   spare_mappings().shrink_to(0);
 #endif
 }

@@ -1,9 +1,10 @@
 // Memory for what is too large for the pool: long strings, long keys, and large collections. The
 // option `allocator` chooses between two:
 //
-//   pooled     Blocks of up to 2 MiB come from a jemalloc arena that only this data uses. It works
-//              without thread caches, since these would keep some MiB for each thread; that costs
-//              120 ns for allocating and releasing a block, instead of 32.
+//   pooled     Small blocks come from a jemalloc arena that only this data uses. It works without
+//              thread caches, since these would keep some MiB for each thread; that costs 120 ns
+//              for allocating and releasing a block, instead of 32.
+//              Blocks of 2 KiB to 2 MiB that jemalloc would round up or pad come from a FitHeap.
 //              Each larger block is a memory mapping of its own. It grows without being copied, and
 //              its memory goes back to the operating system at once, unless long arguments are
 //              arriving that can use it (spare_mappings.h).
@@ -62,9 +63,7 @@ class LargeAllocator {
   // How much memory the block really takes, with rounding and padding. At least `bytes`, which is
   // what was asked for.
   virtual size_t held_bytes(const char* block, size_t bytes) const = 0;
-  // Whether pages would sooner become free if the content moved to a new block. Blocks of up to
-  // 3.5 pages share them with others of their size; this one has fewer neighbours than most. About
-  // 200 ns.
+  // Whether pages would sooner become free if the content moved to a new block. About 200 ns.
   virtual bool should_move(const char* block, size_t bytes) const {
     static_cast<void>(block);
     static_cast<void>(bytes);
@@ -74,7 +73,7 @@ class LargeAllocator {
 
 LargeAllocator& large_allocator(AllocatorKind kind);  // one of each per process
 
-// Numbers of the general heap, for INFO memory (zeros without jemalloc).
+// Numbers of jemalloc and the FitHeaps together, for INFO memory (zeros without jemalloc).
 struct HeapStats {
   size_t allocated = 0, active = 0, resident = 0, retained = 0;  // bytes
 };

@@ -68,7 +68,7 @@ void Loan::end() {
   }
 }
 
-bool is_lent(const char* block, size_t bytes) {
+[[gnu::noinline]] bool is_lent(const char* block, size_t bytes) {
   if (!may_be_lent(block, bytes)) return false;
   LoanTablePart& part = loans_of(block);
   const MutexLock lock(part.mutex);

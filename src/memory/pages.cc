@@ -69,22 +69,6 @@ size_t longest_stretch(uint64_t bits) {
 
 uint64_t span_bits(size_t first, size_t count) { return ((uint64_t{1} << count) - 1) << first; }
 
-// A page aligned to its size: the surplus of a mapping of twice the size is cut off. nullptr: no
-// memory.
-char* map_page(size_t page_bytes) {
-  void* mapped =
-      mmap(nullptr, 2 * page_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (mapped == MAP_FAILED) return nullptr;
-  char* const begin = static_cast<char*>(mapped);
-  const size_t before = -reinterpret_cast<uintptr_t>(begin) % page_bytes;
-  char* const page = begin + before;
-  if (before != 0) munmap(begin, before);
-  munmap(page + page_bytes, page_bytes - before);
-  madvise(page, page_bytes, MADV_NOHUGEPAGE);  // advice: a kernel without huge pages refuses it
-  poison(page, page_bytes);
-  return page;
-}
-
 // A kernel before 6.1 does not know MADV_COLLAPSE; its own thread then does the work in time.
 void move_to_huge_pages(char* page, size_t page_bytes) {
   constexpr int kMadvCollapse = 25;  // <linux/mman.h> of 6.1; not yet in Debian 12's <sys/mman.h>
@@ -149,8 +133,9 @@ char* PagePool::allocate(size_t spans) {
   char* memory = allocate_from_pages(spans);
   while (memory == nullptr) {
     lock.unlock();
-    char* const mapped = map_page(page_bytes_);
+    char* const mapped = map_aligned(page_bytes_);
     if (mapped == nullptr) return nullptr;
+    poison(mapped, page_bytes_);
     auto* page = new (std::nothrow) Page{mapped, all_spans(), 0, 0, nullptr, nullptr, nullptr};
     if (page == nullptr) {
       unmap_page(mapped, page_bytes_);

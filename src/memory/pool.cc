@@ -25,6 +25,8 @@ constexpr uint16_t kNoBlock = UINT16_MAX;  // of granules
 constexpr uint8_t kFrameFree = UINT8_MAX;  // of size classes
 constexpr uint8_t kNoRoom = UINT8_MAX;     // of orders
 constexpr uint32_t kAllFrames = 0xffff;
+// A fine class leaves half a span unused. With so much in blocks, it saves as much on average.
+constexpr uint32_t kFramesOfCommonSize = 8 * kFramesPerSpan;
 
 // The first bytes of a free block: the granule (in the span) of the next free block of its run.
 using Link [[gnu::may_alias]] = uint16_t;
@@ -84,6 +86,7 @@ struct alignas(64) Pool::Span {
   uint16_t free_frames;      // bit i: frame i belongs to no run
   uint8_t order;             // of the longest run that it has room for, or kNoRoom
   bool retired;
+  uint8_t begun_for[kFramesPerSpan];  // by the first frame of a run: see frames_for_
 };
 
 // Where the blocks of Source::kHeap are. An index of the span table stands for a region: 64 KiB of
@@ -125,15 +128,9 @@ inline void Pool::prefetch_next(uint32_t number) const {
   prefetch(at(number / kFramesPerSpan << 12) + granule * kGranule);
 }
 
-Handle Pool::allocate(size_t bytes) {
-  ASSERT_OP(bytes, <=, kPoolBlockMax);
-  const uint32_t size_class = size_class_of(bytes);
-  uint32_t number = partial_[size_class];
-  if (number == kNone) [[unlikely]] {
-    if (heap_ != nullptr) return allocate_from_heap(size_class);
-    number = take_run(size_class);
-    if (number == kNone) return kNoHandle;
-  }
+// REQUIRES: a run of the class has a free block.
+[[gnu::always_inline]] inline Handle Pool::take_block(uint32_t size_class) {
+  const uint32_t number = partial_[size_class];
   Run& run = run_at(number);
   const uint32_t span = number / kFramesPerSpan;
   const SizeClass& shape = kSizeClass[size_class];
@@ -152,6 +149,27 @@ Handle Pool::allocate(size_t bytes) {
   const Handle handle = span << 12 | granule;
   unpoison(at(handle), shape.bytes());
   return handle;
+}
+
+Handle Pool::allocate(size_t bytes) {
+  ASSERT_OP(bytes, <=, kPoolBlockMax);
+  const uint32_t size_class = size_class_of(bytes);
+  if (partial_[size_class] == kNone) [[unlikely]]
+    return allocate_elsewhere(size_class);
+  return take_block(size_class);
+}
+
+// No run of the class has room. A free block of its coarse class is better than a new run.
+[[gnu::noinline]] Handle Pool::allocate_elsewhere(uint32_t wanted) {
+  if (heap_ != nullptr) return allocate_from_heap(wanted);
+  const uint32_t coarse = kSizeClass[wanted].coarse;
+  const bool is_common = frames_for_[wanted] >= kFramesOfCommonSize;
+  return allocate_in(is_common && partial_[coarse] == kNone ? wanted : coarse, wanted);
+}
+
+Handle Pool::allocate_in(uint32_t size_class, uint32_t wanted) {
+  if (partial_[size_class] == kNone && !take_run(size_class, wanted)) return kNoHandle;
+  return take_block(size_class);
 }
 
 void Pool::release(Handle handle) {
@@ -176,12 +194,15 @@ void Pool::release(Handle handle) {
 }
 
 size_t Pool::block_bytes_of(Handle handle) const {
+  return heap_ != nullptr ? malloc_usable_size(at(handle)) : kSizeClass[class_of(handle)].bytes();
+}
+
+uint32_t Pool::class_of(Handle handle) const {
   const uint32_t span = span_of(handle);
   ASSERT(span < span_limit_ && infos_[span] != nullptr);
-  if (heap_ != nullptr) return malloc_usable_size(at(handle));
   const uint8_t size_class = infos_[span]->runs[(handle & 4095) / kFrameGranules].size_class;
   ASSERT(size_class != kFrameFree);
-  return kSizeClass[size_class].bytes();
+  return size_class;
 }
 
 const void* Pool::release_hint(Handle handle) const {
@@ -211,13 +232,13 @@ size_t Pool::span_used_bytes(uint32_t span) const {
   return bytes;
 }
 
-uint32_t Pool::take_run(uint32_t size_class) {
+bool Pool::take_run(uint32_t size_class, uint32_t wanted) {
   const SizeClass& shape = kSizeClass[size_class];
   uint32_t span = kNone;
   for (uint32_t order = shape.order; order <= 4 && span == kNone; order++) span = roomy_[order];
   if (span == kNone) {
     span = take_span();
-    if (span == kNone) return kNone;
+    if (span == kNone) return false;
   }
   Span& info = *infos_[span];
   const uint32_t first = choose_frame(info.free_frames, shape.order);
@@ -232,9 +253,10 @@ uint32_t Pool::take_run(uint32_t size_class) {
   run.free_list = kNoBlock;
   run.fresh = static_cast<uint16_t>(first * kFrameGranules);
   run.allocated = 0;
-  const uint32_t number = span * kFramesPerSpan + first;
-  list_run(number);
-  return number;
+  info.begun_for[first] = static_cast<uint8_t>(wanted);
+  frames_for_[wanted] += shape.frames();
+  list_run(span * kFramesPerSpan + first);
+  return true;
 }
 
 void Pool::drop_run(uint32_t number) {
@@ -244,6 +266,7 @@ void Pool::drop_run(uint32_t number) {
   Span& info = *infos_[span];
   const size_t frames = kSizeClass[info.runs[first].size_class].frames();
   for (size_t i = 0; i < frames; i++) info.runs[first + i].size_class = kFrameFree;
+  frames_for_[info.begun_for[first]] -= frames;
   unlist_span(span);
   info.free_frames = static_cast<uint16_t>(info.free_frames | frame_bits(first, frames));
   list_span(span);
@@ -379,10 +402,10 @@ void Pool::reopen(uint32_t span) {
 }
 
 Handle Pool::move(Handle handle) {
-  const size_t bytes = block_bytes_of(handle);
-  const Handle to = allocate(bytes);
+  const uint32_t size_class = class_of(handle) % kSizeClasses;
+  const Handle to = allocate_in(size_class, size_class);
   if (to == kNoHandle) return kNoHandle;
-  memcpy(at(to), at(handle), bytes);
+  memcpy(at(to), at(handle), kSizeClass[size_class].bytes());
   release(handle);
   return to;
 }

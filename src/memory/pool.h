@@ -5,7 +5,8 @@
 //   run    1, 2, 4, 8 or 16 frames of a span, aligned: holds blocks of one size class
 //
 // Runs are short because a shard holds a half-used one of every class that it has seen: with whole
-// spans that would be up to 3 MiB for each shard.
+// spans that would be up to 3 MiB for each shard. For the same reason a request for a fine class
+// gets a block of its coarse class, until such requests have filled 512 KiB of runs.
 //
 // A run first gives out its blocks in the order of their addresses, so that memory becomes resident
 // only as it is needed. Then it gives out freed blocks, the latest first, since that is still in
@@ -52,8 +53,14 @@ class Pool {
   Pool(const Pool&) = delete;
   Pool& operator=(const Pool&) = delete;
 
-  // The size that a request is rounded up to. REQUIRES: bytes <= kPoolBlockMax, as allocate().
-  static size_t block_bytes(size_t bytes) { return kSizeClass[size_class_of(bytes)].bytes(); }
+  // The most that a request is rounded up to. REQUIRES: bytes <= kPoolBlockMax, as allocate().
+  static size_t block_bytes_max(size_t bytes) {
+    return kSizeClass[kSizeClass[size_class_of(bytes)].coarse].bytes();
+  }
+  // Whether the block for one of these sizes is also the right one for the other.
+  static bool same_class(size_t one, size_t other) {
+    return size_class_of(one) == size_class_of(other);
+  }
   // kNoHandle when handles or pages have run out: an -OOM, never a crash.
   Handle allocate(size_t bytes);
   void release(Handle handle);
@@ -78,7 +85,7 @@ class Pool {
   bool is_retired(Handle handle) const {
     return (retired_[span_of(handle) / 64] >> span_of(handle) % 64 & 1) != 0;
   }
-  // Returns where the block is from now on. kNoHandle: no memory, it has not moved.
+  // Returns the new place of the block, which keeps its size. kNoHandle: no memory, it stays.
   Handle move(Handle handle);
   bool can_defrag() const { return heap_ == nullptr; }
 
@@ -97,7 +104,11 @@ class Pool {
 
   Run& run_at(uint32_t run) const;            // by run number: span index . frame
   void prefetch_next(uint32_t number) const;  // of a run; kNone: of none
-  uint32_t take_run(uint32_t size_class);
+  uint32_t class_of(Handle handle) const;
+  Handle take_block(uint32_t size_class);
+  Handle allocate_elsewhere(uint32_t wanted);
+  Handle allocate_in(uint32_t size_class, uint32_t wanted);
+  bool take_run(uint32_t size_class, uint32_t wanted);
   void drop_run(uint32_t number);
   void list_run(uint32_t number);
   void unlist_run(uint32_t number);
@@ -126,6 +137,7 @@ class Pool {
   std::unique_ptr<Heap> heap_;  // nullptr: Source::kPages
   // Runs of a class with a free block, latest first; after them those of retired spans.
   uint32_t partial_[2 * kSizeClasses];
+  uint32_t frames_for_[kSizeClasses] = {};  // in the runs that a request for this class has begun
   uint32_t roomy_[5];  // spans by the order of the longest run that they still have room for
 };
 

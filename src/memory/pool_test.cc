@@ -17,7 +17,7 @@
 namespace cobnut {
 namespace {
 
-// What the pool must hold: handle -> size asked for and the byte that fills the block.
+// What the pool must hold: handle -> size of the block and the byte that fills the block.
 struct Model {
   struct Block {
     size_t bytes;
@@ -28,15 +28,17 @@ struct Model {
   size_t used = 0;
 };
 
-void allocate(Pool& pool, Model& model, size_t bytes, char fill) {
-  const Handle handle = pool.allocate(bytes);
+void allocate(Pool& pool, Model& model, size_t asked, char fill) {
+  const Handle handle = pool.allocate(asked);
   REQUIRE(handle != kNoHandle);
   REQUIRE(reinterpret_cast<uintptr_t>(pool.at(handle)) % kGranule == 0);
-  REQUIRE(pool.block_bytes_of(handle) == Pool::block_bytes(bytes));
+  const size_t bytes = pool.block_bytes_of(handle);
+  REQUIRE(
+      (bytes == kSizeClass[size_class_of(asked)].bytes() || bytes == Pool::block_bytes_max(asked)));
   REQUIRE(model.blocks.try_emplace(handle, Model::Block{bytes, fill}).second);
-  memset(pool.at(handle), fill, Pool::block_bytes(bytes));
+  memset(pool.at(handle), fill, bytes);
   model.handles.push_back(handle);
-  model.used += Pool::block_bytes(bytes);
+  model.used += bytes;
   REQUIRE(pool.used_bytes() == model.used);
 }
 
@@ -44,7 +46,7 @@ void release(Pool& pool, Model& model, size_t index) {
   const Handle handle = model.handles[index];
   const Model::Block block = model.blocks.at(handle);
   const char* content = pool.at(handle);
-  const size_t bytes = Pool::block_bytes(block.bytes);
+  const size_t bytes = block.bytes;
   REQUIRE(std::all_of(content, content + bytes, [&](char c) { return c == block.fill; }));
   pool.release(handle);
   model.blocks.erase(handle);
@@ -57,8 +59,7 @@ void release(Pool& pool, Model& model, size_t index) {
 // Each span counts exactly the blocks that the model has in it.
 void check_spans(const Pool& pool, const Model& model) {
   std::vector<size_t> bytes(pool.span_limit());
-  for (const auto& [handle, block] : model.blocks)
-    bytes.at(Pool::span_of(handle)) += Pool::block_bytes(block.bytes);
+  for (const auto& [handle, block] : model.blocks) bytes.at(Pool::span_of(handle)) += block.bytes;
   size_t spans = 0;
   for (uint32_t span = 0; span < pool.span_limit(); span++) {
     REQUIRE(bytes[span] == pool.span_used_bytes(span));
@@ -74,6 +75,8 @@ size_t random_size(std::mt19937& random) {
       return random() % (kPoolBlockMax + 1);
     case 1:
       return random() % 1024;
+    case 2:
+      return 1025;  // it becomes common, and rare again
     default:
       return random() % 256;
   }
@@ -103,6 +106,21 @@ TEST_CASE("random sizes against a model, growing and shrinking") {
       CHECK(pool.committed_bytes() == 0);
     }
     CHECK(pages.free_bytes() == pages.mapped_bytes());
+  }
+}
+
+TEST_CASE("a size gets its fine class only while it is common") {
+  PagePool pages;
+  Pool pool(pages);
+  for (int round = 0; round < 2; round++) {
+    std::vector<Handle> handles(1000);
+    for (Handle& handle : handles) handle = pool.allocate(1025);
+    for (Handle& handle : handles) handle = pool.move(handle);
+    CHECK(pool.block_bytes_of(handles.front()) == 1152);
+    CHECK(pool.block_bytes_of(handles.back()) == 1040);
+    handles.push_back(pool.allocate(1060));
+    CHECK(pool.block_bytes_of(handles.back()) == 1152);
+    for (const Handle handle : handles) pool.release(handle);
   }
 }
 
@@ -218,9 +236,9 @@ TEST_CASE("blocks of malloc under handles, against a model") {
       const size_t bytes = random_size(random);
       const Handle handle = pool.allocate(bytes);
       REQUIRE(handle != kNoHandle);
-      REQUIRE(pool.block_bytes_of(handle) >= Pool::block_bytes(bytes));
+      REQUIRE(pool.block_bytes_of(handle) >= bytes);
       REQUIRE(fills.try_emplace(handle, static_cast<char>(i)).second);
-      memset(pool.at(handle), i, Pool::block_bytes(bytes));
+      memset(pool.at(handle), i, pool.block_bytes_of(handle));
       handles.push_back(handle);
     } else {
       std::swap(handles[random() % handles.size()], handles.back());

@@ -56,4 +56,18 @@ bool can_spare_memory(size_t bytes) {
          can_map(bytes + kSpareAddresses);
 }
 
+// It keeps the highest aligned part of a mapping of twice the size. The kernel maps downwards, so
+// that part touches the one before, and both count as one against vm.max_map_count.
+char* map_aligned(size_t bytes) {
+  void* const mapped =
+      mmap(nullptr, 2 * bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mapped == MAP_FAILED) return nullptr;
+  const size_t after = reinterpret_cast<uintptr_t>(mapped) % bytes;
+  char* const memory = static_cast<char*>(mapped) + bytes - after;
+  munmap(mapped, bytes - after);
+  if (after > 0) munmap(memory + bytes, after);
+  madvise(memory, bytes, MADV_NOHUGEPAGE);
+  return memory;
+}
+
 }  // namespace cobnut

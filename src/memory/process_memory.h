@@ -16,4 +16,7 @@ size_t resident_bytes();
 // container, at which the kernel kills the process instead. Three system calls.
 bool can_spare_memory(size_t bytes);
 
+// Maps memory that is aligned to its size, a power of two, without huge pages. nullptr: no memory.
+char* map_aligned(size_t bytes);
+
 }  // namespace cobnut

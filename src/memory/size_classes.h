@@ -1,6 +1,9 @@
 // Size classes of the pool: steps of 16 bytes up to 256, then 8 classes for each doubling up to
 // 4096. Rounding up wastes 9.5 % with requests of 24 to 128 bytes, and 4.1 % with 100 to 4096
 // bytes. Powers of two would waste 32 % (simulation). The compiler computes the tables.
+//
+// These are the *coarse* classes. Entries of 512 bytes to 2 KiB also have *fine* ones, which waste
+// about 1 %. A run of a fine class takes a whole span, so a pool uses it only for a common size.
 #pragma once
 
 #include <array>
@@ -18,12 +21,14 @@ constexpr size_t kFrameBytes = 4096;
 constexpr size_t kFramesPerSpan = 16;
 constexpr size_t kFrameGranules = kFrameBytes / kGranule;
 
-constexpr size_t kSizeClasses = 16 + 4 * 8;  // to 256 bytes, and four doublings
+constexpr size_t kCoarseClasses = 16 + 4 * 8;                // to 256 bytes, and four doublings
+constexpr size_t kFineBytesMin = 512, kFineBytesMax = 2176;  // the longest inline value and a key
 
 struct SizeClass {
   uint16_t granules;  // of a block
   uint16_t blocks;    // in a run
   uint8_t order;      // a run has 2^order frames, aligned in its span to its size
+  uint8_t coarse;     // the smallest coarse class whose blocks are as large
 
   constexpr size_t bytes() const { return granules * kGranule; }
   constexpr size_t frames() const { return size_t{1} << order; }
@@ -57,21 +62,45 @@ constexpr SizeClass make_size_class(size_t index) {
     if (waste * (bytes <= 256 ? 256 : 32) <= kFrameBytes * kFramesPerSpan) break;
   }
   return {static_cast<uint16_t>(bytes / kGranule),
-          static_cast<uint16_t>((kFrameBytes << best) / bytes), best};
+          static_cast<uint16_t>((kFrameBytes << best) / bytes), best, static_cast<uint8_t>(index)};
 }
 
-constexpr std::array<SizeClass, 2 * kSizeClasses> make_size_classes() {
-  std::array<SizeClass, 2 * kSizeClasses> classes{};
-  for (size_t i = 0; i < classes.size(); i++) classes[i] = make_size_class(i % kSizeClasses);
-  return classes;
+// A fine class has the largest blocks of which a span holds a certain number. It lies within one
+// coarse class, and exists only if a span holds more of its blocks than of the coarse ones.
+constexpr void for_each_fine_class(const auto& visit) {
+  constexpr size_t kSpanGranules = kFramesPerSpan * kFrameGranules;
+  SizeClass coarse = make_size_class(0);
+  for (size_t size = kFineBytesMin / kGranule + 1; size * kGranule <= kFineBytesMax; size++) {
+    while (coarse.granules < size) coarse = make_size_class(coarse.coarse + 1);
+    const size_t blocks = kSpanGranules / size;
+    const bool is_largest = size == coarse.granules || size == kSpanGranules / blocks;
+    if (!is_largest || blocks * coarse.frames() == coarse.blocks * kFramesPerSpan) continue;
+    visit(SizeClass{static_cast<uint16_t>(size), static_cast<uint16_t>(blocks), 4, coarse.coarse});
+  }
 }
 
 }  // namespace internal
 
-// Twice: a retired run has the second number of its class (Pool::retire()).
-inline constexpr auto kSizeClass = internal::make_size_classes();
+constexpr size_t kSizeClasses = [] {
+  size_t count = kCoarseClasses;
+  internal::for_each_fine_class([&](SizeClass) { count++; });
+  return count;
+}();
+
+// The coarse classes, the fine ones, and then all again: a retired run has the second number of its
+// class (Pool::retire()).
+inline constexpr auto kSizeClass = [] {
+  std::array<SizeClass, 2 * kSizeClasses> classes{};
+  size_t i = 0;
+  for (; i < kCoarseClasses; i++) classes[i] = internal::make_size_class(i);
+  internal::for_each_fine_class([&](SizeClass fine) { classes[i++] = fine; });
+  for (; i < classes.size(); i++) classes[i] = classes[i - kSizeClasses];
+  return classes;
+}();
+
 static_assert(kSizeClass[0].bytes() == kGranule && kSizeClass[15].bytes() == 256);
-static_assert(kSizeClass[kSizeClasses - 1].bytes() == kPoolBlockMax);
+static_assert(kSizeClass[kCoarseClasses - 1].bytes() == kPoolBlockMax);
+static_assert(kSizeClass.size() < UINT8_MAX);
 
 namespace internal {
 
@@ -80,14 +109,17 @@ using ClassOfGranules = std::array<uint8_t, kPoolBlockMax / kGranule + 1>;
 // From the number of granules of a request to its class, the smallest of at least `min_bytes`.
 constexpr ClassOfGranules make_class_of_granules(size_t min_bytes) {
   ClassOfGranules classes{};
-  size_t index = 0;
-  while (kSizeClass[index].bytes() < min_bytes) index++;
+  size_t coarse = 0, fine = kCoarseClasses;
   for (size_t granules = 0; granules < classes.size(); granules++) {
-    if (granules > kSizeClass[index].granules) index++;
-    classes[granules] = static_cast<uint8_t>(index);
+    const size_t bytes = granules * kGranule < min_bytes ? min_bytes : granules * kGranule;
+    while (kSizeClass[coarse].bytes() < bytes) coarse++;
+    while (fine < kSizeClasses && kSizeClass[fine].bytes() < bytes) fine++;
+    const bool has_fine = fine < kSizeClasses && kSizeClass[fine].coarse == coarse;
+    classes[granules] = static_cast<uint8_t>(has_fine ? fine : coarse);
   }
   return classes;
 }
+
 inline constinit ClassOfGranules class_of_granules = make_class_of_granules(kGranule);
 
 }  // namespace internal

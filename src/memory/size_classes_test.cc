@@ -9,7 +9,12 @@ TEST_CASE("every request gets the smallest class that holds it") {
     const uint32_t size_class = size_class_of(bytes);
     REQUIRE(size_class < kSizeClasses);
     REQUIRE(kSizeClass[size_class].bytes() >= bytes);
-    if (size_class > 0) REQUIRE(kSizeClass[size_class - 1].bytes() < bytes);
+    for (const SizeClass& other : kSizeClass) {
+      if (other.bytes() >= bytes) REQUIRE(other.bytes() >= kSizeClass[size_class].bytes());
+    }
+    const uint32_t coarse = kSizeClass[size_class].coarse;
+    REQUIRE(kSizeClass[coarse].bytes() >= kSizeClass[size_class].bytes());
+    if (coarse > 0) REQUIRE(kSizeClass[coarse - 1].bytes() < bytes);
   }
 }
 

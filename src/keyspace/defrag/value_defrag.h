@@ -1,7 +1,6 @@
 // Moves long strings together, so that the heap gets free pages, which go back to the system.
-// Strings of more than 2 KiB have blocks of the heap (memory/large.h). Up to eight of them share
-// some pages, and these are free only when all of them are gone. After many evictions or deletes
-// most pages have one or two left.
+// Strings of more than 2 KiB have blocks of the heap (memory/large.h). Neighbours share pages, and
+// a page is free only when all of them are gone. After many evictions or deletes few pages are.
 //
 // A round walks over the segments of all tables, and asks the heap for each long string whether it
 // should move. Segments may move between two slices, and the round may miss some strings then.

@@ -20,7 +20,7 @@ struct LongStrings {
   Keyspace keyspace{0, kSlots, 1, pages, large_allocator(AllocatorKind::kPooled), kNow};
 
   static std::string text(int i) { return std::string(3000, 'v') + std::to_string(i); }
-  // Blocks of this size share their pages with three others. One of four keys stays.
+  // Blocks of this size share their pages with their neighbours. One of four keys stays.
   LongStrings() {
     for (int i = 0; i < kKeys; i++) {
       const std::string name = std::to_string(i), value = text(i);
@@ -48,7 +48,7 @@ TEST_CASE("long strings whose neighbours are gone move together") {
   if (before == 0) return;  // the heap of a sanitizer
   const size_t used = s.keyspace.entry_bytes();
   CHECK(!s.keyspace.upkeep().defragment({.heap_gaps = heap_gaps().bytes}, kForever));
-  CHECK(before - heap_stats().active > kKeys * 3000 / 2);
+  CHECK(before - heap_stats().active > kKeys / 4 * 3000);  // nearly a page for each key
   CHECK(s.keyspace.entry_bytes() == used);
   s.check();
 }

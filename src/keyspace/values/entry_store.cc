@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/random.h"
+#include "memory/fit_heap.h"
 #include "memory/loan.h"
 
 namespace cobnut {
@@ -68,8 +69,18 @@ constexpr size_t kGrowthBytesMax = 1024 * 1024;  // as Redis's SDS_MAX_PREALLOC
 constexpr uint16_t kExpiryFlags = kExpiry6 | kExpiry8;
 constexpr uint16_t kInheritedFlags = kNoEvict | kMapBits;
 
-size_t grown_capacity(size_t bytes) {
-  return std::min(bytes + std::min(bytes, kGrowthBytesMax), kValueBytesMax);
+// A string doubles, as in Redis. A blob gets little room, since its changes take linear time
+// anyway.
+size_t grown_capacity(Type type, size_t bytes) {
+  const size_t room = type == Type::kString ? bytes : bytes / 16;
+  return std::min(bytes + std::min(room, kGrowthBytesMax), kValueBytesMax);
+}
+
+// Whether a new value may take the block of the old one. A new mapping costs its page faults, so a
+// very long value accepts more waste.
+bool suits_block(size_t value_bytes, size_t block_bytes) {
+  const size_t waste_max = block_bytes / (block_bytes > FitHeap::kBlockBytesMax ? 2 : 32);
+  return value_bytes <= block_bytes && block_bytes - value_bytes <= waste_max;
 }
 
 void set_flags(char* block, uint16_t flags) { memcpy(block + 1, &flags, sizeof(flags)); }
@@ -224,7 +235,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
     large_bytes_ += large_.held_bytes(value.block, value.bytes);
   } else if (shape.flags & kLargeValue) {
     const size_t capacity =
-        content.will_grow ? grown_capacity(content.value_bytes) : content.value_bytes;
+        content.will_grow ? grown_capacity(content.type, content.value_bytes) : content.value_bytes;
     value = {allocate_large(capacity), static_cast<uint32_t>(capacity)};
     if (value.block == nullptr) {
       release_large(key.block, key.bytes);
@@ -298,12 +309,10 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   char* to = entry->raw() + value_at;
   if (flags & kLargeValue) [[unlikely]] {
     const EntryOutside outside = entry->outside_at(value_at);
-    const bool fits =
-        content.value_bytes <= outside.bytes && content.value_bytes >= outside.bytes / 2;
+    const bool fits = suits_block(content.value_bytes, outside.bytes);
     if (!fits || is_lent(outside.block, outside.bytes)) return false;
     to = outside.block;
-  } else if (Pool::block_bytes(value_at + content.value_bytes) !=
-             Pool::block_bytes(value_at + entry->value_length())) {
+  } else if (!Pool::same_class(value_at + content.value_bytes, value_at + entry->value_length())) {
     return false;
   }
   if (entry->is_compressed() || content.encoding == Encoding::kCompressed) [[unlikely]]
@@ -336,7 +345,7 @@ Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   EntryShape shape = old_shape;
   shape.flags = flags;
   shape.key_at = internal::kKeyOffsets.of[flags & kEntryShapeFlags];
-  const bool same_block = Pool::block_bytes(shape.bytes()) == Pool::block_bytes(old_shape.bytes());
+  const bool same_block = Pool::same_class(shape.bytes(), old_shape.bytes());
   const Handle to = same_block ? handle : pool_.allocate(shape.bytes());
   if (to == kNoHandle) return kNoHandle;
   char old[kPoolBlockMax];
@@ -373,7 +382,7 @@ bool EntryStore::grow_outside(Entry* entry, size_t bytes) {
     copy_value(outside.block + length, {}, bytes - std::min(bytes, length));
     return true;
   }
-  for (size_t capacity : {grown_capacity(bytes), bytes}) {
+  for (size_t capacity : {grown_capacity(entry->type(), bytes), bytes}) {
     const size_t old_held = large_.held_bytes(outside.block, outside.bytes);
     char* block = large_.reallocate(outside.block, outside.bytes, capacity);
     if (block == nullptr) continue;
@@ -394,7 +403,7 @@ Entry* EntryStore::resize_inline(Handle* handle, size_t bytes) {
   const size_t value_at = entry->value_offset();
   const size_t old_bytes = entry->value_length();
   const size_t kept = value_at + std::min(old_bytes, bytes);
-  if (Pool::block_bytes(value_at + bytes) != Pool::block_bytes(value_at + old_bytes)) {
+  if (!Pool::same_class(value_at + bytes, value_at + old_bytes)) {
     const Handle moved = pool_.allocate(value_at + bytes);
     if (moved == kNoHandle) return nullptr;
     memcpy(pool_.at(moved), entry->raw(), kept);
@@ -504,10 +513,10 @@ size_t EntryStore::bytes_for(const EntryContent& content) const {
   const EntryShape shape = EntryShape::of(content.key.size(), content.value_bytes,
                                           EntryShape::expiry_flag(content) | place_flag_);
   const size_t capacity =
-      content.will_grow ? grown_capacity(content.value_bytes) : content.value_bytes;
-  if (!(shape.flags & kLargeValue)) return Pool::block_bytes(shape.bytes());
+      content.will_grow ? grown_capacity(content.type, content.value_bytes) : content.value_bytes;
+  if (!(shape.flags & kLargeValue)) return Pool::block_bytes_max(shape.bytes());
   // A block that is mapped by itself is rounded less than to its class.
-  return Pool::block_bytes(shape.bytes()) +
+  return Pool::block_bytes_max(shape.bytes()) +
          std::min(block_class(capacity), large_.held_bytes(nullptr, capacity));
 }
 
