@@ -58,6 +58,7 @@ cobnut_folder(server HEADERS server DEPS net http commands persist replication s
 cobnut_folder(store_program DEPS resp PkgConfig::STORE_DRIVERS)
 cobnut_unity(36 ${FOLDERS})
 
+target_link_libraries(server PRIVATE stack_traces)
 target_link_libraries(types_json PRIVATE PkgConfig::JSON)
 set_target_properties(types_json PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # those libraries bring other flags
 if(SANITIZE)  # a sanitizer brings its own malloc: jemalloc's calls fall back to it (memory/large.cc)

@@ -28,7 +28,7 @@ int64_t printable(T value) {
   (__builtin_expect(!!(condition), 1) \
        ? static_cast<void>(0)         \
        : ::cobnut::assertion_failed(__FILE__, __LINE__, #condition))
-// ASSERT_OP(a, <=, b) prints both values.
+// ASSERT_OP(a, <=, b) logs both values, so neither may be a part of a key or a value.
 #define ASSERT_OP(a, op, b)                                                    \
   do {                                                                         \
     const auto assert_left = (a);                                              \

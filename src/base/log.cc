@@ -1,6 +1,8 @@
 #include "base/log.h"
 
+#include <fcntl.h>
 #include <syslog.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
@@ -10,6 +12,7 @@
 #include <ctime>
 
 #include "base/files.h"
+#include "base/log_line.h"
 #include "base/mutex.h"
 #include "base/text.h"
 
@@ -18,8 +21,14 @@ namespace {
 
 std::atomic<bool> g_hides_user_data{false};
 std::atomic<Level> g_level{Level::kNotice};
+std::atomic<Format> g_format{Format::kLegacy};
+std::atomic<TimeFormat> g_time_format{TimeFormat::kLegacy};
+std::atomic<bool> g_is_replica{false};
+std::atomic<bool> g_reports_crashes{true};
+std::atomic<int64_t> g_utc_offset_seconds{0};  // a signal handler cannot ask for it
+std::atomic<bool> g_is_open{false};
+std::atomic<int> g_fd{STDOUT_FILENO};  // crash() uses it without the mutex
 Mutex g_mutex;
-FILE* g_file GUARDED_BY(g_mutex) = stdout;
 std::string g_path GUARDED_BY(g_mutex);  // absolute, empty: stdout
 std::atomic<bool> g_syslog{false};
 
@@ -36,23 +45,40 @@ int syslog_priority(Level level) {
   }
 }
 
-void write(Level level, const char* name, const char* scope, const char* format, va_list args) {
-  if (level < g_level.load(std::memory_order_relaxed)) return;
-  char message[1024];
-  vsnprintf(message, sizeof message, format, args);
-  const std::string shown = printable(message);  // it may hold text of a client
+void follow_time_zone() {
+  const time_t now = time(nullptr);
+  tm parts;
+  if (localtime_r(&now, &parts) != nullptr) g_utc_offset_seconds.store(parts.tm_gmtoff);
+}
+
+Line line_of(Level level, Bytes scope, Bytes message) {
   timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
-  tm parts;
-  localtime_r(&now.tv_sec, &parts);
-  char stamp[32];
-  strftime(stamp, sizeof stamp, "%Y-%m-%d %H:%M:%S", &parts);
-  MutexLock guard(g_mutex);
-  fprintf(g_file, "%s.%03ld %s %s: %s\n", stamp, now.tv_nsec / 1'000'000, name, scope,
-          shown.c_str());
-  fflush(g_file);
-  if (g_syslog.load(std::memory_order_relaxed))
-    syslog(syslog_priority(level), "%s: %s", scope, shown.c_str());
+  const Entry entry{.unix_ms = now.tv_sec * 1000 + now.tv_nsec / 1'000'000,
+                    .utc_offset_seconds = g_utc_offset_seconds.load(),
+                    .pid = getpid(),
+                    .is_replica = g_is_replica.load(),
+                    .level = level,
+                    .scope = scope,
+                    .message = message};
+  return format_line(entry, g_format.load(), g_time_format.load());
+}
+
+bool write_line(int fd, const Line& line) {
+  for (Bytes rest = line.view(); !rest.empty();) {
+    const ssize_t written = write(fd, rest.data(), rest.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) return false;
+    rest.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
+
+void log_formatted(Level level, const char* scope, const char* format, va_list args) {
+  if (level < g_level.load(std::memory_order_relaxed)) return;
+  char message[kMessageBytesMax / 4];  // printable() writes up to 4 bytes for one
+  vsnprintf(message, sizeof message, format, args);
+  always(level, scope, message);
 }
 
 }  // namespace
@@ -66,15 +92,32 @@ std::string user_data(Bytes text, size_t bytes_max) {
 
 void set_level(Level level) { g_level.store(level, std::memory_order_relaxed); }
 
+void set_format(Format format, TimeFormat time_format) {
+  g_format.store(format);
+  g_time_format.store(time_format);
+}
+
+bool is_structured() { return g_format.load() != Format::kLegacy; }
+void set_replica(bool is_replica) { g_is_replica.store(is_replica); }
+void report_crashes(bool reports) { g_reports_crashes.store(reports); }
+bool reports_crashes() { return g_reports_crashes.load(); }
+
 Status open_file(const std::string& path) {
-  FILE* file = path.empty() ? stdout : fopen(path.c_str(), "ae");
-  if (file == nullptr) return Error{"cannot open the log file '" + path + "': " + strerror(errno)};
+  const int fd = path.empty() ? STDOUT_FILENO
+                              : open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+  if (fd < 0) return Error{"cannot open the log file '" + path + "': " + strerror(errno)};
   // The working folder may change, the file stays.
   const std::string folder = !path.empty() && path[0] != '/' ? current_folder() : "";
+  follow_time_zone();
   MutexLock guard(g_mutex);
-  if (g_file != stdout) fclose(g_file);
-  g_file = file;
+  if (g_fd.load() == STDOUT_FILENO) {
+    g_fd.store(fd);
+  } else {  // The number stays, so that crash() never writes to a descriptor that was reused.
+    dup3(fd, g_fd.load(), O_CLOEXEC);
+    if (!path.empty()) close(fd);
+  }
   g_path = folder.empty() ? path : folder + "/" + path;
+  g_is_open.store(true);
   return Ok{};
 }
 
@@ -95,17 +138,32 @@ void use_syslog(const std::string& program, Bytes facility) {
   g_syslog.store(true, std::memory_order_relaxed);
 }
 
-#define COBNUT_LOG_FUNCTION(function, level, name)            \
+void always(Level level, const char* scope, Bytes message) {
+  const std::string shown = printable(message);  // it may hold text of a client
+  follow_time_zone();
+  const Line line = line_of(level, scope, shown);
+  MutexLock guard(g_mutex);
+  write_line(g_fd.load(), line);
+  if (g_syslog.load(std::memory_order_relaxed))
+    syslog(syslog_priority(level), "%s: %s", scope, shown.c_str());
+}
+
+void crash(Bytes message) {
+  const Line line = line_of(Level::kWarning, "crash", message);
+  if (!g_is_open.load() || !write_line(g_fd.load(), line)) write_line(STDERR_FILENO, line);
+}
+
+#define COBNUT_LOG_FUNCTION(function, level)                  \
   void function(const char* scope, const char* format, ...) { \
     va_list args;                                             \
     va_start(args, format);                                   \
-    write(level, name, scope, format, args);                  \
+    log_formatted(level, scope, format, args);                \
     va_end(args);                                             \
   }
-COBNUT_LOG_FUNCTION(debug, Level::kDebug, "debug")
-COBNUT_LOG_FUNCTION(verbose, Level::kVerbose, "verbose")
-COBNUT_LOG_FUNCTION(info, Level::kNotice, "notice")
-COBNUT_LOG_FUNCTION(warning, Level::kWarning, "warning")
+COBNUT_LOG_FUNCTION(debug, Level::kDebug)
+COBNUT_LOG_FUNCTION(verbose, Level::kVerbose)
+COBNUT_LOG_FUNCTION(info, Level::kNotice)
+COBNUT_LOG_FUNCTION(warning, Level::kWarning)
 #undef COBNUT_LOG_FUNCTION
 
 }  // namespace cobnut::log

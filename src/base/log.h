@@ -1,6 +1,5 @@
-// Server log: one line an event, `time level scope message key=value ...`, to stdout or a file, and
-// to syslog where asked for. Never on the data path. Any thread (a leaf mutex). The level is set at
-// start and by CONFIG SET loglevel.
+// The server log has one line for each event. It goes to stdout or a file, and to syslog if that is
+// on. Never log on the data path. Any thread (a leaf mutex).
 #pragma once
 
 #include <string>
@@ -11,8 +10,15 @@
 namespace cobnut::log {
 
 enum class Level { kDebug, kVerbose, kNotice, kWarning, kNothing };  // redis.conf's loglevel
+enum class Format { kLegacy, kLogfmt, kJson };
+enum class TimeFormat { kLegacy, kIso8601, kMilliseconds };
 
 void set_level(Level level);
+void set_format(Format format, TimeFormat time_format);
+bool is_structured();               // logfmt or JSON
+void set_replica(bool is_replica);  // structured lines name the role
+void report_crashes(bool reports);  // crash-log-enabled
+bool reports_crashes();
 void hide_user_data(bool hides);  // hide-user-data-from-log
 bool hides_user_data();
 // For a text that may hold a key or a value: its printable beginning, or a mark that it is hidden.
@@ -27,5 +33,10 @@ void debug(const char* scope, const char* format, ...) __attribute__((format(pri
 void verbose(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
 void info(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
 void warning(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
+// Logs a line whatever loglevel is.
+void always(Level level, const char* scope, Bytes message);
+// Logs a line about a crash, whatever loglevel is. It is safe in a signal handler, so it leaves out
+// syslog. It uses stderr before open_file(), and when the log cannot be written.
+void crash(Bytes message);
 
 }  // namespace cobnut::log

@@ -5,13 +5,18 @@
 #include <memory>
 #include <string>
 
+#include "base/signal_stack.h"
+
 namespace cobnut {
 namespace {
 
 struct Start {
   std::string name;
   std::function<void()> body;
+  ThreadKind kind;
 };
+
+std::optional<cpu_set_t> g_thread_cpus[static_cast<size_t>(ThreadKind::kCount)];
 
 // jemalloc 5.3 gives a thread its arena at the first allocation, and crashes if it cannot map one.
 // By then clients may have used up the address space, so each thread allocates when it starts.
@@ -24,11 +29,19 @@ void* run(void* argument) {
   take_arena();
   const std::unique_ptr<Start> start(static_cast<Start*>(argument));
   pthread_setname_np(pthread_self(), start->name.c_str());
+  // This fails if the cpuset has lost those CPUs since. The thread then keeps its creator's.
+  if (const auto& cpus = g_thread_cpus[static_cast<size_t>(start->kind)])
+    sched_setaffinity(0, sizeof *cpus, &*cpus);
+  const SignalStack signal_stack;
   start->body();
   return nullptr;
 }
 
 }  // namespace
+
+void set_thread_cpus(ThreadKind kind, const cpu_set_t& cpus) {
+  g_thread_cpus[static_cast<size_t>(kind)] = cpus;
+}
 
 Thread& Thread::operator=(Thread&& other) noexcept {
   ASSERT(!joinable());
@@ -49,8 +62,8 @@ void Thread::detach() {
   handle_.reset();
 }
 
-Result<Thread> start_thread(const char* name, std::function<void()> body) {
-  auto start = std::make_unique<Start>(Start{name, std::move(body)});
+Result<Thread> start_thread(const char* name, std::function<void()> body, ThreadKind kind) {
+  auto start = std::make_unique<Start>(Start{name, std::move(body), kind});
   pthread_t handle;
   if (const int failed = pthread_create(&handle, nullptr, run, start.get()); failed != 0)
     return Error{std::string("cannot start the thread ") + name + ": " + strerror(failed)};

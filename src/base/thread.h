@@ -3,6 +3,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <sched.h>
 
 #include <functional>
 #include <optional>
@@ -11,6 +12,12 @@
 #include "base/result.h"
 
 namespace cobnut {
+
+// Decides on which CPUs a thread runs. Each kind has an option (server/cpu_lists.h).
+enum class ThreadKind { kServer, kBackground, kSave, kCompaction, kCount };
+
+// Threads of this kind will run on `cpus`. REQUIRES: no thread has been started
+void set_thread_cpus(ThreadKind kind, const cpu_set_t& cpus);
 
 class Thread {
  public:
@@ -25,11 +32,12 @@ class Thread {
   pthread_t handle() const { return *handle_; }  // REQUIRES: joinable()
 
  private:
-  friend Result<Thread> start_thread(const char* name, std::function<void()> body);
+  friend Result<Thread> start_thread(const char* name, std::function<void()> body, ThreadKind kind);
   std::optional<pthread_t> handle_;
 };
 
 // `name` has up to 15 characters, as tools show it. An error is the text of the system.
-Result<Thread> start_thread(const char* name, std::function<void()> body);
+Result<Thread> start_thread(const char* name, std::function<void()> body,
+                            ThreadKind kind = ThreadKind::kServer);
 
 }  // namespace cobnut

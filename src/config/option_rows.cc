@@ -20,6 +20,8 @@ constexpr uint64_t kBusyPollMax = 1'000'000;  // microseconds
 
 constexpr std::array<Bytes, 2> kScriptKeys = {"all", "declared"};
 constexpr std::array<Bytes, 5> kLogLevels = {"debug", "verbose", "notice", "warning", "nothing"};
+constexpr std::array<Bytes, 3> kLogFormats = {"legacy", "logfmt", "json"};
+constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
 constexpr std::array<Bytes, 3> kSupervised = {"no", "auto", "systemd"};
 constexpr std::array<Bytes, 9> kFacilities = {"user",   "local0", "local1", "local2", "local3",
                                               "local4", "local5", "local6", "local7"};
@@ -163,6 +165,32 @@ const Option kTable[] = {
      .runtime = true,
      .doc = "Microseconds that a loop polls before it sleeps: shorter waits for more CPU. 20 to 50 "
             "on dedicated cores, 0 elsewhere."},
+    {.table = "threads",
+     .name = "server-cpulist",
+     .field = &Options::server_cpulist,
+     .alias = "server_cpulist",
+     .second_table = "redis",
+     .doc = "CPUs that the server runs on, such as 0,2-3,8-15:2. The default of `threads` follows "
+            "it; empty: the inherited CPU affinity."},
+    {.table = "threads",
+     .name = "bio-cpulist",
+     .field = &Options::bio_cpulist,
+     .alias = "bio_cpulist",
+     .second_table = "redis",
+     .doc = "CPUs of the threads that write the AOF, build search indexes and train dictionaries; "
+            "empty: as server-cpulist."},
+    {.table = "threads",
+     .name = "bgsave-cpulist",
+     .field = &Options::bgsave_cpulist,
+     .alias = "bgsave_cpulist",
+     .second_table = "redis",
+     .doc = "CPUs of the threads of BGSAVE and full syncs; empty: as server-cpulist."},
+    {.table = "threads",
+     .name = "aof-rewrite-cpulist",
+     .field = &Options::aof_rewrite_cpulist,
+     .alias = "aof_rewrite_cpulist",
+     .second_table = "redis",
+     .doc = "CPUs of the thread that compacts the AOF; empty: as server-cpulist."},
     // -- search
     {.table = "search",
      .name = "search-threads",
@@ -488,6 +516,26 @@ const Option kTable[] = {
      .names = kLogLevels,
      .runtime = true,
      .doc = "The least important messages that are logged."},
+    {.table = "log",
+     .name = "log-format",
+     .field = enum_field<&Options::log_format>(),
+     .names = kLogFormats,
+     .runtime = true,
+     .second_table = "redis",
+     .doc = "Lines of the log are plain text (legacy), key=value pairs or JSON objects."},
+    {.table = "log",
+     .name = "log-timestamp-format",
+     .field = enum_field<&Options::log_timestamp_format>(),
+     .names = kLogTimes,
+     .runtime = true,
+     .second_table = "redis",
+     .doc = "Times in the log are local (legacy), local with their offset, or Unix time."},
+    {.table = "log",
+     .name = "crash-log-enabled",
+     .field = &Options::crash_log_enabled,
+     .runtime = true,
+     .second_table = "redis",
+     .doc = "Log a report with a stack trace when the server crashes. It holds no user data."},
     {.table = "log",
      .name = "hide-user-data-from-log",
      .field = &Options::hide_user_data_from_log,

@@ -64,8 +64,8 @@ struct Option {
   bool hidden = false;   // CONFIG GET shows it only when it is named
   bool words = false;    // redis.conf writes it as several words
   Bytes alias;           // a second name for the same, or empty
-  Bytes second_table;    // in which TOML files may have it too, or empty
-  Bytes missing;         // of an option without effect: "there is no crash report"
+  Bytes second_table;    // in which TOML files may have it or its alias too, or empty
+  Bytes missing;         // of an option without effect: "sockets are not marked"
   Bytes refused;         // why it cannot have another value than its default, or empty
   // Of texts, lists and stored options: what is wrong with it in Redis's words, or empty; it may
   // normalise the text.

@@ -13,6 +13,8 @@
 namespace cobnut {
 
 enum class LogLevel : int { kDebug, kVerbose, kNotice, kWarning, kNothing };
+enum class LogLineFormat : int { kLegacy, kLogfmt, kJson };
+enum class LogTimeFormat : int { kLegacy, kIso8601, kMilliseconds };
 enum class Allocator : int { kPooled, kStandard };
 enum class LogCorrupt : int { kStop, kCut, kSkip };
 enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
@@ -87,6 +89,8 @@ struct Options {
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow
   int64_t shards = 0;   // 0: by the threads and maxmemory (shard_count.h)
   int64_t busy_poll_us = 0;
+  std::string server_cpulist;  // empty: the inherited CPU affinity
+  std::string bio_cpulist, bgsave_cpulist, aof_rewrite_cpulist;  // empty: as server_cpulist
   // search
   int64_t search_threads = 0;
   int64_t search_timeout = 30'000;  // ms
@@ -243,6 +247,9 @@ struct Options {
 
   // log
   LogLevel loglevel = LogLevel::kNotice;
+  LogLineFormat log_format = LogLineFormat::kLegacy;
+  LogTimeFormat log_timestamp_format = LogTimeFormat::kLegacy;
+  bool crash_log_enabled = true;
   bool hide_user_data_from_log = false;
   std::string logfile;  // empty: stdout
   bool syslog_enabled = false;

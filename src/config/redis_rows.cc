@@ -29,7 +29,9 @@ constexpr Bytes kOwnPace = "expiry and table growth set their own pace";
 constexpr Bytes kOwnPages = "nothing is forked; the pools decide about their pages";
 constexpr Bytes kOwnBanner = "the banner is always the same";
 constexpr Bytes kOwnThreads = "the option threads decides";
-constexpr Bytes kNoCrashLog = "there is no crash report";
+constexpr Bytes kOneCrashReport =
+    "a crash logs one stack trace, and then its signal ends the process";
+constexpr Bytes kNoWatchdog = "there is no watchdog: /health/live reports a stalled thread";
 constexpr Bytes kNoSystemCheck = "the system is not checked at start";
 constexpr Bytes kNoOomScore = "the kernel's OOM score is left alone";
 constexpr Bytes kNoTitle = "the process keeps its title";
@@ -37,7 +39,6 @@ constexpr Bytes kPlainStop =
     "a signal stops the server cleanly, and saves if there are save points";
 constexpr Bytes kNoSocketMark = "sockets are not marked";
 constexpr Bytes kByteOrder = "texts are compared byte by byte, on every machine";
-constexpr Bytes kOneLogFormat = "the log has one format";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
 constexpr Bytes kRepliesAsRedis = "replies are always those of Redis";
 constexpr Bytes kOwnMoves = "slots move at a pace and with limits of their own";
@@ -61,8 +62,6 @@ constexpr Bytes kNoRdma = "there is no RDMA";
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
 constexpr std::array<Bytes, 4> kDisklessLoad = {"disabled", "on-empty-db", "swapdb",
                                                 "flush-before-load"};
-constexpr std::array<Bytes, 3> kLogFormats = {"legacy", "logfmt", "json"};
-constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
 constexpr std::array<Bytes, 2> kVersionCheck = {"strict", "relaxed"};
 constexpr std::array<Bytes, 2> kSaveBehaviors = {"sync", "best-effort"};
 constexpr std::array<Bytes, 4> kOomScore = {"no", "yes", "relative", "absolute"};
@@ -127,9 +126,6 @@ const Option kTable[] = {
     yes_no("aof-rewrite-incremental-fsync", "yes", kOwnLog),
     yes_no("aof-timestamp-enabled", "no", kOwnLog),
     yes_no("aof-use-rdb-preamble", "yes", kOwnLog),
-    text("aof_rewrite_cpulist", "", kOwnThreads,
-         {.alias = "aof-rewrite-cpulist", .start_only = true}),
-    text("bgsave_cpulist", "", kOwnThreads, {.alias = "bgsave-cpulist", .start_only = true}),
     memory("loading-process-events-interval-bytes", "2097152", 1024, INT_MAX, kOwnTests,
            {.hidden = true}),
     yes_no("no-appendfsync-on-rewrite", "no", kOwnLog),
@@ -196,16 +192,12 @@ const Option kTable[] = {
     number("hz", "10", 0, INT_MAX, kOwnPace, {.check = check_hz}),
     yes_no("disable-thp", "yes", kOwnPages, {.start_only = true}),
     yes_no("jemalloc-bg-thread", "yes", kOwnPages),
-    // -- redis: the log, and the logs of commands
-    name_of(kLogFormats, "log-format", "legacy", kOneLogFormat),
-    name_of(kLogTimes, "log-timestamp-format", "legacy", kOneLogFormat),
+    // -- redis: the logs of commands
     number("slowlog-entry-max-argc", "32", 2, INT_MAX, kOwnSlowlog),
     memory("slowlog-entry-max-string-len", "128", 1, INT64_MAX, kOwnSlowlog),
     // -- redis: process and network
     yes_no("always-show-logo", "no", kOwnBanner, {.start_only = true}),
-    text("bio_cpulist", "", kOwnThreads, {.alias = "bio-cpulist", .start_only = true}),
-    yes_no("crash-log-enabled", "yes", kNoCrashLog),
-    yes_no("crash-memcheck-enabled", "yes", kNoCrashLog),
+    yes_no("crash-memcheck-enabled", "yes", kOneCrashReport),
     number("client-default-resp", "2", 2, 3, kOwnTests, {.start_only = true, .hidden = true}),
     text("debug-context", "", kOwnTests, {.hidden = true}),
     yes_no("enable-debug-assert", "no", kOwnTests, {.start_only = true, .hidden = true}),
@@ -234,15 +226,14 @@ const Option kTable[] = {
     number("rdma-completion-vector", "-1", -1, 1024, kNoRdma, {.start_only = true}),
     refused(number("rdma-port", "0", 0, 65535, kNoRdma)),
     number("rdma-rx-size", "1048576", 65536, 16 << 20, kNoRdma, {.start_only = true}),
-    text("server_cpulist", "", kOwnThreads, {.alias = "server-cpulist", .start_only = true}),
     yes_no("set-proc-title", "yes", kNoTitle, {.start_only = true}),
     text("shutdown-on-sigint", "default", kPlainStop,
          {.words = true, .check = check_shutdown_words}),
     text("shutdown-on-sigterm", "default", kPlainStop,
          {.words = true, .check = check_shutdown_words}),
     number("socket-mark-id", "0", 0, UINT_MAX, kNoSocketMark, {.start_only = true}),
-    yes_no("use-exit-on-panic", "no", kNoCrashLog, {.hidden = true}),
-    number("watchdog-period", "0", 0, INT_MAX, kNoCrashLog, {.hidden = true}),
+    yes_no("use-exit-on-panic", "no", kOneCrashReport, {.hidden = true}),
+    number("watchdog-period", "0", 0, INT_MAX, kNoWatchdog, {.hidden = true}),
 };
 
 }  // namespace

@@ -125,6 +125,13 @@ void add_entries(const std::string& name, const toml::table& table, std::vector<
     entries.push_back({name, std::string(key.str()), key.source().begin, &value});
 }
 
+// The second table also takes the alias: existing files have server_cpulist there.
+bool sets(const Entry& entry, const Option& option) {
+  if (entry.table == option.second_table)
+    return entry.key == option.name || entry.key == option.alias;
+  return entry.table == option.table && entry.key == option.name;
+}
+
 struct Reader {
   const std::string& path;
   ConfigReading& reading;
@@ -147,10 +154,12 @@ struct Reader {
   void read_value(const Entry& entry) {
     const std::string name = entry.table + "." + entry.key;
     const Option* option = find_option(entry.key);
-    if (option == nullptr || option->name != entry.key ||
-        (entry.table != option->table && entry.table != option->second_table))
+    if (option == nullptr || !sets(entry, *option))
       return add(entry.at.line, "unknown option " + name + did_you_mean(name, NameForm::kFull));
     if (const auto [first, is_first] = entries_read.emplace(option, entry); !is_first) {
+      if (entry.table == first->second.table)
+        return add(entry.at.line,
+                   entry.key + " is the same as " + first->second.key + ": keep one");
       return add(entry.at.line, entry.key + " stands in [" + entry.table + "], and in [" +
                                     first->second.table + "] in line " +
                                     std::to_string(first->second.at.line) + ": keep the one in [" +

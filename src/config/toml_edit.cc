@@ -159,7 +159,9 @@ class Editor {
 };
 
 const toml::node* value_in(const toml::table& root, Bytes table, const Option& option) {
-  return table.empty() ? nullptr : root[table][option.name].node();
+  if (table.empty()) return nullptr;
+  const toml::node* const value = root[table][option.name].node();
+  return value != nullptr || option.alias.empty() ? value : root[table][option.alias].node();
 }
 
 // Whether the file has the options that may stand in two tables only in the second one. Such a file

@@ -50,7 +50,8 @@ void Workers::wake() {
   is_wanted_.store(true);
   MutexLock lock(mutex_);
   while (threads_.size() < thread_count_ && !stops_.load()) {
-    Result<Thread> started = start_thread("search", [this] { run(); });
+    Result<Thread> started = start_thread(
+        "search", [this] { run(); }, ThreadKind::kBackground);
     if (!started.ok()) {
       if (!std::exchange(has_warned_, true))
         log::warning("search", "a search thread cannot start yet: %s", started.error().c_str());

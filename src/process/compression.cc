@@ -54,12 +54,15 @@ void Compression::tend() {
   });
   if (due.empty()) return;
   next_ms_.store(INT64_MAX);
-  Result<Thread> started = start_thread("compression", [this, due = std::move(due)]() mutable {
-    const int64_t began_ms = monotonic_clock_ms();
-    for (const auto& learner : std::exchange(due, {})) learner->train();
-    const int64_t now_ms = monotonic_clock_ms();
-    next_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
-  });
+  Result<Thread> started = start_thread(
+      "compression",
+      [this, due = std::move(due)]() mutable {
+        const int64_t began_ms = monotonic_clock_ms();
+        for (const auto& learner : std::exchange(due, {})) learner->train();
+        const int64_t now_ms = monotonic_clock_ms();
+        next_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
+      },
+      ThreadKind::kBackground);
   if (started.ok()) {
     trainer_ = std::move(*started);
     return;

@@ -17,6 +17,7 @@ void Replicator::change_role(bool is_replica) {
   ReplicationState& state = server_.replication;
   state.epoch.fetch_add(1);
   state.is_replica.store(is_replica);
+  log::set_replica(is_replica);
   for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
   const MutexLock lock(mutex_);
   judge();

@@ -65,7 +65,7 @@ Bytes push_text_field(lua_State* lua, int index, const char* name) {
 int panic(lua_State* lua) {
   const char* const text = lua_tostring(lua, -1);
   log::warning("script", "an error of Lua outside of a protected call: %s",
-               text != nullptr ? text : "no text");
+               text != nullptr ? log::user_data(text, SIZE_MAX).c_str() : "no text");
   abort();
 }
 

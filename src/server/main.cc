@@ -13,6 +13,7 @@
 #include "config/reference.h"
 #include "persist/log/reader/log_report.h"
 #include "process/user_sources.h"
+#include "server/cpu_lists.h"
 #include "server/server.h"
 #include "server/start_obstacles.h"
 #include "server/try_cluster.h"
@@ -84,6 +85,7 @@ int run(std::span<const char* const> words) {
   Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
   if (!users.ok()) return refuse_configuration(users.error());
   note_doubts_of_users(*line, *users);
+  apply_cpu_lists(line->options, line->notes);
   switch (line->action) {
     case CommandLine::Action::kHelp:
       return print(help_text());

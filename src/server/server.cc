@@ -38,6 +38,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "command/table.h"
 #include "config/config_command.h"
+#include "config/log_options.h"
 #include "config/option_checks.h"
 #include "config/seeds.h"
 #include "config/shard_count.h"
@@ -60,6 +61,7 @@
 #include "script/library_data.h"
 #include "script/script_running.h"
 #include "server/background.h"
+#include "server/crash_report.h"
 #include "server/descriptors.h"
 #include "server/ending.h"
 #include "server/map_tender.h"
@@ -196,6 +198,11 @@ Status build_shards(Server& server, const Options& options, size_t count) {
   return Ok{};
 }
 
+// A log collector then reads the output, often with stderr mixed in. It expects no plain text.
+bool is_output_structured(const Options& options) {
+  return options.logfile.empty() && log::is_structured();
+}
+
 void print_start(const Options& options, const Server& server, size_t threads) {
   char memory[32] = "no limit";
   if (options.maxmemory > 0)
@@ -207,6 +214,15 @@ void print_start(const Options& options, const Server& server, size_t threads) {
     if (options.tls_port != 0) where += " tls-port " + std::to_string(options.tls_port);
   }
   if (!options.unixsocket.empty()) where += (where.empty() ? "" : ", ") + options.unixsocket;
+  if (is_output_structured(options)) {
+    const std::string facts =
+        std::string("Cobnut ") + kCobnutVersion + ", PID: " + std::to_string(getpid()) +
+        ", listening: " + where + ", loops: " + std::to_string(threads) +
+        ", shards: " + std::to_string(server.shards.size()) + ", memory: " + memory;
+    for (const char* text : {facts.c_str(), "Server initialized", "Ready to accept connections"})
+      log::always(log::Level::kNotice, "server", text);
+    return;
+  }
   printf(
       "\n  Cobnut %s, speaking the Redis protocol (as Redis %s)\n\n"
       "  listening   %s\n"
@@ -222,6 +238,10 @@ void print_start(const Options& options, const Server& server, size_t threads) {
 
 // Why there is no start: to the terminal, and to the log where that is something else.
 int fail_start(const Options& options, const std::string& reason) {
+  if (is_output_structured(options)) {
+    log::always(log::Level::kWarning, "server", "cannot start: " + reason);
+    return 1;
+  }
   fprintf(stderr, "cobnut: %s\n", printable(reason).c_str());
   if (!options.logfile.empty() || options.syslog_enabled)
     log::warning("server", "cannot start: %s", reason.c_str());
@@ -230,8 +250,6 @@ int fail_start(const Options& options, const std::string& reason) {
 
 // What the configuration asks of the process before anything is built. False: said on stderr.
 bool prepare_process(const CommandLine& line, const Options& options, Background& background) {
-  log::set_level(static_cast<log::Level>(options.loglevel));
-  log::hide_user_data(options.hide_user_data_from_log);
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
   Status prepared = log::open_file(options.logfile);
   if (prepared.ok()) prepared = background.start();
@@ -239,6 +257,7 @@ bool prepare_process(const CommandLine& line, const Options& options, Background
     fail_start(options, prepared.error());
     return false;
   }
+  install_crash_report();
   for (const std::string& note : line.notes) log::warning("config", "%s", note.c_str());
   return true;
 }
@@ -431,6 +450,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
                const std::function<void(Server&)>& extend) {
   const sigset_t signals = block_signals();
   Options options = line.options;
+  apply_log_options(options);
   if (options.dir.empty()) options.dir = ".";
   if (Status entered = enter_folder(options); !entered.ok())
     return fail_start({}, "dir " + options.dir + ": " + entered.error());

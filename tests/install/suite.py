@@ -15,6 +15,7 @@ import unittest
 
 from tests.harness import HOST, ROOT, Runner, Scene, Server, until
 from tests.harness.runner import tests_in
+from tests.operating import crashes
 
 # Every Debian system has them, because apt needs them.
 PACKAGES_OF_APT = {"libc6", "libgcc-s1", "libstdc++6"}
@@ -93,6 +94,13 @@ class InstallTest(Scene, unittest.TestCase):
             self.assertEqual(output(*cli, "SET", "greeting", "hello").strip(), "OK")
             self.assertEqual(output(*cli, "GET", "greeting").strip(), "hello")
 
+    def check_crash_report(self, program: str) -> None:
+        """The program has lost its debug information, but a crash report still names functions."""
+        self.assertNotIn(".debug_info", output("readelf", "--sections", program))
+        with Server(program, crashes.FLAGS, wrapper=crashes.WITHOUT_CORE) as server:
+            crashes.crash(server, "DEBUG", "SEGFAULT")
+            self.assertRegex(server.log(), crashes.NAMED_FRAME)
+
     def check_stores(self, prefix: str) -> None:
         """cobnut-store runs, and the installed example compiles with the installed header."""
         self.assertRegex(output(f"{prefix}/bin/cobnut-store", "--version"), r"^cobnut-store \d")
@@ -115,6 +123,7 @@ class InstallTest(Scene, unittest.TestCase):
         output("dpkg-deb", "-x", package, self.path("root"))
         self.check_server([self.path("root/usr/bin/cobnut"), self.path("root/etc/cobnut/cobnut.toml")])
         self.check_stores(self.path("root/usr"))
+        self.check_crash_report(self.path("root/usr/bin/cobnut"))
 
         version = output("dpkg-deb", "-f", package, "Version").strip()
         self.assertRegex(version, r"\+\d{8}\.\d{6}$")

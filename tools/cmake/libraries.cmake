@@ -38,6 +38,20 @@ macro(cobnut_headers)
   endforeach()
 endmacro()
 
+# cobnut_compiler_file(NAME FILE): the path of a file that comes with g++, in the variable NAME.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc)
+get_filename_component(gcc_directory "${libgcc}" DIRECTORY)
+file(REAL_PATH "${gcc_directory}" gcc_directory)
+macro(cobnut_compiler_file name file)
+  find_file(${name} ${file} HINTS ${gcc_directory} PATH_SUFFIXES include lib lib64 NO_CMAKE_FIND_ROOT_PATH)
+  if(NOT ${name})
+    string(APPEND missing "\n  the file ${file}, which Debian's g++ has")
+  endif()
+endmacro()
+
+cobnut_compiler_file(BACKTRACE libbacktrace.a)
+cobnut_compiler_file(BACKTRACE_HEADER backtrace.h)
+cobnut_compiler_file(SUPCXX libsupc++.a)
 cobnut_modules(JEMALLOC jemalloc)
 cobnut_modules(JSON simdjson>=3 re2)
 cobnut_modules(MICROHTTPD libmicrohttpd)
@@ -62,3 +76,13 @@ endif()
 if(missing)
   message(FATAL_ERROR "These are missing:${missing}\n`tools/setup run build` installs them on Debian, and names them elsewhere.")
 endif()
+
+# What crash reports need. Only the static C++ runtime exports a demangler that does not call malloc(). The library
+# takes just that object, because the others would replace jemalloc's operator new.
+add_custom_command(OUTPUT cp-demangle.o COMMAND ${CMAKE_AR} x ${SUPCXX} cp-demangle.o DEPENDS ${SUPCXX})
+add_library(stack_traces STATIC ${CMAKE_BINARY_DIR}/cp-demangle.o)
+set_target_properties(stack_traces PROPERTIES LINKER_LANGUAGE CXX)
+target_link_libraries(stack_traces INTERFACE ${BACKTRACE})
+# The header is copied, because clang cannot compile the others in its directory.
+configure_file(${BACKTRACE_HEADER} backtrace/backtrace.h COPYONLY)
+target_include_directories(stack_traces INTERFACE ${CMAKE_BINARY_DIR}/backtrace)

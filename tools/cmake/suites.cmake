@@ -84,6 +84,10 @@ add_test(NAME backups_with_stores COMMAND ${suite} backups stores --binary $<TAR
          --rounds 2 --seed 7 --timeout 1000 --without joins --without leaves --without partitions)
 set_tests_properties(crash_with_stores backups_with_stores PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Crash reports, the formats of the server log, and the CPUs of threads.
+add_test(NAME operating COMMAND ${suite} operating --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(operating PROPERTIES TIMEOUT 300 LABELS integration)
+
 # Users and their rights: in files, between servers, and taken away under load.
 add_test(NAME users COMMAND ${suite} users --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(users PROPERTIES TIMEOUT 300 LABELS integration)

@@ -36,6 +36,7 @@ TESTS = r"src/.*_(test|fuzz)\.cc|src/.*/(testing|test_\w+)\.(h|cc)|tests/.*"
 LIBRARIES = [
     (r"uv\.h|uv/.*", r"src/loop/.*", "only src/loop wraps libuv"),
     (r"openssl/.*", r"src/loop/tls\.cc", "only src/loop/tls.cc knows OpenSSL"),
+    (r"backtrace\.h", r"src/server/stack_trace\.cc", "only server/stack_trace.cc knows libbacktrace"),
     (r"microhttpd\.h", r"src/http/http_port\.cc", "only http/http_port.cc knows libmicrohttpd"),
     (r"hiredis/.*|hiredis\.h", r"tests/.*", "hiredis is for tests only"),
     (r"jemalloc/.*", r"src/memory/.*", "only src/memory knows jemalloc"),

@@ -12,6 +12,7 @@
 #include "commands/families.h"
 #include "commands/server/metric_facts.h"
 #include "config/config_command.h"
+#include "config/log_options.h"
 #include "config/maxmemory_doubts.h"
 #include "config/option_table.h"
 #include "executor/admission/admission.h"
@@ -140,8 +141,7 @@ void cmd_config_set(Context& cx, Args args) {
   if (!set.ok()) return cx.reply.error(set.error());
   if (limit != limit_before) cx.server.follow_maxmemory();
   if (limit < limit_before) cx.server.budget.mark(limit_before);
-  log::set_level(static_cast<log::Level>(cx.server.options.current().loglevel));
-  log::hide_user_data(cx.server.options.current().hide_user_data_from_log);
+  apply_log_options(cx.server.options.current());
   if (concerns_shards(args)) {
     cx.server.maps.follow(cx.server.options.current());
     cx.server.notifications.follow_options();

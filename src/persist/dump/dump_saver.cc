@@ -152,7 +152,8 @@ Saver::Begun DumpSaver::begin(bool schedule) {
   changes_before_ = changes();
   saving.began_s.store(now_s());
   cancelled_.store(false);
-  Result<Thread> started = start_thread("bgsave", [this] { run(); });
+  Result<Thread> started = start_thread(
+      "bgsave", [this] { run(); }, ThreadKind::kSave);
   if (!started.ok()) {
     failed(started.error());
     return Begun::kFailed;
@@ -234,12 +235,14 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
   form.header = order.header;
   auto snapshot = std::make_shared<Snapshot>(order.on_change);
   Result<Thread> started = start_thread(
-      "snapshot", [this, order, form, folder = options.dir, weak = std::weak_ptr(snapshot)] {
+      "snapshot",
+      [this, order, form, folder = options.dir, weak = std::weak_ptr(snapshot)] {
         const Status written = write_snapshot(weak, order, folder, form);
         walk_.end();
         if (const auto there = weak.lock()) there->end(written);
         finished_.store(true);
-      });
+      },
+      ThreadKind::kSave);
   if (!started.ok()) {
     log::warning("replication", "no thread for a full sync: %s", started.error().c_str());
     return nullptr;

@@ -20,7 +20,8 @@ LogCollector::LogCollector(Server& server, ChangeFeed& feed, LogWriter& writer)
 
 Status LogCollector::start() {
   if (thread_.joinable()) return Ok{};
-  Result<Thread> started = start_thread("log-collector", [this] { run(); });
+  Result<Thread> started = start_thread(
+      "log-collector", [this] { run(); }, ThreadKind::kCompaction);
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   return Ok{};

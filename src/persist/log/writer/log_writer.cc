@@ -72,7 +72,8 @@ Status LogWriter::begin(std::unique_ptr<LogFolder> folder, const FileHeader& fir
     folder_.reset();  // the next try locks it again
     return Error{path + ": cannot begin a file of the data log: " + strerror(error)};
   }
-  Result<Thread> started = start_thread("log", [this] { run(); });
+  Result<Thread> started = start_thread(
+      "log", [this] { run(); }, ThreadKind::kBackground);
   if (!started.ok()) {
     if (file_ != nullptr && !is_whole()) folder_->remove(file_->header().number);
     file_.reset();
