@@ -108,7 +108,7 @@ void FileWriter::begin_sync() {
 }
 
 Status FileWriter::add(int db, const KeyRecords& records) {
-  if (records.keys() == 0) return Ok{};
+  if (records.keys() == 0 && records.size() == 0) return Ok{};
   if (db != db_) {
     out_.fixed(Opcode::kDatabase);
     out_.length(static_cast<uint64_t>(db));

@@ -6,6 +6,7 @@
 #include "rdb/codec.h"
 #include "rdb/elements.h"
 #include "rdb/hash_templates.h"
+#include "rdb/member_form.h"
 #include "types/hash/hash_builder.h"
 #include "types/member_table/forecast.h"
 
@@ -17,20 +18,8 @@ using listpack::View;
 
 int64_t earliest_deadline(const HashView& hash) {
   int64_t earliest = kNoDeadline;
-  if (hash.is_packed()) return earliest;
   hash.for_each([&](const HashField& field) { earliest = std::min(earliest, field.deadline_ms); });
   return earliest;
-}
-
-void save_hash2(Writer& out, const HashView& hash, size_t fields) {
-  constexpr int64_t kNone = -1;
-  out.type(ValueType::kHash2);
-  out.length(fields);
-  hash.for_each([&](const HashField& field) {
-    out.element(field.field);
-    out.element(field.value);
-    out.fixed(field.deadline_ms == kNoDeadline ? kNone : field.deadline_ms);
-  });
 }
 
 bool save_hash(Writer& out, const Entry& entry, int64_t now_ms) {
@@ -42,26 +31,13 @@ bool save_hash(Writer& out, const Entry& entry, int64_t now_ms) {
   }
   const size_t fields = hash.living();
   if (fields == 0) return false;
-  const int64_t earliest_ms = earliest_deadline(hash);
-  const bool deadlines = earliest_ms != kNoDeadline && out.deadlines() != Deadlines::kNone;
-  if (earliest_ms != kNoDeadline && !deadlines) out.note_lost_field_ttls();
-  if (deadlines && out.deadlines() == Deadlines::kValkeyFields) {
-    save_hash2(out, hash, fields);
-    return true;
-  }
-  out.type(deadlines ? ValueType::kHashMetadata : ValueType::kHash);
-  if (deadlines) {
-    out.needs_version(kVersionFieldDeadlines);
-    out.fixed(earliest_ms);
-  }
-  out.length(fields);
+  const bool may_expire = entry.collection()->next_expiry_ms() != kNoDeadline;
+  const int64_t earliest_ms = may_expire ? earliest_deadline(hash) : kNoDeadline;
+  const MemberForm form = MemberForm::begin(out, Type::kHash, fields, earliest_ms);
   hash.for_each([&](const HashField& field) {
-    // 0: none; else counted from the earliest, which is 1.
-    const bool has_deadline = field.deadline_ms != kNoDeadline;
-    if (deadlines)
-      out.length(has_deadline ? static_cast<uint64_t>(field.deadline_ms - earliest_ms + 1) : 0);
-    out.element(field.field);
-    out.element(field.value);
+    form.write(
+        out,
+        {.name = field.field.bytes, .value = field.value.bytes, .deadline_ms = field.deadline_ms});
   });
   return true;
 }

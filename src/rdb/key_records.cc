@@ -7,6 +7,16 @@ namespace cobnut::rdb {
 
 void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms) {
   const size_t begin = size();
+  begin_key(key, entry, home);
+  if (codec_of(entry.type()).save(out_, entry, now_ms)) {
+    keys_++;
+  } else {
+    out_.cut(begin);
+  }
+}
+
+// Writes all that precedes the type of the value.
+void KeyRecords::begin_key(Bytes key, const Entry& entry, const Keyspace& home) {
   if (entry.stays()) {
     out_.fixed(Opcode::kAuxiliary);
     out_.text(kNoEvictFact);
@@ -32,11 +42,6 @@ void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_
     }
   }
   out_.name_of_next(key);
-  if (codec_of(entry.type()).save(out_, entry, now_ms)) {
-    keys_++;
-  } else {
-    out_.cut(begin);
-  }
 }
 
 void KeyRecords::write_to(Writer& out) const {

@@ -22,6 +22,8 @@ struct FileForm {
 
 class KeyRecords {
  public:
+  static constexpr size_t kBytesMax = 256 << 10;  // from here on a snapshot begins other records
+
   explicit KeyRecords(const FileForm& form)
       : uses_(form.uses),
         out_(form.compressed ? LongTexts::kLeft : LongTexts::kPlain, form.deadlines) {}
@@ -31,16 +33,25 @@ class KeyRecords {
   void clear() {
     out_.clear();
     keys_ = 0;
+    is_cut_ = false;
   }
 
   size_t size() const { return out_.written().size(); }  // bytes, about
   uint64_t keys() const { return keys_; }
+  // They end inside a key, whose next slice must follow them in the file (sliced_record.h). That
+  // key counts with its last slice.
+  bool is_cut() const { return is_cut_; }
   uint64_t hashes_without_ttls() const { return out_.hashes_without_ttls(); }
   uint16_t version() const { return out_.version(); }  // that a reader of these records needs
   void write_to(Writer& out) const;  // with its long texts compressed, if they are to be
 
  private:
+  friend class SlicedRecord;
+
+  void begin_key(Bytes key, const Entry& entry, const Keyspace& home);
+
   bool uses_;
+  bool is_cut_ = false;
   Writer out_;
   uint64_t keys_ = 0;
 };

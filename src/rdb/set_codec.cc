@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "rdb/codec.h"
 #include "rdb/elements.h"
+#include "rdb/member_form.h"
 #include "types/listpack/edit.h"
 #include "types/listpack/entry_set.h"
 #include "types/listpack/string_pack.h"
@@ -40,12 +41,11 @@ bool save_set(Writer& out, const Entry& entry, int64_t now_ms) {
   }
   const size_t members = set.living();
   if (members == 0) return false;
-  const bool deadlines = out.deadlines() == Deadlines::kAll && has_deadlines(set);
-  out.type(deadlines ? ValueType::kSetDeadlines : ValueType::kSet);
-  out.length(members);
+  const int64_t earliest_ms = has_deadlines(set) ? now_ms : kNoDeadline;
+  const MemberForm form = MemberForm::begin(out, Type::kSet, members, earliest_ms);
+  char digits[kIntTextMax];
   set.for_each([&](const SetMember& member) {
-    out.element(member);
-    if (deadlines) out.fixed(member.deadline_ms == kNoDeadline ? kNoneStored : member.deadline_ms);
+    form.write(out, {.name = member.text(digits), .deadline_ms = member.deadline_ms});
   });
   return true;
 }

@@ -6,6 +6,7 @@
 
 #include "rdb/codec.h"
 #include "rdb/elements.h"
+#include "rdb/member_form.h"
 #include "types/listpack/entry_set.h"
 #include "types/zset/sorted_set_filler.h"
 #include "types/zset/zset.h"
@@ -49,19 +50,15 @@ bool save_zset(Writer& out, const Entry& entry, int64_t now_ms) {
     return true;
   }
   size_t members = 0;
-  bool deadlines = false;
+  int64_t earliest_ms = kNone;
   visit_members(entry, now_ms, [&](Bytes, double, int64_t deadline_ms) {
     members++;
-    deadlines |= deadline_ms != kNone;
+    earliest_ms = std::min(earliest_ms, deadline_ms);
   });
   if (members == 0) return false;
-  deadlines = deadlines && out.deadlines() == Deadlines::kAll;
-  out.type(deadlines ? ValueType::kZsetDeadlines : ValueType::kZset2);
-  out.length(members);
+  const MemberForm form = MemberForm::begin(out, Type::kZset, members, earliest_ms);
   visit_members(entry, now_ms, [&](Bytes member, double score, int64_t deadline_ms) {
-    out.text(member);
-    out.double_binary(score);
-    if (deadlines) out.fixed(deadline_ms == kNone ? kNoneStored : deadline_ms);
+    form.write(out, {.name = member, .score = score, .deadline_ms = deadline_ms});
   });
   return true;
 }

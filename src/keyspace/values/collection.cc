@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include "keyspace/values/member_observer.h"
+
 namespace cobnut {
 namespace {
 
@@ -24,10 +26,13 @@ CollectionHeap::~CollectionHeap() {
 }
 
 void CollectionHeap::discard(Collection* collection) {
-  if (collection->elements() > kFreedAtOnceMost) {
+  if (collection->elements() > kFreedAtOnceMost || collection->is_observed()) {
     freed_in_slices_.waiting.add(1);
     waiting_bytes_ += collection->bytes();
-    return discarded_.push_back(collection);
+    if (!collection->is_observed()) return discarded_.push_back(collection);
+    Observation& observation = observed_.at(collection);
+    observation.is_discarded = true;
+    return observation.observer->on_discard();
   }
   while (collection->free_some(kFreedPerStep)) {
   }
@@ -59,10 +64,28 @@ Collection::Collection(CollectionHeap& heap, size_t object_bytes)
 }
 
 void Collection::move_to(CollectionHeap& heap) {
+  if (is_on(heap)) return;
+  if (is_observed()) observer().before_move();
+  ASSERT(!is_observed());
   heap_->used_bytes_ -= bytes_;
   heap_ = &heap;
   heap.used_bytes_ += bytes_;
 }
+
+void Collection::begin_observation(MemberObserver& observer) {
+  ASSERT(!is_observed());
+  heap_->observed_[this] = {.observer = &observer};
+  is_observed_ = true;
+}
+
+void Collection::end_observation() {
+  ASSERT(is_observed());
+  if (heap_->observed_.at(this).is_discarded) heap_->discarded_.push_back(this);
+  heap_->observed_.erase(this);
+  is_observed_ = false;
+}
+
+MemberObserver& Collection::observer() const { return *heap_->observed_.at(this).observer; }
 
 void* Collection::operator new(size_t bytes) {
   void* object = malloc(bytes);

@@ -12,6 +12,7 @@
 #include <functional>
 #include <new>
 #include <span>
+#include <unordered_map>
 #include <vector>
 
 #include "base/assert.h"
@@ -24,6 +25,7 @@
 namespace cobnut {
 
 class Collection;
+class MemberObserver;
 
 // Counts values that are freed in slices: large ones, and all of a flushed database. Written by the
 // thread that holds the shard, read by INFO from any thread.
@@ -47,7 +49,8 @@ class CollectionHeap {
   // The same without what was discarded.
   size_t living_bytes() const { return used_bytes_ - waiting_bytes_; }
 
-  // Frees a value that no entry holds any more: a small one at once, a large one in slices.
+  // Frees a value that no entry holds any more: a small one at once, a large one in slices. One
+  // that is observed counts as discarded at once, but stays intact until its observer leaves.
   void discard(Collection* collection);
   // The same for a block of the shard's allocator.
   void discard(char* block, size_t bytes) { discarded_blocks_.add(block, bytes); }
@@ -63,6 +66,12 @@ class CollectionHeap {
   std::vector<Collection*> discarded_;
   DiscardedBlocks discarded_blocks_;
   FreedInSlices freed_in_slices_;
+
+  struct Observation {
+    MemberObserver* observer;
+    bool is_discarded = false;
+  };
+  std::unordered_map<const Collection*, Observation> observed_;  // saves each collection a pointer
 };
 
 class Collection {
@@ -99,8 +108,14 @@ class Collection {
   size_t bytes() const { return bytes_; }
   // The size with which it counts in its map (M2 of shard_maps.h). 0: it has not been counted.
   size_t counted_bytes() const { return counted_bytes_; }
-  void count_bytes() { counted_bytes_ = bytes_ & ((uint64_t{1} << 48) - 1); }
+  void count_bytes() { counted_bytes_ = bytes_ & ((uint64_t{1} << 47) - 1); }
   void move_to(CollectionHeap& heap);  // to another shard. REQUIRES: both shards are held
+  bool is_on(const CollectionHeap& heap) const { return heap_ == &heap; }
+
+  // A collection has at most one observer (member_observer.h).
+  bool is_observed() const { return is_observed_; }
+  void begin_observation(MemberObserver& observer);
+  void end_observation();
 
   static void* operator new(size_t bytes);
   static void operator delete(void* object, size_t bytes);
@@ -113,11 +128,14 @@ class Collection {
   char* reallocate(char* block, size_t old_bytes, size_t bytes);
   void release(char* block, size_t bytes);  // `bytes` as allocated; nullptr with 0 is fine
 
+  MemberObserver& observer() const;  // REQUIRES: is_observed()
+
  private:
   CollectionHeap* heap_;
   size_t bytes_;
   const size_t object_bytes_ : 16;
-  size_t counted_bytes_ : 48 = 0;
+  size_t counted_bytes_ : 47 = 0;
+  bool is_observed_ : 1 = false;
 };
 
 }  // namespace cobnut

@@ -9,9 +9,8 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kKeysAtOnce = 32;              // between two looks at the clock
-constexpr size_t kRecordsBytesMax = 256 << 10;  // given at once
-constexpr size_t kNameOverheadBytes = 64;       // a node of the set with its string, and a bucket
+constexpr size_t kKeysAtOnce = 32;         // between two looks at the clock
+constexpr size_t kNameOverheadBytes = 64;  // a node of the set with its string, and a bucket
 
 }  // namespace
 
@@ -38,7 +37,9 @@ std::vector<MomentOfShard::Database> MomentOfShard::end() {
     keyspace_->unpin_tables();
     keyspace_->remove_listener(this);
   }
+  if (begun_) databases_[static_cast<size_t>(begun_db_)].sliced.push_back(std::move(begun_));
   for (const Database& database : databases_) {
+    for (const auto& record : database.sliced) record->abandon();
     for (const rdb::KeyRecords& piece : database.put_aside) buffers_->values -= piece.size();
     for (const auto& [slot, names] : database.settled) buffers_->names -= names.bytes;
   }
@@ -61,26 +62,47 @@ void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, Ch
   buffers_->names += kNameOverheadBytes + key.bytes.size();
 
   if (entry == nullptr || reader(*db_then).is_due(*entry)) return;
+  if (rdb::SlicedRecord::suits(*entry, *keyspace_))
+    return put_aside_sliced(database, key.bytes, *entry);
   std::vector<rdb::KeyRecords>& pieces = database.put_aside;
-  if (pieces.empty() || pieces.back().size() >= kRecordsBytesMax) pieces.emplace_back(form_);
+  if (pieces.empty() || pieces.back().size() >= rdb::KeyRecords::kBytesMax)
+    pieces.emplace_back(form_);
   rdb::KeyRecords& piece = pieces.back();
   const size_t before = piece.size();
   piece.add(key.bytes, *entry, *keyspace_, now_ms_);
-  buffers_->values += piece.size() - before;
-  if (piece.size() > before) on_put_aside_();
+  charge(static_cast<int64_t>(piece.size() - before));
 }
 
-bool MomentOfShard::take_put_aside(int* db, rdb::KeyRecords* records) {
-  for (size_t i = 0; i < databases_.size(); i++) {
-    std::vector<rdb::KeyRecords>& pieces = databases_[i].put_aside;
-    if (pieces.empty()) continue;
-    *db = static_cast<int>(i);
-    *records = std::move(pieces.back());
-    pieces.pop_back();
-    buffers_->values -= records->size();
-    return true;
+void MomentOfShard::put_aside_sliced(Database& database, Bytes name, const Entry& entry) {
+  database.sliced.push_back(std::make_unique<rdb::SlicedRecord>(
+      name, entry, *keyspace_, now_ms_, form_, [this](int64_t bytes) { charge(bytes); }));
+}
+
+void MomentOfShard::charge(int64_t bytes) {
+  buffers_->values += static_cast<uint64_t>(bytes);
+  if (bytes > 0) on_put_aside_();
+}
+
+bool MomentOfShard::take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* records) {
+  for (size_t i = 0; i < databases_.size() && !begun_; i++) {
+    Database& database = databases_[i];
+    if (!database.put_aside.empty()) {
+      *db = static_cast<int>(i);
+      *records = std::move(database.put_aside.back());
+      database.put_aside.pop_back();
+      buffers_->values -= records->size();
+      return true;
+    }
+    if (database.sliced.empty()) continue;
+    begun_ = std::move(database.sliced.back());
+    begun_db_ = static_cast<int>(i);
+    database.sliced.pop_back();
   }
-  return false;
+  if (!begun_) return false;
+  *db = begun_db_;
+  begun_->take_slice(budget_us, records);
+  if (!records->is_cut()) begun_.reset();
+  return true;
 }
 
 bool MomentOfShard::is_settled(const Database& database, const Key& key) {
@@ -98,7 +120,7 @@ void MomentOfShard::forget_passed(Database& database) {
 }
 
 bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
-  if (take_put_aside(db, records)) return true;
+  if (take_put_aside(budget_us, db, records)) return true;
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const uint64_t end = scan_cursor_at(keyspace_->first_slot() + keyspace_->slot_count());
   for (size_t i = 0; i < databases_.size(); i++) {
@@ -107,14 +129,16 @@ bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
     if (database.done) continue;
     const auto save = [&](Bytes name, const Entry& entry) {
       const Key key(name);
-      if (!database.progress.has_passed(key.position) && !is_settled(database, key))
-        records->add(name, entry, *keyspace_, now_ms_);
+      if (database.progress.has_passed(key.position) || is_settled(database, key)) return;
+      if (rdb::SlicedRecord::suits(entry, *keyspace_))
+        return put_aside_sliced(database, name, entry);
+      records->add(name, entry, *keyspace_, now_ms_);
     };
     do {
       database.cursor = reader(*db).scan(database.cursor, kKeysAtOnce, save);
       database.done = database.cursor == end;
     } while (!database.done && monotonic_clock_us() < deadline_us &&
-             records->size() < kRecordsBytesMax);
+             records->size() < rdb::KeyRecords::kBytesMax);
     forget_passed(database);
     return true;
   }

@@ -8,6 +8,9 @@
 // keeps the tables of the moment until end(). A key that expires or is evicted may be left out,
 // since to keep its value would defeat the eviction.
 //
+// A large hash, set or sorted set is not copied at that point. It is put aside as a SlicedRecord,
+// which does the same for each of its members (rdb/sliced_record.h).
+//
 // Memory: the values that were put aside and not yet written, the names of keys that were changed
 // before the walk came to them, and what was flushed. SaveBuffers counts the first two.
 //
@@ -17,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -25,6 +29,7 @@
 #include "keyspace/table/scan_progress.h"
 #include "process/saver.h"
 #include "rdb/key_records.h"
+#include "rdb/sliced_record.h"
 
 namespace cobnut {
 
@@ -35,7 +40,8 @@ class MomentOfShard final : private MutationListener {
   void begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form, SaveBuffers& buffers,
              std::function<void()> on_put_aside);
   // Gives some of the values that were put aside, all of one database. False: there are none.
-  bool take_put_aside(int* db, rdb::KeyRecords* records);
+  // After records that are is_cut(), this and walk() give the next slice of that key.
+  bool take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* records);
   // Walks on, for about so many microseconds, and gives what is to be written of one database.
   // False: all of the shard was given.
   bool walk(int64_t budget_us, int* db, rdb::KeyRecords* records);
@@ -52,12 +58,15 @@ class MomentOfShard final : private MutationListener {
     // them at once would take many ms.
     std::map<uint32_t, Names> settled;
     std::vector<rdb::KeyRecords> put_aside;  // in pieces, so that no large buffer is copied
+    std::vector<std::unique_ptr<rdb::SlicedRecord>> sliced;  // of which no slice was given yet
   };
   // Forgets everything. What it returns is to be freed when the shard is not held any more.
   std::vector<Database> end();
 
  private:
   void before_change(int db, const Key& key, const Entry* entry, ChangedBy by) override;
+  void put_aside_sliced(Database& database, Bytes name, const Entry& entry);
+  void charge(int64_t bytes);
   KeyReader reader(int db) const;
   void forget_passed(Database& database);
   static bool is_settled(const Database& database, const Key& key);
@@ -66,8 +75,10 @@ class MomentOfShard final : private MutationListener {
   SaveBuffers* buffers_ = nullptr;
   std::function<void()> on_put_aside_;
   rdb::FileForm form_;
-  int64_t now_ms_ = 0;               // the moment
-  std::vector<Database> databases_;  // as they were numbered then
+  int64_t now_ms_ = 0;                        // the moment
+  std::vector<Database> databases_;           // as they were numbered then
+  std::unique_ptr<rdb::SlicedRecord> begun_;  // the record whose slices are being given
+  int begun_db_ = 0;
 };
 
 }  // namespace cobnut

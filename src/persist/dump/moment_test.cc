@@ -125,7 +125,7 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
 
   rdb::KeyRecords records({});
   int db = 0;
-  REQUIRE(moment.take_put_aside(&db, &records));
+  REQUIRE(moment.take_put_aside(0, &db, &records));
   CHECK(db == 1);
   CHECK(records.keys() == 3);
   CHECK(buffers.values / kValueBytes == 27);

@@ -70,9 +70,8 @@ Status MomentWalk::write_shard(size_t index, rdb::FileWriter& file,
     if (Status written = write_put_aside(file, goes_on); !written.ok()) return written;
     int db = 0;
     with_shard(server_, index, [&] { more = moments_[index].walk(kSliceUs, &db, &records); });
-    if (Status written = file.add(db, records); !written.ok()) return written;
-    records.clear();
-    resume_writers();
+    if (Status written = write_records(index, db, records, file, goes_on); !written.ok())
+      return written;
     if (Status wanted = delay(keys_before, file, goes_on); !wanted.ok()) return wanted;
   }
   end_shard(index);
@@ -87,12 +86,28 @@ Status MomentWalk::write_put_aside(rdb::FileWriter& file, const std::function<St
     rdb::KeyRecords records(form_);
     int db = 0;
     bool has_taken = false;
-    with_shard(server_, index, [&] { has_taken = moments_[index].take_put_aside(&db, &records); });
+    with_shard(server_, index,
+               [&] { has_taken = moments_[index].take_put_aside(kSliceUs, &db, &records); });
     if (!has_taken) next_put_aside_ = (index + 1) % moments_.size();
-    if (Status written = file.add(db, records); !written.ok()) return written;
-    resume_writers();
+    if (Status written = write_records(index, db, records, file, goes_on); !written.ok())
+      return written;
   }
   return Ok{};
+}
+
+// Writes and clears the records of a shard. If they end inside a key, its other slices follow.
+Status MomentWalk::write_records(size_t index, int db, rdb::KeyRecords& records,
+                                 rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+  while (true) {
+    if (Status written = file.add(db, records); !written.ok()) return written;
+    const bool is_cut = records.is_cut();
+    records.clear();
+    resume_writers();
+    if (!is_cut) return Ok{};
+    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    with_shard(server_, index,
+               [&] { ASSERT(moments_[index].take_put_aside(kSliceUs, &db, &records)); });
+  }
 }
 
 // Waits for each key that the file has got since `keys_before`. It does so in short steps, since

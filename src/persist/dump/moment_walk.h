@@ -2,7 +2,8 @@
 // in slices (moment.h), and writes to the file while it holds none.
 //
 // Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
-// for the disk, writers wait too (Hold::kSaverBehind).
+// for the disk, writers wait too (Hold::kSaverBehind). The slices of a large value follow each
+// other in the file, so all else waits for the last of them. The thread never waits for a writer.
 //
 // The keyspace can hold one moment at a time.
 #pragma once
@@ -37,6 +38,8 @@ class MomentWalk {
  private:
   Status write_shard(size_t index, rdb::FileWriter& file, const std::function<Status()>& goes_on);
   Status write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  Status write_records(size_t index, int db, rdb::KeyRecords& records, rdb::FileWriter& file,
+                       const std::function<Status()>& goes_on);
   Status delay(uint64_t keys_before, rdb::FileWriter& file, const std::function<Status()>& goes_on);
   void hold_writers();
   void resume_writers();

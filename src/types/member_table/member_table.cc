@@ -180,6 +180,7 @@ void MemberTable::release_outside(const OutsideMember& where) {
 void MemberTable::insert(const MemberPlace& absent, Bytes key, Bytes value, int64_t deadline_ms) {
   DEBUG_ASSERT(!absent && absent.hash == hash_of(key));
   DEBUG_ASSERT(values_ || value.empty());
+  if (is_observed()) observer().before_insert(key);
   Record record{.key = key, .value = value, .deadline_ms = deadline_ms};
   if (!Record::fits_inline(values_, key, value, deadline_ms)) {
     record.is_outside = true;
@@ -203,6 +204,7 @@ void MemberTable::add(uint64_t hash, const Record& record) {
 void MemberTable::set(const MemberPlace& place, Bytes value, int64_t deadline_ms) {
   MemberLeaf* const leaf = place.leaf;
   const TableMember old = *place;
+  if (is_observed()) observer().before_update(member_view(old));
   const bool was_outside = leaf->is_outside(place.index);
   if (!was_outside && old.deadline_ms == deadline_ms && old.value.size() == value.size()) {
     return leaf->set_value(place.index, value);
@@ -226,6 +228,7 @@ void MemberTable::set(const MemberPlace& place, Bytes value, int64_t deadline_ms
 void MemberTable::set_deadline(const MemberPlace& place, int64_t deadline_ms) {
   const TableMember old = *place;
   if (old.deadline_ms == deadline_ms) return;
+  if (is_observed()) observer().before_update(member_view(old));
   if (old.deadline_ms != kNoDeadline && deadline_ms != kNoDeadline) {
     place.leaf->set_deadline(place.index, deadline_ms);
     return lower_expiry(place.hash, deadline_ms);
@@ -264,6 +267,7 @@ void MemberTable::replace(const MemberPlace& place, const Record& record) {
 }
 
 void MemberTable::erase(const MemberPlace& place) {
+  if (is_observed()) observer().before_erase(member_view(*place));
   MemberLeaf* const leaf = place.leaf;
   if (leaf->is_outside(place.index)) release_outside(leaf->outside(place.index));
   count_deadlines(leaf->deadline_ms(place.index), kNoDeadline);

@@ -33,6 +33,7 @@
 
 #include "base/bytes.h"
 #include "keyspace/values/collection.h"
+#include "keyspace/values/member_observer.h"
 #include "types/member_table/leaf.h"
 
 namespace cobnut {
@@ -53,6 +54,10 @@ struct MemberPlace {
   TableMember operator*() const { return leaf->element(index); }
   int64_t deadline_ms() const { return leaf->deadline_ms(index); }
 };
+
+inline MemberView member_view(const TableMember& member) {
+  return {.name = member.key, .value = member.value, .deadline_ms = member.deadline_ms};
+}
 
 class MemberTable final : public Collection {
  public:
@@ -84,6 +89,7 @@ class MemberTable final : public Collection {
   // returns the next cursor, below 2^48, 0 at the end. Whatever happens to the table between the
   // calls, an element that is there throughout is visited, and once.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
+  uint64_t cursor_of(Bytes key) const;  // a scan has passed the key when its cursor is above this
   // A random element, each with nearly the same probability: a leaf is drawn by its prefix, and
   // taken with a probability in proportion to its elements over three times what its prefix makes
   // expect; only a leaf with still more of them (none in practice) comes too seldom. REQUIRES:
@@ -93,7 +99,8 @@ class MemberTable final : public Collection {
   // nearly all; the second looks at all of them then, O(n).
   MemberPlace try_random_living(int64_t now_ms) const;
   MemberPlace random_living(int64_t now_ms) const;
-  size_t living(int64_t now_ms) const;  // elements that are not due; O(n) when some are
+  // Counts the elements that are not due. It reads only the leaves that may have due ones.
+  size_t living(int64_t now_ms) const;
 
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
@@ -141,6 +148,7 @@ class MemberTable final : public Collection {
   uintptr_t copy_child(uintptr_t link);
   MemberLeaf* copy_leaf(const MemberLeaf& leaf);
   void for_each_in(uintptr_t link, const Visit& visit) const;
+  size_t due_in(uintptr_t link, int64_t now_ms) const;
   MemberPlace at_rank(uintptr_t link, size_t& rank) const;
   int64_t reap_in(uintptr_t link, uint64_t prefix, Reaping& reaping);
   int64_t reap_leaf(MemberLeaf* leaf, uint64_t prefix, Reaping& reaping);

@@ -10,6 +10,7 @@ namespace cobnut {
 namespace {
 
 constexpr uint64_t kHashEnd = 0;  // 2^64
+constexpr unsigned kCursorShift = 64 - kDepthMax;
 
 }  // namespace
 
@@ -47,7 +48,6 @@ void MemberTable::for_each_in(uintptr_t link, const Visit& visit) const {
 void MemberTable::for_each(const Visit& visit) const { for_each_in(root_, visit); }
 
 uint64_t MemberTable::scan(uint64_t cursor, size_t count, const Visit& visit) const {
-  constexpr unsigned kCursorShift = 64 - kDepthMax;
   uint64_t from = cursor << kCursorShift;
   size_t seen = 0;
   do {
@@ -74,6 +74,8 @@ uint64_t MemberTable::scan(uint64_t cursor, size_t count, const Visit& visit) co
   } while (seen < count && from != kHashEnd);
   return from >> kCursorShift;
 }
+
+uint64_t MemberTable::cursor_of(Bytes key) const { return hash_of(key) >> kCursorShift; }
 
 MemberPlace MemberTable::at_rank(uintptr_t link, size_t& rank) const {
   const Child child(link);
@@ -144,10 +146,27 @@ bool MemberTable::free_child(uintptr_t& link, size_t& budget) {
 }
 
 size_t MemberTable::living(int64_t now_ms) const {
-  if (next_expiry_ms() >= now_ms) return elements_;
-  size_t count = 0;
-  for_each([&](const TableMember& each) { count += each.deadline_ms >= now_ms; });
-  return count;
+  return next_expiry_ms() >= now_ms ? elements_ : elements_ - due_in(root_, now_ms);
+}
+
+size_t MemberTable::due_in(uintptr_t link, int64_t now_ms) const {
+  const Child child(link);
+  size_t due = 0;
+  if (child.is_node()) {
+    Node* const node = child.node();
+    if (node->next_expiry_ms >= now_ms) return 0;
+    for (uint32_t i = 0; i < node->count();) {
+      const Child below(node->slots()[i]);
+      i += node->span(below);
+      due += due_in(below.link, now_ms);
+    }
+    return due;
+  }
+  for (const MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
+    if (leaf->next_expiry_ms >= now_ms) continue;
+    for (uint32_t i = 0; i < leaf->count; i++) due += leaf->deadline_ms(i) < now_ms;
+  }
+  return due;
 }
 
 MemberPlace MemberTable::try_random_living(int64_t now_ms) const {
@@ -263,6 +282,7 @@ int64_t MemberTable::reap_leaf(MemberLeaf* leaf, uint64_t prefix, Reaping& reapi
           next = std::min(next, deadline_ms);
           continue;
         }
+        if (is_observed()) observer().before_erase(member_view(leaf->element(i)));
         if (reaping.reaped) reaping.reaped(leaf->element(i).key);
         if (leaf->is_outside(i)) release_outside(leaf->outside(i));
         leaf->erase(i);

@@ -23,6 +23,13 @@ uint32_t child_index(const Inner& parent, const Node* child) {
   return i;
 }
 
+// The order of elements, for child_of() and partition().
+auto precedes_element(double score, Bytes member) {
+  return [=](double at, auto&& at_member) {
+    return at < score || (at == score && at_member() < member);
+  };
+}
+
 uint64_t sum_of(const uint64_t* elements, uint32_t count) {
   uint64_t sum = 0;
   for (uint32_t i = 0; i < count; i++) sum += elements[i];
@@ -255,27 +262,8 @@ size_t SortedSet::rank_of_member(Bytes member, bool behind_equal) const {
   return partition([=](double, auto&& at) { return at() < member; });
 }
 
-uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) const {
-  constexpr int kCursorShift = 16;  // a cursor is the top 48 bits of the hash
-  std::vector<zset::MemberIndex::Candidate> candidates;
-  uint64_t hash = cursor << kCursorShift;
-  for (size_t seen = 0;;) {
-    const uint64_t last = index_.line_of(hash, &candidates);
-    for (const zset::MemberIndex::Candidate& candidate : candidates) prefetch_leaf(candidate.leaf);
-    for (const zset::MemberIndex::Candidate& candidate : candidates) {
-      Leaf* leaf = leaf_at(candidate.leaf);
-      zset::visit_tag(*leaf, candidate.tag, [&](uint32_t i) {
-        const uint64_t of_member = hash_of(zset::member_at(*leaf, i));
-        if (of_member < hash || of_member > last) return false;
-        visit({leaf, i});
-        seen++;
-        return false;
-      });
-    }
-    if (last == UINT64_MAX) return 0;
-    hash = last + 1;
-    if (seen >= count) return hash >> kCursorShift;
-  }
+size_t SortedSet::rank_of(double score, Bytes member) const {
+  return partition(precedes_element(score, member));
 }
 
 // -- insertion
@@ -286,9 +274,7 @@ Leaf* SortedSet::leaf_for_insert(double score, Bytes member) {
     root_ = new_leaf(zset::kLeafBytesMin);
     return static_cast<Leaf*>(root_);
   }
-  const auto precedes = [=](double at, auto&& at_member) {
-    return at < score || (at == score && at_member() < member);
-  };
+  const auto precedes = precedes_element(score, member);
   Node* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     auto* inner = static_cast<Inner*>(node);
@@ -430,6 +416,7 @@ void SortedSet::split_inner(Inner* inner, uint32_t index) {
 }
 
 void SortedSet::insert(uint64_t hash, Bytes member, double score, int64_t deadline_ms) {
+  if (is_observed()) observer().before_insert(member);
   index_.reserve(hash);
   char* outside = nullptr;
   if (member.size() > zset::kInlineMemberMax) {
@@ -537,6 +524,7 @@ void SortedSet::erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t due
   for (uint32_t i = end; i > first;) {
     i--;
     if (due_ms != INT64_MAX && zset::deadline_at(*leaf, i) >= due_ms) continue;
+    if (is_observed()) observer().before_erase(Place{leaf, i}.view());
     const uint64_t hash = hash_of(zset::member_at(*leaf, i));
     index_.erase(hash, leaf->id);
     hashes[erased++] = hash;
@@ -552,6 +540,7 @@ void SortedSet::erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t due
 }
 
 void SortedSet::erase(uint64_t hash, Place place) {
+  if (is_observed()) observer().before_erase(place.view());
   Leaf* leaf = place.leaf;
   index_.erase(hash, leaf->id);
   release_outside(*leaf, place.index);
@@ -574,6 +563,7 @@ void SortedSet::erase_ranks(size_t first, size_t count) {
 // -- changes of an element
 
 void SortedSet::set_score(uint64_t hash, Place place, double score) {
+  if (is_observed()) observer().before_update(place.view());
   Leaf* leaf = place.leaf;
   const uint32_t i = place.index;
   // In its old place, when the neighbours are in this leaf and their scores allow it.

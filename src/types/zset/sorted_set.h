@@ -23,6 +23,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "keyspace/values/collection.h"
+#include "keyspace/values/member_observer.h"
 #include "types/zset/leaf.h"
 #include "types/zset/member_index.h"
 
@@ -60,6 +61,9 @@ class SortedSet final : public Collection, private zset::IndexOwner {
     double score() const { return leaf->score(index); }
     Bytes member() const { return zset::member_at(*leaf, index); }
     int64_t deadline_ms() const { return zset::deadline_at(*leaf, index); }  // INT64_MAX: none
+    MemberView view() const {
+      return {.name = member(), .score = score(), .deadline_ms = deadline_ms()};
+    }
   };
   static uint64_t hash_of(Bytes member) { return keyed_hash(member); }
 
@@ -76,6 +80,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   Place previous(Place place) const;                             // none before the first
   size_t rank_of_score(double score, bool behind_equal) const;   // elements before that score
   size_t rank_of_member(Bytes member, bool behind_equal) const;  // where all scores are equal
+  size_t rank_of(double score, Bytes member) const;              // it need not be there
   // How many elements of ranks [begin, end) are due. O(leaves), and their elements where some are.
   size_t due_between(size_t begin, size_t end, int64_t now_ms) const;
   // Elements in the order of their hash, about `count` of them: returns the next cursor, below

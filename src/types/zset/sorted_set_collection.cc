@@ -1,4 +1,4 @@
-// A large sorted set as a Collection: prefetches, deadlines of members, freeing in slices, copies.
+// A large sorted set as a Collection: scans, prefetches, deadlines, freeing in slices, copies.
 #include <algorithm>
 
 #include "base/prefetch.h"
@@ -12,7 +12,31 @@ using zset::Node;
 using zset::Stored;
 using zset::StoredBuffer;
 
+uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) const {
+  constexpr int kCursorShift = 16;  // a cursor is the top 48 bits of the hash
+  std::vector<zset::MemberIndex::Candidate> candidates;
+  uint64_t hash = cursor << kCursorShift;
+  for (size_t seen = 0;;) {
+    const uint64_t last = index_.line_of(hash, &candidates);
+    for (const zset::MemberIndex::Candidate& candidate : candidates) prefetch_leaf(candidate.leaf);
+    for (const zset::MemberIndex::Candidate& candidate : candidates) {
+      Leaf* leaf = leaf_at(candidate.leaf);
+      zset::visit_tag(*leaf, candidate.tag, [&](uint32_t i) {
+        const uint64_t of_member = hash_of(zset::member_at(*leaf, i));
+        if (of_member < hash || of_member > last) return false;
+        visit({leaf, i});
+        seen++;
+        return false;
+      });
+    }
+    if (last == UINT64_MAX) return 0;
+    hash = last + 1;
+    if (seen >= count) return hash >> kCursorShift;
+  }
+}
+
 void SortedSet::set_deadline(uint64_t hash, Place place, int64_t deadline_ms) {
+  if (is_observed()) observer().before_update(place.view());
   Leaf* leaf = place.leaf;
   const Stored old = zset::stored_at(*leaf, place.index);
   StoredBuffer member, buffer;
