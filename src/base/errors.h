@@ -402,6 +402,7 @@ constexpr const char* kClientType = "ERR Unknown client type '%.*s'";
 constexpr const char* kClientAttribute = "ERR Unrecognized option '%.*s'";
 constexpr const char* kClientAttributeText =
     "ERR %.*s cannot contain spaces, newlines or special characters.";
+constexpr const char* kClientCapability = "ERR Unknown capa found in the %s filter: %.*s";
 constexpr const char* kClientFlags = "ERR Unknown flags found in the provided filter: %.*s";
 constexpr const char* kNoGroup = "NOGROUP No such consumer group '%.*s' for key name '%.*s'";
 constexpr const char* kNoKeyOrGroup = "NOGROUP No such key '%.*s' or consumer group '%.*s'";

@@ -35,10 +35,12 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::string local_address;
   int64_t connected_ms = 0;  // monotonic
   int fd = -1;
-  bool unix_socket = false;
-  bool tls = false;
-  bool local = true;           // of this machine
+  bool unix_socket : 1 = false;
+  bool tls : 1 = false;
+  bool local : 1 = true;       // of this machine
   bool needs_no_login = true;  // `default` was open when it came
+  // The client's loop writes these later too. They stand here to fill the padding.
+  std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   LoopPort* loop = nullptr;
   HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 

@@ -24,8 +24,11 @@ void cmd_client_id(Context& cx, Args) {
 
 // With "redirect", a replica answers with the address of its master. Other words are ignored.
 void cmd_client_capa(Context& cx, Args args) {
-  for (const Bytes word : args.words().subspan(2))
-    cx.session->client.routed |= equal_ignore_case(word, "redirect");
+  for (const Bytes word : args.words().subspan(2)) {
+    if (!equal_ignore_case(word, "redirect")) continue;
+    cx.session->client.routed = true;
+    cx.session->info().takes_redirects.store(true, std::memory_order_relaxed);
+  }
   cx.reply.ok();
 }
 
@@ -191,6 +194,8 @@ constexpr Bytes kHelp[] = {
     "    Closes the connections that all options hold for, and counts them. Options:",
     "    * ADDR (<ip:port>|<unixsocket>:0)",
     "      Made from this address.",
+    "    * CAPA <letters>",
+    "      With these capabilities. r: it has sent CLIENT CAPA REDIRECT.",
     "    * DB <index>",
     "      Using this database.",
     "    * FLAGS <letters>",
@@ -211,7 +216,7 @@ constexpr Bytes kHelp[] = {
     "      Told by CLIENT SETNAME.",
     "    * SKIPME (YES|NO)",
     "      Whether this connection is spared (default: yes).",
-    "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+    "    * TYPE (NORMAL|MASTER|PRIMARY|REPLICA|PUBSUB)",
     "      Of this type.",
     "    * USER <username>",
     "      Authenticated as this user.",
@@ -331,10 +336,12 @@ constexpr CommandSpec kClientTable[] = {
          "not-type@9.0.0{NORMAL | MASTER | REPLICA | PUBSUB}] | [NOT-USER username@9.0.0] | "
          "[NOT-ADDR ip:port:string@9.0.0] | [NOT-LADDR ip:port:string@9.0.0] | [NOT-IP ip@9.0.0] | "
          "[NOT-NAME name@9.0.0] | [NOT-LIB-NAME lib-name@9.0.0] | [NOT-LIB-VER lib-ver@9.0.0] | "
-         "[NOT-FLAGS flags@9.0.0] | [NOT-DB index@9.0.0]}...}",
-     .history = "2.8.12 The form with options.\n2.8.12 ID.\n3.2.0 TYPE MASTER.\n5.0.0 REPLICA, of "
-                "which SLAVE is the old name.\n6.2.0 LADDR.\n7.4.0 MAXAGE.\n9.0.0 (Valkey) Several "
-                "ids, DB, FLAGS, IDLE, IP, LIB-NAME, LIB-VER, NAME; NOT- before an option.\n"},
+         "[NOT-FLAGS flags@9.0.0] | [NOT-DB index@9.0.0] | [CAPA capa@9.0.0] | [NOT-CAPA "
+         "capa@9.0.0]}...}",
+     .history =
+         "2.8.12 The form with options.\n2.8.12 ID.\n3.2.0 TYPE MASTER.\n5.0.0 REPLICA, of "
+         "which SLAVE is the old name.\n6.2.0 LADDR.\n7.4.0 MAXAGE.\n9.0.0 (Valkey) Several "
+         "ids, CAPA, DB, FLAGS, IDLE, IP, LIB-NAME, LIB-VER, NAME; NOT- before an option.\n"},
     {.name = "client|list",
      .run = cmd_client_list,
      .arity = -2,
@@ -353,7 +360,7 @@ constexpr CommandSpec kClientTable[] = {
          "not-type@9.0.0{NORMAL | MASTER | REPLICA | PUBSUB}] [NOT-USER username@9.0.0] [NOT-ADDR "
          "ip:port:string@9.0.0] [NOT-LADDR ip:port:string@9.0.0] [NOT-IP ip@9.0.0] [NOT-NAME "
          "name@9.0.0] [NOT-LIB-NAME lib-name@9.0.0] [NOT-LIB-VER lib-ver@9.0.0] [NOT-FLAGS "
-         "flags@9.0.0] [NOT-DB index@9.0.0]",
+         "flags@9.0.0] [NOT-DB index@9.0.0] [CAPA capa@9.0.0] [NOT-CAPA capa@9.0.0]",
      .tips = "nondeterministic_output",
      .history =
          "2.8.12 Field id.\n5.0.0 TYPE.\n6.0.0 Field user.\n6.2.0 ID; fields argv-mem, tot-mem, "

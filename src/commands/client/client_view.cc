@@ -13,6 +13,17 @@ namespace {
 
 constexpr Bytes kFlagLetters = "AbBcdeMNOPrRStTuUx";  // all that a client can have on Redis
 
+// The type as client_type() names it. Empty: there is no such type.
+Bytes type_named(Bytes word) {
+  constexpr std::pair<Bytes, Bytes> kTypes[] = {{"normal", "normal"},  {"master", "master"},
+                                                {"primary", "master"}, {"replica", "replica"},
+                                                {"slave", "replica"},  {"pubsub", "pubsub"}};
+  for (const auto& [name, type] : kTypes) {
+    if (equal_ignore_case(word, name)) return type;
+  }
+  return {};
+}
+
 }  // namespace
 
 enum class ClientFilter::Field : uint8_t {
@@ -26,6 +37,7 @@ enum class ClientFilter::Field : uint8_t {
   kLibraryName,
   kLibraryVersion,
   kFlags,
+  kCapabilities,
   kDatabase,
   kAge,
   kIdle,
@@ -44,6 +56,7 @@ bool ClientFilter::known(Bytes option, Field* field, bool* negated) {
       {"lib-name", Field::kLibraryName},
       {"lib-ver", Field::kLibraryVersion},
       {"flags", Field::kFlags},
+      {"capa", Field::kCapabilities},
       {"db", Field::kDatabase},
       {"maxage", Field::kAge},
       {"idle", Field::kIdle},
@@ -104,11 +117,10 @@ bool ClientFilter::read_value(Context& cx, Args args, size_t* at, For what, Crit
   if (criterion->field == Field::kId) return read_ids(cx, args, at, what, criterion);
   const Bytes value = args[(*at)++];
   criterion->text = value;
-  constexpr Bytes kTypes[] = {"normal", "master", "replica", "slave", "pubsub"};
   switch (criterion->field) {
     case Field::kType:
-      if (std::ranges::any_of(kTypes, [&](Bytes t) { return equal_ignore_case(value, t); }))
-        return true;
+      criterion->text = type_named(value);
+      if (!criterion->text.empty()) return true;
       cx.reply.error_format(err::kClientType, shown_size(value), value.data());
       return false;
     case Field::kUser:
@@ -118,6 +130,11 @@ bool ClientFilter::read_value(Context& cx, Args args, size_t* at, For what, Crit
     case Field::kFlags:
       if (!value.empty() && value.find_first_not_of(kFlagLetters) == Bytes::npos) return true;
       cx.reply.error_format(err::kClientFlags, shown_size(value), value.data());
+      return false;
+    case Field::kCapabilities:
+      if (value.find_first_not_of('r') == Bytes::npos) return true;
+      cx.reply.error_format(err::kClientCapability, criterion->negated ? "NOT-CAPA" : "provided",
+                            shown_size(value), value.data());
       return false;
     case Field::kDatabase:
     case Field::kAge:
@@ -161,8 +178,7 @@ bool ClientFilter::holds(Context& cx, const Criterion& criterion, const ClientIn
     case Field::kId:
       return std::ranges::find(criterion.ids, static_cast<int64_t>(info.id)) != criterion.ids.end();
     case Field::kType:
-      return equal_ignore_case(equal_ignore_case(text, "slave") ? "replica" : text,
-                               client_type(info));
+      return client_type(info) == text;
     case Field::kAddress:
       return info.address == text;
     case Field::kLocalAddress:
@@ -181,6 +197,8 @@ bool ClientFilter::holds(Context& cx, const Criterion& criterion, const ClientIn
       const std::string flags = client_flags(info, cx.session);
       return std::ranges::all_of(text, [&](char c) { return flags.find(c) != std::string::npos; });
     }
+    case Field::kCapabilities:
+      return text.empty() || info.takes_redirects.load(std::memory_order_relaxed);
     case Field::kDatabase:
       return info.db.load(std::memory_order_relaxed) == criterion.number;
     case Field::kAge:
