@@ -212,15 +212,14 @@ TEST_CASE("configuration: protected options") {
 TEST_CASE("configuration: --check-config tells every problem and everything without effect") {
   if (is_redis()) return;
   const Folder folder;
-  const std::string bad = folder.write("bad.conf", "port 1x\nmaxmemoy 1\nimport-mode yes\n");
+  const std::string bad = folder.write("bad.conf", "port 1x\nmaxmemoy 1\nrdma-port 1\n");
   Finished run = check_config({bad, "--foo", "1"});
   CHECK(run.status == 1);
   CHECK(run.output ==
         "cobnut: cannot start with this configuration:\n" + bad +
             ":1: port 1x: must be a whole number from 0 to 65535\n" + bad +
             ":2: unknown option maxmemoy: did you mean maxmemory?\n" + bad +
-            ":3: import-mode yes: there is no import mode: keys expire as always; write "
-            "import-mode no\n"
+            ":3: rdma-port 1: there is no RDMA; write rdma-port 0\n"
             "unknown option --foo; --help all lists them\n"
             "there is no save line, so Redis's save points hold: 3600 1 300 100 60 10000; write "
             "save \"\" to have none\n");

@@ -51,7 +51,7 @@ TEST_CASE("lifecycle: wrong configuration is refused, and the message names it")
 
 TEST_CASE("lifecycle: an option that keeps data safe is refused while its feature is missing") {
   if (is_redis()) return;
-  check_refused({"--port", std::to_string(free_port()), "--import-mode", "yes"}, "import-mode");
+  check_refused({"--port", std::to_string(free_port()), "--rdma-port", "1"}, "rdma-port");
 }
 
 TEST_CASE("lifecycle: a configuration file, and flags that win over it") {

@@ -227,6 +227,7 @@ constexpr Bytes kClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 constexpr Bytes kClientId = "ERR Invalid client ID";
 constexpr Bytes kClientIdRange = "ERR client-id should be greater than 0";
+constexpr Bytes kNoImportMode = "ERR Server is not in import mode";
 constexpr Bytes kNoSuchClient = "ERR No such client";
 constexpr Bytes kIdleNotInteger = "ERR idle is not an integer or out of range";  // Valkey 9.0
 constexpr Bytes kIdleRange = "ERR idle should be greater than 0";                // Valkey 9.0

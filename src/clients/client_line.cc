@@ -61,6 +61,7 @@ std::string client_flags(const ClientInfo& info, const Session* asking) {
   if (info.reads_replica.load(std::memory_order_relaxed)) flags += 'r';
   if (info.no_evict.load(std::memory_order_relaxed)) flags += 'e';
   if (info.no_touch.load(std::memory_order_relaxed)) flags += 'T';
+  if (info.imports.load(std::memory_order_relaxed)) flags += 'I';
   return flags.empty() ? "N" : flags;
 }
 

@@ -41,6 +41,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   bool needs_no_login = true;  // `default` was open when it came
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
+  std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE
   LoopPort* loop = nullptr;
   HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 

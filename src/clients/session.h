@@ -73,6 +73,11 @@ class Session : public SessionState {
     info_->no_touch.store(no_touch, std::memory_order_relaxed);
     look_for_modes();
   }
+  void set_imports(bool imports) {
+    client.imports = imports;
+    info_->imports.store(imports, std::memory_order_relaxed);
+    look_for_modes();
+  }
   void set_reads_replica(bool reads_replica) {
     client.reads_replica = reads_replica;
     info_->reads_replica.store(reads_replica, std::memory_order_relaxed);
@@ -144,7 +149,7 @@ class Session : public SessionState {
   void append(Bytes bytes);
   void look_for_modes() {
     has_modes = replies_ != Replies::kOn || client.no_touch || queueing_ || subscribed_ ||
-                may_be_refused_ || has_chosen_next_ || client.asking;
+                may_be_refused_ || has_chosen_next_ || client.asking || client.imports;
   }
 
   std::shared_ptr<ClientInfo> info_;

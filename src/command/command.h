@@ -32,6 +32,7 @@ struct Client {
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
   bool asking = false;         // ASKING: it may use a slot that is being imported
   bool no_touch = false;
+  bool imports = false;        // CLIENT IMPORT-SOURCE (executor/import_scope.h)
   bool local = true;           // connected from this machine
   bool monitor = false;        // after MONITOR: it may not use keys any more
   bool in_script = false;      // the command is called by a script

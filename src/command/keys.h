@@ -27,10 +27,14 @@ class Keys {
         reading_(reading),
         slot_shift_(map.slot_shift()),
         db_(db),
-        now_ms_(now_ms) {}
+        now_ms_(now_ms),
+        due_ms_(now_ms) {}
 
   int db() const { return db_; }
   int64_t now_ms() const { return now_ms_; }
+  // The time by which deadlines have passed. It is now_ms(), except for an import source.
+  int64_t due_ms() const { return due_ms_; }
+  void show_expired() { due_ms_ = kNothingDue; }
   // For commands of Route::kAll, which hold all shards, and of Route::kCustom, which hold only
   // those that they asked for.
   std::span<Shard* const> shards() const { return shards_; }
@@ -78,6 +82,7 @@ class Keys {
   int slot_shift_;
   int db_;
   int64_t now_ms_;
+  int64_t due_ms_;
 };
 
 }  // namespace cobnut

@@ -377,7 +377,7 @@ TEST_CASE("memory options say what is legal, and those of the start say so") {
 TEST_CASE("what cannot be served is refused with the reason") {
   Options options;
   for (const auto& each :
-       std::vector<std::pair<Bytes, Bytes>>{{"rdma-port", "1"}, {"import-mode", "yes"}}) {
+       std::vector<std::pair<Bytes, Bytes>>{{"rdma-port", "1"}, {"rdma-bind", "x"}}) {
     const Bytes name = each.first, value = each.second;
     CAPTURE(name);
     CHECK(set(options, {{"timeout", "3"}, {name, value}}) ==

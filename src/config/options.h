@@ -175,6 +175,7 @@ struct Options {
   int64_t min_replicas_to_write = 0;  // 0: none
   int64_t min_replicas_max_lag = 10;  // seconds; 0: writes never depend on replicas
   int64_t shutdown_timeout = 10;      // seconds
+  bool import_mode = false;
   bool replica_read_only = true;
   bool replica_serve_stale_data = true;
   int64_t replica_priority = 100;  // for Sentinel; 0: never a master

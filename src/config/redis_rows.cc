@@ -54,7 +54,6 @@ constexpr Bytes kNoMultipath = "there is no Multipath TCP";
 constexpr Bytes kOwnTests = "it serves the tests of Redis itself";
 
 // Why a value is refused: who asks for it relies on it.
-constexpr Bytes kNoImport = "there is no import mode: keys expire as always";
 constexpr Bytes kOneDatabase = "a cluster has only database 0";
 constexpr Bytes kOwnSeed = "the order of SCAN cannot be chosen";
 constexpr Bytes kNoRdma = "there is no RDMA";
@@ -135,7 +134,6 @@ const Option kTable[] = {
     name_of(kSanitize, "sanitize-dump-payload", "no", kSanitizesAlways),
     // -- redis: replication
     yes_no("dual-channel-replication-enabled", "no", kOneSync),
-    refused(yes_no("import-mode", "no", kNoImport)),
     name_of(kDisklessLoad, "repl-diskless-load", "disabled", kOneSync),
     yes_no("repl-diskless-sync", "yes", kOneSync),
     number("repl-diskless-sync-delay", "5", 0, INT_MAX, kOneSync),

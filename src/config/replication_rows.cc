@@ -88,6 +88,12 @@ const Option kTable[] = {
      .doc = "Seconds for which a master that stops waits until its replicas have everything; 0: "
             "it does not wait."},
     {.table = "redis",
+     .name = "import-mode",
+     .field = &Options::import_mode,
+     .runtime = true,
+     .doc = "Whether expiry and eviction remove no keys, while a tool copies the writes of another "
+            "server."},
+    {.table = "redis",
      .name = "repl-disable-tcp-nodelay",
      .field = &Options::repl_disable_tcp_nodelay,
      .runtime = true,

@@ -5,6 +5,7 @@
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/command_clock.h"
+#include "executor/import_scope.h"
 #include "executor/map_writes.h"
 #include "executor/stores/store_changes.h"
 #include "executor/stores/store_gate.h"
@@ -91,6 +92,12 @@ Outcome Call::perform_command() {
   return Outcome::kRan;
 }
 
+// A reader needs no scope, since it runs alone if it meets something that has expired.
+[[gnu::noinline]] Outcome Call::perform_importing(const ScriptRights* script, StoreWait* wait) {
+  const ImportScope importing(server_, request_, keys);
+  return perform(script, wait);
+}
+
 // False: the request needs its shards alone. All that decides this is asked before it runs, so
 // there is nothing to take back.
 [[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
@@ -137,6 +144,7 @@ Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
   ModeScope untouched(Keyspace::kUntouched);
   if (client_.no_touch && !is_reader && !(request_.spec->flags & kTouches))
     add_own_shards(untouched);
+  if (client_.imports && !is_reader) return outcome_ = perform_importing(script, wait);
   return outcome_ = perform(script, wait);
 }
 

@@ -68,6 +68,7 @@ class Call {
   Outcome perform_recorded(Function function);
   Outcome perform_watched(const ScriptRights* script, StoreWait* wait);
   Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_importing(const ScriptRights* script, StoreWait* wait);
   Outcome perform_command();
   Awaits awaits_of_keys(const Effects& effects) const;
   Context context();

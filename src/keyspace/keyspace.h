@@ -271,7 +271,10 @@ class Keyspace {
   // A replica: the same, until its master removes them, or until this is set to false. No key idles
   // meanwhile.
   void hold_expiry(bool holds);
-  bool expiry_paused() const { return holds_expiry_ || clock_ms_ < expiry_paused_until_ms_; }
+  // import-mode: the same, until this is set to false. Keys go on idling.
+  void set_import_mode(bool is_on) { set_hold(kForImport, is_on); }
+  bool is_in_import_mode() const { return (expiry_holds_ & kForImport) != 0; }
+  bool expiry_paused() const { return expiry_holds_ != 0 || clock_ms_ < expiry_paused_until_ms_; }
 
   // -- maps (shard_maps.h)
   // REQUIRES: all shards are held, and all get this table.
@@ -328,6 +331,10 @@ class Keyspace {
   friend class Upkeep;
   class Reweigh;
 
+  enum ExpiryHold : uint8_t { kForReplication = 1, kForImport = 2 };
+  void set_hold(ExpiryHold hold, bool holds) {
+    expiry_holds_ = holds ? expiry_holds_ | hold : expiry_holds_ & ~hold;
+  }
   bool is_in(Mode mode) const { return (modes_ & mode) != 0; }
   void toggle(Mode mode);
   void look_for_listeners();
@@ -387,7 +394,7 @@ class Keyspace {
   int64_t clock_ms_ = 0;
   std::atomic<int64_t> reader_clock_ms_{0};  // a whole second
   int64_t expiry_paused_until_ms_ = 0;       // by clock_ms_
-  bool holds_expiry_ = false;
+  uint8_t expiry_holds_ = 0;
   bool has_maps_ = false;  // or entries that still hold the number of one
   bool compresses_ = false;
   bool has_places_ = false;

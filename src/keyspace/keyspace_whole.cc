@@ -105,7 +105,8 @@ Position Keyspace::visit_segment(int db, Position from, const std::function<void
 }
 
 void Keyspace::hold_expiry(bool holds) {
-  if (std::exchange(holds_expiry_, holds) == holds) return;
+  if (((expiry_holds_ & kForReplication) != 0) == holds) return;
+  set_hold(kForReplication, holds);
   holds ? parts_->maps.pause_idling() : parts_->maps.resume_idling();
 }
 

@@ -61,6 +61,10 @@ void Server::follow_maxmemory() {
   for (Shard* shard : shards) shard->publish_all_memory();
 }
 
+void Server::follow_import_mode() {
+  for (Shard* shard : shards) shard->keyspace.set_import_mode(options.current().import_mode);
+}
+
 uint64_t Server::commands_run() const {
   uint64_t run = 0;
   for (const LoopStats& loop : stats) run += loop.calls(command_table().rows().size());

@@ -129,6 +129,7 @@ struct Server {
   uint64_t used_memory() const;
   // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.
   void follow_maxmemory();
+  void follow_import_mode();      // REQUIRES: the same
   uint64_t commands_run() const;  // by all loops
   template <typename Field>
   uint64_t sum(Field LoopCounters::*field) const {

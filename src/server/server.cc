@@ -192,6 +192,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
   if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
   server.maps.follow(options);
   server.follow_maxmemory();
+  server.follow_import_mode();
   for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
   server.notifications.follow_options();
   server.tracking.prepare();

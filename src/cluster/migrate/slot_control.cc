@@ -10,6 +10,7 @@
 #include "executor/remove_key.h"
 #include "executor/slot_usage.h"
 #include "executor/stores/outbox_records.h"
+#include "keyspace/scopes.h"
 
 namespace cobnut {
 namespace {
@@ -20,8 +21,10 @@ constexpr int64_t kFirstSliceUs = 1000;  // for which change_slots() drops keys 
 // False: the slot is empty now.
 bool drop_some(Server& server, uint32_t slot, Effects* effects) {
   std::vector<std::string> names;
-  server.shards[server.shards.index_of_slot(slot)]->keyspace.reader(0).for_each_in_slot(
-      slot, kDropKeys, [&](Bytes name, const Entry&) { names.emplace_back(name); });
+  Keyspace& keyspace = server.shards[server.shards.index_of_slot(slot)]->keyspace;
+  const NothingDue still(keyspace, keyspace.is_in_import_mode());  // expiry will not remove them
+  keyspace.reader(0).for_each_in_slot(slot, kDropKeys,
+                                      [&](Bytes name, const Entry&) { names.emplace_back(name); });
   for (const std::string& name : names) remove_key(server, 0, Key(name), effects, Notifies::kNo);
   return names.size() == kDropKeys;
 }

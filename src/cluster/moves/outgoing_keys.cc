@@ -66,6 +66,7 @@ void OutgoingKeys::walk() {
   Walk& walk = walks_[shard_];
   bool is_over = !skip_to_own_slots(keyspace);
   with_shard(server_, shard_, [&] {
+    const NothingDue still(keyspace, keyspace.is_in_import_mode());
     std::string records;
     const auto visit = [&](Bytes name, const Entry& entry) {
       const Position position = key_position(name);

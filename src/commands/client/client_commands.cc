@@ -77,7 +77,7 @@ void cmd_client_kill(Context& cx, Args args) {
   clients.empty() ? cx.reply.error(err::kNoSuchClient) : cx.reply.ok();
 }
 
-// -- CLIENT NO-EVICT, NO-TOUCH, REPLY, SETINFO
+// -- CLIENT IMPORT-SOURCE, NO-EVICT, NO-TOUCH, REPLY, SETINFO
 
 // Nothing: the error is replied.
 std::optional<bool> on_or_off(Context& cx, Bytes word) {
@@ -85,6 +85,16 @@ std::optional<bool> on_or_off(Context& cx, Bytes word) {
   if (equal_ignore_case(word, "off")) return false;
   cx.reply.error(err::kSyntax);
   return std::nullopt;
+}
+
+// As on Valkey, the flag outlasts RESET and the end of import-mode.
+void cmd_client_import_source(Context& cx, Args args) {
+  if (!cx.server.options.current().import_mode && !equal_ignore_case(args[2], "off"))
+    return cx.reply.error(err::kNoImportMode);
+  const std::optional<bool> on = on_or_off(cx, args[2]);
+  if (!on) return;
+  cx.session->set_imports(*on);
+  cx.reply.ok();
 }
 
 // Spares the client when maxmemory-clients is reached (executor/admission/client_memory.h).
@@ -186,6 +196,8 @@ constexpr Bytes kHelp[] = {
     "    The connection that is told of changes instead of this one; 0: none, -1: no tracking.",
     "ID",
     "    The number of this connection; no two connections ever have the same.",
+    "IMPORT-SOURCE (ON|OFF)",
+    "    Whether this connection sees expired keys while import-mode is on.",
     "INFO",
     "    The facts of this connection, as in CLIENT LIST.",
     "KILL <ip:port>",
@@ -307,6 +319,16 @@ constexpr CommandSpec kClientTable[] = {
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Returns the number of the connection."},
+    {.name = "client|import-source",
+     .run = cmd_client_import_source,
+     .arity = 3,
+     .flags = kOwn,
+     .acl = "@connection",
+     .group = "connection",
+     .since = "8.1.0",
+     .complexity = "O(1)",
+     .summary = "Says whether the connection sees expired keys while import-mode is on.",
+     .syntax = "enabled{ON | OFF}"},
     {.name = "client|info",
      .run = cmd_client_info,
      .arity = 2,

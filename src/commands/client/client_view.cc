@@ -11,7 +11,7 @@
 namespace cobnut {
 namespace {
 
-constexpr Bytes kFlagLetters = "AbBcdeMNOPrRStTuUx";  // all that a client can have on Redis
+constexpr Bytes kFlagLetters = "AbBcdeIMNOPrRStTuUx";  // those of Redis, and Valkey's I
 
 // The type as client_type() names it. Empty: there is no such type.
 Bytes type_named(Bytes word) {

@@ -110,7 +110,7 @@ void cmd_hgetex(Context& cx, Args args) {
   if (!fields) return;
   HashMembers members(cx, key, found);
   HashEdit& hash = members.hash();
-  const bool past = expiration->deadline_ms <= cx.keys.now_ms();
+  const bool past = expiration->deadline_ms <= cx.keys.due_ms();
   bool changed = false;
   cx.reply.array(fields->size());
   for (Bytes field : *fields) {
@@ -236,7 +236,7 @@ void cmd_hsetex(Context& cx, Args args) {
   HashEdit hash = hash_edit(cx, key, found);
   if (!setex_condition_met(hash, *request)) return cx.reply.integer(0);
   const bool expires = request->expiration.given;
-  const bool past = expires && request->expiration.deadline_ms <= cx.keys.now_ms();
+  const bool past = expires && request->expiration.deadline_ms <= cx.keys.due_ms();
   // A deadline that is past: the fields are set, and then gone, each with its event.
   const int64_t deadline_ms = request->keep_ttl ? HashEdit::kKeepDeadline
                               : past            ? kNoDeadline
@@ -331,7 +331,7 @@ static_assert(well_formed(kHashGetexRows));
 
 void record_hash_fields(Context& cx, const Key& key, Found found, std::span<const Bytes> fields) {
   const HashMembers members(cx, key, found);
-  const HashView hash(*found.entry, cx.keys.now_ms());
+  const HashView hash(*found.entry, cx.keys.due_ms());
   std::vector<std::string> words = {"HSET", std::string(key.bytes)};
   for (const Bytes field : fields) {
     const std::optional<HashText> value = hash.value(field);

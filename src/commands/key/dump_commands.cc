@@ -20,7 +20,7 @@ namespace {
 void cmd_dump(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!found) return cx.reply.null();
-  const std::optional<std::string> payload = rdb::dump(*found.entry, cx.keys.now_ms());
+  const std::optional<std::string> payload = rdb::dump(*found.entry, cx.keys.due_ms());
   payload ? cx.reply.bulk(*payload) : cx.reply.null();
 }
 
@@ -79,7 +79,7 @@ void cmd_restore(Context& cx, Args args) {
   const Found old = cx.keys.peek(key);
   int64_t expiry_ms = kNoExpiry;
   if (*ttl != 0) expiry_ms = options.absolute ? *ttl : add_ms(*ttl, cx.keys.now_ms());
-  if (expiry_ms != kNoExpiry && expiry_ms <= cx.keys.now_ms()) {  // only removes what is there
+  if (expiry_ms != kNoExpiry && expiry_ms <= cx.keys.due_ms()) {  // only removes what is there
     if (old) cx.keys.remove(key, old, Event::kDel);
     return cx.reply.ok();
   }

@@ -71,7 +71,7 @@ void expire(Context& cx, Args args, int64_t scale, bool relative) {
   // The TTL of a map counts as none. But Redis, as a master, has judged by any TTL.
   const int64_t current_ms = cx.client.replays ? found->expiry_ms() : found->client_expiry_ms();
   if (!flags_allow(*flags, current_ms, *expiry_ms)) return cx.reply.integer(0);
-  if (*expiry_ms <= cx.keys.now_ms()) {
+  if (*expiry_ms <= cx.keys.due_ms()) {
     cx.keys.remove(key, found, Event::kDel);
     cx.keys.at(key).stats().expired.add();
   } else if (!written(cx, cx.keys.at(key).set_expiry(cx.keys.db(), key, found, *expiry_ms,
@@ -94,7 +94,8 @@ void reply_ttl(Context& cx, Args args, Answer answer, int64_t scale) {
   if (entry == nullptr) return cx.reply.integer(-2);
   const int64_t expiry_ms = entry->expiry_ms();
   if (expiry_ms == kNoExpiry) return cx.reply.integer(-1);
-  const int64_t ms = answer == Answer::kRemaining ? expiry_ms - cx.keys.now_ms() : expiry_ms;
+  const int64_t ms =
+      answer == Answer::kRemaining ? std::max<int64_t>(expiry_ms - cx.keys.now_ms(), 0) : expiry_ms;
   cx.reply.integer(scale == 1 ? ms : ms / scale + (ms % scale >= scale / 2 ? 1 : 0));
 }
 

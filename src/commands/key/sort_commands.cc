@@ -124,7 +124,7 @@ bool look_up(Context& cx, const Pattern& pattern, Found found, const Use& use) {
   }
   char digits[kIntTextMax];
   const std::optional<HashText> value =
-      HashView(*found.entry, cx.keys.now_ms()).value(pattern.field);
+      HashView(*found.entry, cx.keys.due_ms()).value(pattern.field);
   if (value) use(value->text(digits));
   return value.has_value();
 }
@@ -186,7 +186,7 @@ void Sorting::collect(const Key& key, Found found) {
         unsorted_ = false;
         alpha_ = true;
       }
-      SetView(*found.entry, cx_.keys.now_ms()).for_each([&](const SetMember& member) {
+      SetView(*found.entry, cx_.keys.due_ms()).for_each([&](const SetMember& member) {
         add(member.text(digits));
       });
       return;

@@ -75,7 +75,8 @@ void cmd_map_entry(Context& cx, Args args) {
   cx.reply.bulk("map");
   map.empty() ? cx.reply.null() : cx.reply.bulk(map);
   cx.reply.bulk("ttl-ms");
-  cx.reply.integer(found->has_expiry() ? found->expiry_ms() - cx.keys.now_ms() : -1);
+  cx.reply.integer(found->has_expiry() ? std::max<int64_t>(found->expiry_ms() - cx.keys.now_ms(), 0)
+                                       : -1);
   reply_figure(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
   reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
   if (found->is_compressed()) reply_figure(cx.reply, "compressed-bytes", found->stored().size());

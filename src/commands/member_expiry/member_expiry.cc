@@ -132,7 +132,7 @@ MemberExpired expire_member(Context& cx, ExpiringMembers& members, Bytes member,
   const std::optional<int64_t> current_ms = members.deadline_ms(member);
   if (!current_ms) return MemberExpired::kNoMember;
   if (!is_met(condition, *current_ms, deadline_ms)) return MemberExpired::kNotMet;
-  if (deadline_ms <= cx.keys.now_ms()) {
+  if (deadline_ms <= cx.keys.due_ms()) {
     members.erase(member);
     return MemberExpired::kErased;
   }
@@ -195,7 +195,7 @@ void reply_member_ttl(Context& cx, std::span<const Bytes> names, const ExpiringM
       cx.reply.integer(kNoTtl);
     } else {
       const int64_t ms = form.remaining ? *deadline_ms - cx.keys.now_ms() : *deadline_ms;
-      cx.reply.integer((ms + form.scale - 1) / form.scale);
+      cx.reply.integer((std::max<int64_t>(ms, 0) + form.scale - 1) / form.scale);
     }
   }
 }

@@ -113,7 +113,7 @@ bool concerns_shards(Args args) {
     if (option != nullptr &&
         (option->name.starts_with("maxmemory") || option->name.starts_with("lfu-") ||
          option->name == "notify-keyspace-events" || option->name.starts_with("append") ||
-         option->name.starts_with("compression")))
+         option->name.starts_with("compression") || option->name == "import-mode"))
       return true;
   }
   return false;
@@ -145,6 +145,7 @@ void cmd_config_set(Context& cx, Args args) {
   if (concerns_shards(args)) {
     cx.server.maps.follow(cx.server.options.current());
     cx.server.notifications.follow_options();
+    cx.server.follow_import_mode();
   }
   cx.reply.ok();
 }

@@ -284,7 +284,7 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
     // Before the write, which may replace the TTL by that of the map.
     const bool had_ttl = found && found->client_expiry_ms() != kNoExpiry;
     if (words.only_without_ttl && had_ttl) expiry_ms = kNoExpiry;
-    if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.now_ms()) {
+    if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.due_ms()) {
       if (found) cx.keys.remove(key, found, Event::kDel);  // as on Redis, the sum is never stored
     } else if (!Counting<Number>::store(cx, key, found, sum) ||
                !apply_increx_ttl(cx, key, words, *expiry_ms)) {

@@ -114,7 +114,7 @@ std::optional<bool> condition_holds(Context& cx, const SetOptions& options, Foun
 // A time that has passed only removes what is there. False: no memory, the error is replied.
 [[gnu::noinline]] bool store_expiring(Context& cx, Args args, const Key& key, Found found,
                                       Bytes value, int64_t expiry_ms) {
-  if (expiry_ms <= cx.keys.now_ms()) {
+  if (expiry_ms <= cx.keys.due_ms()) {
     if (found) cx.keys.remove(key, found, Event::kDel);
     return true;
   }
@@ -236,7 +236,7 @@ void cmd_getex(Context& cx, Args args) {
       (options.ttl == Ttl::kPersist && found->expiry_ms() == kNoExpiry)) {
     return reply_string(cx, *found.entry);
   }
-  if (options.ttl == Ttl::kExpiry && *expiry_ms <= cx.keys.now_ms()) {
+  if (options.ttl == Ttl::kExpiry && *expiry_ms <= cx.keys.due_ms()) {
     reply_string(cx, *found.entry);
     return cx.keys.remove(key, found, Event::kDel);
   }
@@ -309,7 +309,7 @@ void cmd_msetex(Context& cx, Args args) {
   if (!expiry_ms) return;
   if (options.when == SetOptions::When::kNx && any_exists(cx, args)) return cx.reply.integer(0);
   if (options.when == SetOptions::When::kXx && !all_exist(cx, args)) return cx.reply.integer(0);
-  const bool has_passed = *expiry_ms >= 0 && *expiry_ms <= cx.keys.now_ms();
+  const bool has_passed = *expiry_ms >= 0 && *expiry_ms <= cx.keys.due_ms();
   if (has_passed ? store_all_expired(cx, args) : store_all(cx, args, 2, *expiry_ms))
     cx.reply.integer(1);
 }

@@ -33,7 +33,7 @@ struct Input {
     const bool is_set = found && found->type() == Type::kSet;
     zset = Zset(cx.keys.at(key), cx.keys.db(), key, is_set ? Found() : found);
     set.reset();
-    if (is_set) set.emplace(*found.entry, cx.keys.now_ms());
+    if (is_set) set.emplace(*found.entry, cx.keys.due_ms());
   }
   size_t size() const { return set ? set->size() : zset.size(); }
   std::optional<double> score(Bytes member) const {

@@ -26,7 +26,7 @@ namespace {
 
 std::optional<ZsetView> zset_view(Context& cx, const Entry* entry) {
   if (!type_or_absent(cx, entry, Type::kZset)) return std::nullopt;
-  return ZsetView(entry, cx.keys.now_ms());
+  return ZsetView(entry, cx.keys.due_ms());
 }
 
 }  // namespace

@@ -25,7 +25,9 @@ inline uint64_t own_limit(const Server& server) {
 
 // The server's policy may be noeviction while a map names an eviction of its own.
 inline bool evicts_at_maxmemory(const Server& server) {
-  return server.options.current().maxmemory_policy != "noeviction" || server.maps.any_evicts();
+  const Options& options = server.options.current();
+  return !options.import_mode &&
+         (options.maxmemory_policy != "noeviction" || server.maps.any_evicts());
 }
 
 inline bool has_evictable_keys(const Server& server) {

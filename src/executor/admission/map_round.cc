@@ -59,6 +59,7 @@ void MapRound::look_at_clock() {
 
 void MapRound::evict_from(Shard& shard) {
   Keyspace& keyspace = shard.keyspace;
+  if (keyspace.is_in_import_mode()) return;  // it may last, so a full map refuses writes
   is_paused_ |= keyspace.expiry_paused();
   if (is_paused_) return;
   const MapStats& stats = stats_in(shard, map_);

@@ -21,7 +21,7 @@ Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& fi
   Status done = Ok{};
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
-    const NothingDue still(keyspace, with_due);
+    const NothingDue still(keyspace, with_due || keyspace.is_in_import_mode());
     keyspace.reader(db).for_each([&](Bytes key, const Entry& entry) {
       records.add(key, entry, keyspace, keyspace.now_ms());
       if (records.size() < kRecordsBytes || !done.ok()) return;
@@ -64,10 +64,10 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   const bool is_replica = server.replication.is_replica.load();
   const bool keeps_due = is_replica || (how.origin != nullptr && file_key.has_origin);
   const bool is_due = file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms();
-  tally->expired += is_due && !is_replica;
+  tally->expired += is_due && !is_replica && !keyspace.is_in_import_mode();
   tally->keeps_all &= keeps_due;
   if (keeps_due) keyspace.hold_expiry(true);
-  const NothingDue still(keyspace, keeps_due);
+  const NothingDue still(keyspace, keeps_due || keyspace.is_in_import_mode());
   const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
   server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
   rdb::Loaded loaded(keyspace);

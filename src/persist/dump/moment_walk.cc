@@ -25,9 +25,10 @@ void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
   side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
   set_delay(server_.options.current().rdb_key_save_delay);
-  // Nothing is due on a replica: a command that prolongs a deadline may be on its way.
-  const bool is_replica = server_.replication.is_replica.load();
-  const int64_t now_ms = is_replica ? kNothingDue : moment_at(monotonic_clock_ms()).unix_ms;
+  // Nothing is due on a replica or during an import: a command that prolongs a deadline may be on its way.
+  const bool keeps_due =
+      server_.replication.is_replica.load() || server_.options.current().import_mode;
+  const int64_t now_ms = keeps_due ? kNothingDue : moment_at(monotonic_clock_ms()).unix_ms;
   for (size_t i = 0; i < moments_.size(); i++)
     moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers,
                       [this] { hold_writers(); });

@@ -1,0 +1,29 @@
+// While import-mode is on, a client that has sent CLIENT IMPORT-SOURCE ON repeats the writes of
+// another server. They come late, so its commands run as those of a master do on a replica: no key
+// or member has expired, and no key gets the TTL of its map. Relative TTLs count from the present.
+//
+// Owner: the thread that holds the shards of the request.
+#pragma once
+
+#include <list>
+
+#include "command/request.h"
+#include "keyspace/scopes.h"
+
+namespace cobnut {
+
+// Lives for one command of such a client, until its changes are recorded. It has no effect on a
+// replica, or if the command names a key that has a store.
+class ImportScope {
+ public:
+  // REQUIRES: the request is admitted, and holds its shards alone.
+  ImportScope(const Server& server, const Request& request, Keys& keys);
+
+ private:
+  void add(Keyspace& keyspace);
+
+  std::list<NothingDue> stopped_clocks_;
+  ModeScope without_map_ttl_{Keyspace::kWithoutMapTtl};
+};
+
+}  // namespace cobnut
