@@ -22,8 +22,7 @@ POLYGON = "BYPOLYGON 4 10 35 16 35 16 39 13 40"
 # Commands and options that can change data on a real server, and that Cobnut's COMMAND DOCS does not list. Each has a
 # request that a replica must follow all the same.
 FOLLOWED = {
-    "cluster|flushslot": "",  # these two need a cluster: see slots_of_a_cluster()
-    "trimslots": "",
+    "trimslots": "",  # it needs a cluster: see slots_of_a_cluster()
     **{f"bitop {name}": f"BITOP {name} result text text2" for name in ("ANDOR", "DIFF", "DIFF1", "ONE")},
     "delex IFDEQ": "DELEX text IFDEQ <digest>",
     "delex IFDNE": "DELEX text IFDNE 0000000000000000",

@@ -11,6 +11,7 @@
 #include "command/arguments.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
+#include "process/slot_migrations.h"
 
 namespace cobnut {
 namespace {
@@ -174,6 +175,29 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   }
   cx.reply.array(names.size());
   for (const std::string& name : names) cx.reply.bulk(name);
+}
+
+// The log and replicas get a DEL for each key, in one transaction. Keys that an atomic migration
+// hides belong to another group, so they stay.
+void cmd_cluster_flushslot(Context& cx, Args args) {
+  if (args.size() > 4) return reply_subcommand_syntax(cx, args);
+  const std::optional<uint32_t> slot = parse_slot(args[2]);
+  if (!slot) return cx.reply.error(err::kSlotOutOfRange);
+  if (args.size() == 4 && !has_option(args.words().subspan(3), {"async", "sync"}))
+    return cx.reply.error(err::kSyntax);
+  Keyspace& keyspace = keyspace_of(cx, *slot);
+  const HiddenSlots hidden(cx.server);
+  std::vector<std::string> names;
+  keyspace.reader(0).with_expired().for_each_in_slot(*slot, SIZE_MAX,
+                                                     [&](Bytes name, const Entry&) {
+                                                       if (!hidden.hides(name))
+                                                         names.emplace_back(name);
+                                                     });
+  for (const std::string& name : names) {
+    const Key key(name);
+    keyspace.remove(0, key, keyspace.stored(0, key), Event::kDel);
+  }
+  cx.reply.ok();
 }
 
 void cmd_cluster_slot_stats(Context& cx, Args args) {

@@ -1,4 +1,4 @@
-// The subcommands of CLUSTER that look at the keys and counters of slots.
+// The subcommands of CLUSTER that concern the keys and counters of slots.
 #pragma once
 
 #include "command/command.h"
@@ -8,6 +8,7 @@ namespace cobnut {
 void cmd_cluster_keyslot(Context& cx, Args args);
 void cmd_cluster_countkeysinslot(Context& cx, Args args);
 void cmd_cluster_getkeysinslot(Context& cx, Args args);
+void cmd_cluster_flushslot(Context& cx, Args args);
 void cmd_cluster_slot_stats(Context& cx, Args args);
 
 // CommandSpec::shards for a subcommand whose first argument is a slot.
