@@ -49,6 +49,7 @@ ClusterOrder make_order(FuzzChoices& choices) {
                                  AddSlots{{{slot, slot}}},
                                  DeleteSlots{{{slot, slot}}},
                                  FlushSlots{},
+                                 Detach{},
                                  SetSlot{slot, static_cast<SetSlot::How>(how % 4), id},
                                  BumpEpoch{}};
   return orders[choices.below(std::size(orders))];

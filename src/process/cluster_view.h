@@ -128,6 +128,7 @@ struct Replicate {
   std::string id;
   bool has_keys;
 };
+struct Detach {};  // REPLICATE NO ONE
 struct Failover {
   enum class How : uint8_t { kAgreed, kForce, kTakeover } how;
 };
@@ -166,8 +167,9 @@ struct SetConfigEpoch {
 };
 struct SaveConfig {};
 
-using Any = std::variant<Meet, Forget, Replicate, Failover, Leave, Reset, AddSlots, DeleteSlots,
-                         FlushSlots, SetSlot, MoveSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
+using Any =
+    std::variant<Meet, Forget, Replicate, Detach, Failover, Leave, Reset, AddSlots, DeleteSlots,
+                 FlushSlots, SetSlot, MoveSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
 }  // namespace cluster_order
 using ClusterOrder = cluster_order::Any;
 

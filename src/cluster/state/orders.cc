@@ -123,6 +123,14 @@ struct Clerk {
   ManualFailover& manual;
   Node& myself = bus.myself();
 
+  void become_empty_master() const {
+    bus.drops_all_keys = true;
+    make_master(bus, myself);
+    manual.end(bus);
+    bus.slots.hand_over(myself, nullptr);
+    forget_slots(bus);
+  }
+
   Outcome operator()(const order::Meet& meet) const {
     const std::string ip = canonical_ip(meet.ip);
     if (ip.empty() || !is_port(meet.port) || !is_port(meet.bus_port))
@@ -159,6 +167,15 @@ struct Clerk {
     return done();
   }
 
+  Outcome operator()(const order::Detach&) const {
+    if (myself.is_master()) return done();
+    bus.note("This node leaves master " + myself.master->label() + ", and is now an empty master");
+    become_empty_master();
+    myself.group = NodeId(bus.random_id());
+    bus.announces = true;
+    return done();
+  }
+
   Outcome operator()(const order::Failover& failover) const {
     using How = order::Failover::How;
     if (myself.is_master()) return Error{"You should send CLUSTER FAILOVER to a replica"};
@@ -187,11 +204,7 @@ struct Clerk {
     if (myself.is_master() && reset.has_keys)
       return Error{"CLUSTER RESET can't be called with master nodes containing keys"};
     const bool was_replica = !myself.is_master();
-    bus.drops_all_keys = true;
-    make_master(bus, myself);
-    manual.end(bus);
-    bus.slots.hand_over(myself, nullptr);
-    forget_slots(bus);
+    become_empty_master();
     while (!bus.members.others().empty()) remove_node(bus, *bus.members.others().back());
     bus.members.end_bans(kForever);
     if (reset.is_hard) {

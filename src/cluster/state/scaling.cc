@@ -7,7 +7,7 @@
 namespace cobnut::cluster {
 namespace {
 
-// `redis-cli --cluster` sends REPLICATE a few seconds after MEET.
+// `redis-cli --cluster` sends REPLICATE a few seconds after MEET. An operator gets the same time after REPLICATE NO ONE.
 constexpr int64_t kOperatorsTurnMs = 10'000;
 
 }  // namespace
@@ -22,7 +22,8 @@ std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
   if (const auto* closed = std::get_if<input::Closed>(&input)) search_.take(*closed);
   if (std::holds_alternative<input::Stop>(input)) stopping_.begin(bus, handover_);
   const auto* order = std::get_if<input::Order>(&input);
-  if (order != nullptr && std::holds_alternative<cluster_order::Meet>(order->order))
+  if (order != nullptr && (std::holds_alternative<cluster_order::Meet>(order->order) ||
+                           std::holds_alternative<cluster_order::Detach>(order->order)))
     met_ms_ = bus.now_ms;
   return std::nullopt;
 }

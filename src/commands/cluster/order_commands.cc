@@ -134,7 +134,10 @@ void cmd_cluster_forget(Context& cx, Args args) {
 }
 
 void cmd_cluster_replicate(Context& cx, Args args) {
-  give(cx, cluster_order::Replicate{.id = std::string(args[2])});
+  if (args.size() == 3) return give(cx, cluster_order::Replicate{.id = std::string(args[2])});
+  if (args.size() == 4 && equal_ignore_case(args[2], "no") && equal_ignore_case(args[3], "one"))
+    return give(cx, cluster_order::Detach{});
+  reply_subcommand_syntax(cx, args);
 }
 
 void cmd_cluster_failover(Context& cx, Args args) {
