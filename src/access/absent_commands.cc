@@ -10,7 +10,7 @@ constexpr Bytes kAbsentNames =
     " @array @cms @cuckoo @tdigest @timeseries @topk"
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
     " armset arnext arop arring arscan arseek arset"
-    " cluster|migration clusterscan digest"
+    " cluster|migration digest"
     " hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
     " module|load module|loadex module|unload sflush trimslots"
     " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim"

@@ -21,6 +21,10 @@ struct ScanArguments {
   size_t count = 10;
   std::optional<Bytes> type;  // SCAN's TYPE
   bool no_values = false;     // HSCAN's NOVALUES, ZSCAN's NOSCORES
+
+  bool takes(Bytes key, Type its_type) const {
+    return pattern.takes(key) && (!type || equal_ignore_case(*type, type_name(its_type)));
+  }
 };
 
 // What Redis 7.2 takes: a number below 2^64, also with blanks, a sign or zeros before it, but not a

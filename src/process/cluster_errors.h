@@ -43,6 +43,9 @@ inline constexpr Bytes kSortGetInCluster =
 inline constexpr Bytes kNoSuchSlot = "ERR Invalid slot";
 inline constexpr Bytes kSlotOrCount = "ERR Invalid slot or number of keys";
 inline constexpr Bytes kSlotOutOfRange = "ERR Invalid or out of range slot";
+inline constexpr Bytes kClusterCursor = "ERR Invalid cursor";
+inline constexpr Bytes kCursorOfOtherSlot = "ERR Cursor slot mismatch with SLOT argument";
+inline constexpr Bytes kScanSlotTwice = "ERR SLOT option can only be specified once";
 inline constexpr Bytes kSlotMetric = "ERR Unrecognized sort metric for ORDERBY.";
 inline constexpr Bytes kSlotLimit =
     "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).";

@@ -1,6 +1,7 @@
-// CLUSTER: the rows of its subcommands, whose functions are in the files beside this one.
+// The rows of CLUSTER and CLUSTERSCAN, whose functions are in the files beside this one.
 #include "command/arguments.h"
 #include "command/well_formed.h"
+#include "commands/cluster/cluster_scan.h"
 #include "commands/cluster/move_commands.h"
 #include "commands/cluster/order_commands.h"
 #include "commands/cluster/slot_commands.h"
@@ -432,6 +433,21 @@ constexpr CommandSpec kClusterRows[] = {
      .complexity = "Depends on subcommand.",
      .summary = "Shows and changes the nodes and slots of a cluster.",
      .subcommands = kClusterSubcommands},
+    {.name = "clusterscan",
+     .run = in_cluster<cmd_clusterscan>,
+     .arity = -2,
+     .flags = kReadonly | kReachesFurther | kBypassesStores,
+     .keys = {1, 1, 1},
+     .key_flags = "not_key",
+     .route = Route::kCustom,
+     .shards = clusterscan_shard,
+     .acl = "@keyspace",
+     .group = "cluster",
+     .since = "9.1.0",
+     .complexity = "O(1) a call, O(N) for a whole walk over N keys",
+     .summary = "Walks over the keys of the whole cluster, some at a time.",
+     .syntax = "cursor:string [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot:integer]",
+     .tips = "nondeterministic_output request_policy:special response_policy:special"},
 };
 static_assert(well_formed(kClusterRows));
 

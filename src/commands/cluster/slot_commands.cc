@@ -16,11 +16,6 @@
 namespace cobnut {
 namespace {
 
-std::optional<uint32_t> parse_slot(Bytes word) {
-  const int64_t slot = parse_int(word).value_or(-1);
-  return slot >= 0 && slot < kSlots ? std::optional(static_cast<uint32_t>(slot)) : std::nullopt;
-}
-
 Keyspace& keyspace_of(Context& cx, uint32_t slot) {
   return cx.server.shards[cx.server.shards.index_of_slot(slot)]->keyspace;
 }
@@ -122,6 +117,11 @@ void slot_stats_in_order(Context& cx, Args args) {
 }
 
 }  // namespace
+
+std::optional<uint32_t> parse_slot(Bytes word) {
+  const int64_t slot = parse_int(word).value_or(-1);
+  return slot >= 0 && slot < kSlots ? std::optional(static_cast<uint32_t>(slot)) : std::nullopt;
+}
 
 void cmd_cluster_keyslot(Context& cx, Args args) { cx.reply.integer(key_slot(args[2])); }
 

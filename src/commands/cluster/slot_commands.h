@@ -5,6 +5,8 @@
 
 namespace cobnut {
 
+std::optional<uint32_t> parse_slot(Bytes word);
+
 void cmd_cluster_keyslot(Context& cx, Args args);
 void cmd_cluster_countkeysinslot(Context& cx, Args args);
 void cmd_cluster_getkeysinslot(Context& cx, Args args);

@@ -48,9 +48,7 @@ void cmd_scan(Context& cx, Args args) {
   std::vector<Bytes> keys;
   const HiddenSlots hidden(cx.server);
   const uint64_t next = walk_keys(cx, *cursor, options.count, [&](Bytes key, const Entry& entry) {
-    if (!options.pattern.takes(key) || hidden.hides(key)) return;
-    if (!options.type || equal_ignore_case(*options.type, type_name(entry.type())))
-      keys.push_back(key);
+    if (options.takes(key, entry.type()) && !hidden.hides(key)) keys.push_back(key);
   });
   reply_scan_cursor(cx, next);
   reply_keys(cx, keys);

@@ -24,6 +24,7 @@ bool allows_command(const acl::Selector& rights, const CommandSpec& spec,
 
 std::optional<Denial> denied_key(const acl::Selector& rights, const CommandSpec& spec,
                                  std::span<const Bytes> words) {
+  if (spec.key_flags.has(KeyFlags::kNotKey)) return std::nullopt;
   if (spec.prefix != nullptr) {
     const KeyPrefix prefix = spec.prefix(words);
     if (!rights.allows_prefix(prefix.text, needs_of(prefix.flags)))

@@ -5,6 +5,7 @@
 
 #include "executor/admission/request_keys.h"
 #include "process/cluster.h"
+#include "process/cluster_cursor.h"
 #include "process/cluster_errors.h"
 
 namespace cobnut {
@@ -43,6 +44,11 @@ Presence presence_of(const AdmissionRequest& q) {
   std::optional<Bytes> first;
   for_each_access(q, [&](const KeyAccess& access) {
     if (access.spec.flags & kPubsub) return;
+    if (access.of_row.has(KeyFlags::kNotKey)) {  // the cursor of CLUSTERSCAN
+      const bool has_left = ClusterCursor::is_for_target(access.name(), q.server.run_id);
+      (has_left ? presence.lacks_some : presence.has_some) = true;
+      return;
+    }
     const Key key = access.key();
     // A request that will be refused anyway may name keys whose shards are not held.
     if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
