@@ -312,6 +312,7 @@ constexpr Bytes kInvalidKeyArguments = "ERR Invalid arguments specified for comm
 constexpr Bytes kInvalidKeyArity = "ERR Invalid number of arguments specified for command";
 constexpr Bytes kNoConfigFile = "ERR The server is running without a config file";
 constexpr Bytes kNoShutdown = "ERR No shutdown in progress.";
+constexpr Bytes kShutdownFailover = "ERR SHUTDOWN FAILOVER is only supported in cluster mode.";
 constexpr Bytes kShutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs.";
 constexpr Bytes kSaveRuns = "ERR Background save already in progress";
 constexpr Bytes kNoThread = "ERR The system allows no more threads. Check logs.";

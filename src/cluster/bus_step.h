@@ -114,7 +114,9 @@ struct LookedUp {
   std::vector<std::string> ips;
 };
 // The process is about to end, and waits for Actions::may_stop.
-struct Stop {};
+struct Stop {
+  bool fails_over = false;  // even without seeds and backups
+};
 // The outcome of Actions::saves. After a failure the node neither votes nor asks for votes, and
 // tries to save once a second.
 struct Saved {

@@ -291,7 +291,8 @@ TEST_CASE("options without effect are checked and shown as on redis-server 7.0.1
       {"shutdown-on-sigint", "now save nosave", nullptr,
        "shutdown options SAVE and NOSAVE can't be used simultaneously"},
       {"shutdown-on-sigint", "", nullptr,
-       "argument(s) must be one of the following: default, save, nosave, now, force"},
+       "argument(s) must be one of the following: default, save, nosave, now, force, safe, "
+       "failover"},
       {"maxmemory-clients", "5%", "5%"},
       {"maxmemory-clients", "0%", "0"},
       {"maxmemory-clients", "1mb", "1048576"},

@@ -65,7 +65,7 @@ TEST_CASE("flags as redis-server 7.0.15 sorts its words") {
   CHECK(parse({"--timeout 5", "--requirepass 'a b'"})->options.requirepass == "a b");
   CHECK(parse({"--timeout 5", "--requirepass 'a b'"})->options.timeout == 5);
   CHECK(parse({"--shutdown-on-sigint", "nosave", "force", "--shutdown-on-sigterm", "now force"})
-            ->options.stored["shutdown-on-sigint"] == "nosave force");
+            ->options.shutdown_on_sigint == "nosave force");
   CHECK(save({"--save", "--timeout", "5"}) == "ok");
   CHECK(save({"--timeout", "5", "--save"}) == "ok");
   CHECK(save({"--save", "900", "1", "--save", ""}) == "ok");

@@ -242,14 +242,15 @@ std::string check_oom_values(std::string& text) {
 }
 
 std::string check_shutdown_words(std::string& text) {
-  // "failover" is Valkey's. Its "safe" is refused, since whoever sets it relies on it.
-  constexpr std::array<Bytes, 6> kWords = {"default", "save", "nosave", "now", "force", "failover"};
+  constexpr std::array<Bytes, 7> kWords = {"default", "save", "nosave",  "now",
+                                           "force",   "safe", "failover"};
   const std::vector<std::string> words = split_words(to_lower(text));
   const auto has = [&](Bytes word) { return std::ranges::find(words, word) != words.end(); };
   if (words.empty() || !std::ranges::all_of(words, [&](Bytes word) {
         return std::ranges::find(kWords, word) != kWords.end();
       })) {
-    return "argument(s) must be one of the following: default, save, nosave, now, force";
+    return "argument(s) must be one of the following: default, save, nosave, now, force, safe, "
+           "failover";
   }
   if (has("save") && has("nosave"))
     return "shutdown options SAVE and NOSAVE can't be used simultaneously";

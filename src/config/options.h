@@ -172,9 +172,11 @@ struct Options {
   uint64_t repl_backlog_disk_limit = 1 << 30;  // bytes; 0: the backlog has no file
   bool repl_disable_tcp_nodelay = false;
   std::string repl_field_ttl_replicas;
-  int64_t min_replicas_to_write = 0;  // 0: none
-  int64_t min_replicas_max_lag = 10;  // seconds; 0: writes never depend on replicas
-  int64_t shutdown_timeout = 10;      // seconds
+  int64_t min_replicas_to_write = 0;           // 0: none
+  int64_t min_replicas_max_lag = 10;           // seconds; 0: writes never depend on replicas
+  int64_t shutdown_timeout = 10;               // seconds
+  std::string shutdown_on_sigint = "default";  // arguments of SHUTDOWN
+  std::string shutdown_on_sigterm = "default";
   bool import_mode = false;
   bool replica_read_only = true;
   bool replica_serve_stale_data = true;

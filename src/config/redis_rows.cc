@@ -35,8 +35,6 @@ constexpr Bytes kNoWatchdog = "there is no watchdog: /health/live reports a stal
 constexpr Bytes kNoSystemCheck = "the system is not checked at start";
 constexpr Bytes kNoOomScore = "the kernel's OOM score is left alone";
 constexpr Bytes kNoTitle = "the process keeps its title";
-constexpr Bytes kPlainStop =
-    "a signal stops the server cleanly, and saves if there are save points";
 constexpr Bytes kNoSocketMark = "sockets are not marked";
 constexpr Bytes kByteOrder = "texts are compared byte by byte, on every machine";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
@@ -225,10 +223,6 @@ const Option kTable[] = {
     refused(number("rdma-port", "0", 0, 65535, kNoRdma)),
     number("rdma-rx-size", "1048576", 65536, 16 << 20, kNoRdma, {.start_only = true}),
     yes_no("set-proc-title", "yes", kNoTitle, {.start_only = true}),
-    text("shutdown-on-sigint", "default", kPlainStop,
-         {.words = true, .check = check_shutdown_words}),
-    text("shutdown-on-sigterm", "default", kPlainStop,
-         {.words = true, .check = check_shutdown_words}),
     number("socket-mark-id", "0", 0, UINT_MAX, kNoSocketMark, {.start_only = true}),
     yes_no("use-exit-on-panic", "no", kOneCrashReport, {.hidden = true}),
     number("watchdog-period", "0", 0, INT_MAX, kNoWatchdog, {.hidden = true}),

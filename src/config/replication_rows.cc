@@ -88,6 +88,22 @@ const Option kTable[] = {
      .doc = "Seconds for which a master that stops waits until its replicas have everything; 0: "
             "it does not wait."},
     {.table = "redis",
+     .name = "shutdown-on-sigint",
+     .field = &Options::shutdown_on_sigint,
+     .runtime = true,
+     .words = true,
+     .check = check_shutdown_words,
+     .doc = "The arguments of SHUTDOWN that SIGINT stands for: default, or some of save, nosave, "
+            "now, force, safe and failover."},
+    {.table = "redis",
+     .name = "shutdown-on-sigterm",
+     .field = &Options::shutdown_on_sigterm,
+     .runtime = true,
+     .words = true,
+     .check = check_shutdown_words,
+     .doc = "The arguments of SHUTDOWN that SIGTERM stands for: default, or some of save, nosave, "
+            "now, force, safe and failover."},
+    {.table = "redis",
      .name = "import-mode",
      .field = &Options::import_mode,
      .runtime = true,

@@ -23,12 +23,17 @@ enum class Phase : uint8_t {
   kLastSave,    // the last save runs, and then the process ends, unless that has failed
 };
 
-// What SHUTDOWN asks for. A signal asks for nothing special.
+// What SHUTDOWN asks for. For a signal, shutdown-on-sigint or shutdown-on-sigterm says it.
 struct StopWish {
-  bool save = false;    // though there are no save points
-  bool nosave = false;  // nor is anything waited for
-  bool force = false;   // though saving fails
-  bool now = false;     // no replica is waited for
+  bool save = false;      // though there are no save points
+  bool nosave = false;    // nor is anything waited for
+  bool force = false;     // though saving fails
+  bool now = false;       // no replica is waited for
+  bool safe = false;      // a master with slots goes on, unless `force` is set too
+  bool failover = false;  // a master of a cluster lets a replica take over first
+
+  bool add(Bytes word);  // false: no wish has this name
+  void add(const StopWish& other);
 };
 
 class Lifecycle {

@@ -45,6 +45,8 @@ struct ReplicaStats {
   // known.
   int64_t position = -1, position_on_disk = -1;
   std::shared_ptr<const ClientInfo> client = nullptr;  // its entry in CLIENT LIST
+  bool is_cobnut = false;
+  std::string node_id;  // only Valkey 9 in a cluster tells it
 
   // An online replica may still be loading its snapshot. Only its ACK shows that it has the keys.
   bool has_keys() const { return state == ReplicaState::kOnline && offset >= 0; }

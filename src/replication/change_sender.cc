@@ -379,7 +379,9 @@ void ChangeSender::tell(ReplicationStats& facts) const {
          .silent_ms = link->silent_ms(),
          .position = acknowledged ? position_of(*acknowledged) : -1,
          .position_on_disk = link->on_disk() == 0 ? -1 : position_of(link->on_disk()),
-         .client = listed_.at(link.get())->info()});
+         .client = listed_.at(link.get())->info(),
+         .is_cobnut = link->peer().kind == ReplicaPeer::Kind::kCobnut,
+         .node_id = link->peer().node_id});
   }
   facts.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
   facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;

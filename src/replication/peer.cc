@@ -46,6 +46,10 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     says_version = true;
     const std::optional<int64_t> major = parse_int(value.substr(0, value.find('.')));
     if (major.value_or(0) >= kValkeyWithFieldDeadlines) kind = std::min(kind, Kind::kValkey);
+  } else if (is("set-cluster-node-id")) {
+    constexpr size_t kNodeIdDigits = 40;
+    if (value.size() != kNodeIdDigits) return "ERR Invalid node id";
+    node_id = value;
   } else if (is("rdb-only")) {
     wants_data_only = value != "0";
   } else if (is("rdb-filter-only")) {

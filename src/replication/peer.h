@@ -28,6 +28,7 @@ struct ReplicaPeer {
   int port = 0;                  // listening-port; 0: unknown
   std::string address;           // ip-address; empty: that of its socket
   std::string user = "default";  // that it has logged in as
+  std::string node_id;           // only Valkey 9 in a cluster tells it
   Kind kind = Kind::kOlder;
   bool says_version = false;
   bool knows_modules = false;

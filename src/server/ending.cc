@@ -13,8 +13,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/runtime/bus_thread.h"
+#include "config/option_table.h"
 #include "executor/shards_hold.h"
 #include "server/signals.h"
+#include "server/valkey_successor.h"
 
 namespace cobnut {
 namespace {
@@ -34,6 +36,15 @@ void forget_stops() {
   const timespec at_once{};
   while (sigtimedwait(&stops, nullptr, &at_once) > 0) {
   }
+}
+
+StopWish wish_of_signal(Server& server, int signal) {
+  const ReadsOptions reads(server.options);
+  const Options& options = server.options.current();
+  const Bytes words = signal == SIGINT ? options.shutdown_on_sigint : options.shutdown_on_sigterm;
+  StopWish wish;
+  for (const std::string& word : split_words(words)) wish.add(word);
+  return wish;
 }
 
 void tell_of_lost_keys(const Server& server) {
@@ -59,12 +70,9 @@ Ending::Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
 void Ending::ask(const StopWish& wish, Done done) {
   const MutexLock lock(mutex_);
   if (over_) return done(true);
-  wish_.save |= wish.save;
-  wish_.nosave |= wish.nosave;
-  wish_.now |= wish.now;
-  wish_.force |= wish.force;
+  wish_.add(wish);
   asked_.push_back(std::move(done));
-  if (wish.nosave) server_.lifecycle.hurry();
+  if (wish.nosave && (runs_ || !wish.failover)) server_.lifecycle.hurry();
   if (!runs_) kill(getpid(), SIGTERM);
 }
 
@@ -78,13 +86,22 @@ bool Ending::abort() {
 
 // ---- the main thread
 
-Ending::Outcome Ending::attempt() {
+StopWish Ending::wish() {
+  const MutexLock lock(mutex_);
+  return wish_;
+}
+
+Ending::Outcome Ending::attempt(int signal) {
+  const StopWish of_signal = wish_of_signal(server_, signal);
   {
     const MutexLock lock(mutex_);
     runs_ = true;
+    if (asked_.empty()) wish_ = of_signal;  // else SHUTDOWN has raised the signal
   }
+  if (is_unsafe()) return answer(false), Outcome::kGoesOn;
   is_last_copy_ = false;
   hand_over();
+  if (wish().nosave) server_.lifecycle.hurry();
   replicator_.stop_loading();
   if (server_.data_log.failed.load()) keeper_.begin_cycle();  // tries the disk at once
   const Outcome outcome = try_to_end();
@@ -92,18 +109,26 @@ Ending::Outcome Ending::attempt() {
   return outcome;
 }
 
+bool Ending::is_unsafe() {
+  const StopWish asked = wish();
+  if (!asked.safe || asked.force || bus_ == nullptr || !owns_slots(server_)) return false;
+  log::warning("server",
+               "a safe shutdown is refused, since this master has slots: send CLUSTER FAILOVER to "
+               "a replica first, or send SHUTDOWN FORCE");
+  return true;
+}
+
 // A master of a cluster may let a replica take over first. Clients are served meanwhile. Without a
 // log the outbox goes before that: if all nodes stop, no successor will send it, and this master
 // soon loses its lease.
 void Ending::hand_over() {
   constexpr int64_t kHeadStartMs = 2000;  // the drain goes on beside the handover after that
-  {
-    const MutexLock lock(mutex_);
-    if (bus_ == nullptr || wish_.now || wish_.nosave) return;
-  }
+  const StopWish asked = wish();
+  if (bus_ == nullptr || (!asked.failover && (asked.now || asked.nosave))) return;
   const OnInterrupt hurries(&server_.lifecycle);
   if (!server_.data_log.on.load()) await_outbox(kHeadStartMs, false);
-  is_last_copy_ = bus_->hand_over();
+  is_last_copy_ = bus_->hand_over(asked.failover);
+  if (asked.failover && owns_slots(server_)) hand_over_to_valkey(server_, replicator_);
 }
 
 Ending::Outcome Ending::try_to_end() {
@@ -116,6 +141,7 @@ Ending::Outcome Ending::try_to_end() {
     const Outcome outcome = await_shards();
     if (outcome == Outcome::kGoesOn) log::info("server", "Shutdown manually aborted");
     if (outcome != Outcome::kEnds) return outcome;
+    if (is_unsafe()) return Outcome::kGoesOn;  // it may have been elected meanwhile
     if (has_new_log()) {
       release();
       saved = await_log();
@@ -141,10 +167,7 @@ Ending::Outcome Ending::try_to_end() {
 // The log may be about to write all keys: for the first time, or because its disk had failed. That
 // needs the shards, so it comes first, and clients are served meanwhile.
 Status Ending::await_log() {
-  {
-    const MutexLock lock(mutex_);
-    if (wish_.force) return Ok{};
-  }
+  if (wish().force) return Ok{};
   const AppendOnlyLogState& data_log = server_.data_log;
   const int64_t until_ms = monotonic_clock_ms() + kDiskMostMs;
   while (data_log.failed.load() && server_.lifecycle.is_patient() &&
@@ -210,10 +233,7 @@ void Ending::await_replicas() {
     const ReadsOptions reads(server_.options);
     most_ms = server_.options.current().shutdown_timeout * 1000;
   }
-  {
-    const MutexLock lock(mutex_);
-    if (wish_.now) return;
-  }
+  if (wish().now) return;
   replicator_.await_replicas(most_ms, [this] { return server_.lifecycle.is_patient(); });
 }
 
@@ -260,11 +280,7 @@ bool Ending::has_new_log() {
 // The log comes first, since it takes less time: from then on a second Ctrl-C may end the process
 // at once. An error: the server is to go on.
 Status Ending::save() {
-  StopWish wish;
-  {
-    const MutexLock lock(mutex_);
-    wish = wish_;
-  }
+  const StopWish wish = this->wish();
   if (server_.lifecycle.is_replacing()) return Ok{};  // the files have the keys from before
   const ReadsOptions reads(server_.options);
   replicator_.note_end();

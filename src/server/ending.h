@@ -37,7 +37,7 @@ class Ending {
     kEndsAmidScripts,
   };
   // After a signal, which SHUTDOWN raises too. A second Ctrl-C hurries it.
-  Outcome attempt();
+  Outcome attempt(int signal);
   // The process ends. Clients that sent SHUTDOWN get no reply, and the shards are free again.
   // REQUIRES: no loop begins commands any more.
   void finish();
@@ -46,6 +46,8 @@ class Ending {
 
  private:
   Outcome try_to_end();
+  StopWish wish();
+  bool is_unsafe();
   void hand_over();
   Status await_log();
   void begin_drain();

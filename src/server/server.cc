@@ -304,8 +304,9 @@ class Tender {
 Ending::Outcome serve_until_stop(const sigset_t& signals, Tender& tender, Ending& ending) {
   constexpr int64_t kTickNs = 100'000'000;
   for (;;) {
-    while (next_stop(signals, kTickNs) == 0) tender.tick();
-    const Ending::Outcome outcome = ending.attempt();
+    int signal = 0;
+    while ((signal = next_stop(signals, kTickNs)) == 0) tender.tick();
+    const Ending::Outcome outcome = ending.attempt(signal);
     if (outcome != Ending::Outcome::kGoesOn) return outcome;
   }
 }

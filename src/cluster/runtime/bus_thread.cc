@@ -96,17 +96,17 @@ Status BusThread::start(bool is_snapshot) {
   return mover_.start_thread();
 }
 
-bool BusThread::hand_over() {
+bool BusThread::hand_over(bool fails_over) {
   int64_t until_ms = monotonic_clock_ms() + kHandoverSlackMs;
   {
     const ReadsOptions reads(server_.options);
     const Options& options = server_.options.current();
-    if (options.cluster_seeds.empty() && options.backup_count == 0) return false;
+    if (!fails_over && options.cluster_seeds.empty() && options.backup_count == 0) return false;
     const BusSettings settings = settings_of(options, bus_port_);
     until_ms += settings.shutdown_timeout_ms + settings.manual_failover_timeout_ms;
   }
   may_stop_.store(false);
-  state_.step(input::Stop{});
+  state_.step(input::Stop{fails_over});
   nudge();
   while (!may_stop_.load() && server_.lifecycle.is_patient() && monotonic_clock_ms() < until_ms)
     std::this_thread::sleep_for(kPoll);

@@ -35,9 +35,9 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // When the data are loaded. It returns when the shards know their slots.
   Status start(bool is_snapshot);
   // Before a stop: waits for a second copy of the keys and lets a replica take over, if the options
-  // ask for that. It returns when that has succeeded or failed, or when the server's patience ends.
-  // True: no other node is known to have the keys.
-  bool hand_over();
+  // or `fails_over` ask for that. It returns when that has succeeded or failed, or when the
+  // server's patience ends. True: no other node is known to have the keys.
+  bool hand_over(bool fails_over);
   // The thread ends, and neither slots nor the role change any more. The shards may be held.
   // `is_stored`: the disk has all data, so the next start may trust them.
   void stop(bool is_stored);

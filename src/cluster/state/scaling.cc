@@ -20,7 +20,7 @@ std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
   if (const auto* found = std::get_if<input::LookedUp>(&input)) search_.take(bus, *found);
   if (const auto* connected = std::get_if<input::Connected>(&input)) search_.take(bus, *connected);
   if (const auto* closed = std::get_if<input::Closed>(&input)) search_.take(*closed);
-  if (std::holds_alternative<input::Stop>(input)) stopping_.begin(bus, handover_);
+  if (const auto* stop = std::get_if<input::Stop>(&input)) stopping_.begin(bus, handover_, *stop);
   const auto* order = std::get_if<input::Order>(&input);
   if (order != nullptr && (std::holds_alternative<cluster_order::Meet>(order->order) ||
                            std::holds_alternative<cluster_order::Detach>(order->order)))

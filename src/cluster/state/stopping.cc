@@ -58,9 +58,9 @@ bool holds_up_replies(const BusContext& bus) {
 
 }  // namespace
 
-void Stopping::begin(BusContext& bus, Handover& handover) {
+void Stopping::begin(BusContext& bus, Handover& handover, const input::Stop& stop) {
   *this = {};
-  if (bus.settings.seeds.empty() && bus.settings.backup_count == 0) {
+  if (!stop.fails_over && bus.settings.seeds.empty() && bus.settings.backup_count == 0) {
     bus.actions->may_stop = true;
     return;
   }

@@ -9,7 +9,7 @@ namespace cobnut::cluster {
 class Stopping {
  public:
   bool is_waiting() const { return began_ms_ != kNever; }
-  void begin(BusContext& bus, Handover& handover);
+  void begin(BusContext& bus, Handover& handover, const input::Stop& stop);
   void advance(BusContext& bus, Handover& handover);  // at each tick while it waits
   void take_handover_request() { master_goes_too_ = true; }
 

@@ -196,31 +196,18 @@ void cmd_config_help(Context& cx, Args) {
 
 // -- SHUTDOWN
 
-struct ShutdownOptions {
-  bool save = false, nosave = false, now = false, force = false, abort = false;
+// ABORT stands alone.
+bool is_abort(Args args) {
+  const auto aborts = [](Bytes word) { return equal_ignore_case(word, "abort"); };
+  return args.size() > 1 && std::ranges::all_of(args.words().subspan(1), aborts);
+}
 
-  // ABORT stands alone, SAVE and NOSAVE contradict each other.
-  bool valid() const { return !(abort && (save || nosave || now || force)) && !(save && nosave); }
-};
-
-std::optional<ShutdownOptions> shutdown_options(Args args) {
-  ShutdownOptions options;
+std::optional<StopWish> stop_wish(Args args) {
+  StopWish wish;
   for (const Bytes word : args.words().subspan(1)) {
-    if (equal_ignore_case(word, "save")) {
-      options.save = true;
-    } else if (equal_ignore_case(word, "nosave")) {
-      options.nosave = true;
-    } else if (equal_ignore_case(word, "now")) {
-      options.now = true;
-    } else if (equal_ignore_case(word, "force")) {
-      options.force = true;
-    } else if (equal_ignore_case(word, "abort")) {
-      options.abort = true;
-    } else {
-      return std::nullopt;
-    }
+    if (!wish.add(word)) return std::nullopt;
   }
-  return options.valid() ? std::optional(options) : std::nullopt;
+  return wish.save && wish.nosave ? std::nullopt : std::optional(wish);
 }
 
 // Whether a start would find all keys in the data log, if that is on.
@@ -236,28 +223,24 @@ bool data_log_is_whole(const Server& server) {
 // The main thread does it (server/ending.h), and the client waits. As on Redis there is only a
 // reply if the server goes on.
 void cmd_shutdown(Context& cx, Args args) {
-  const std::optional<ShutdownOptions> options = shutdown_options(args);
-  if (!options) return cx.reply.error(err::kSyntax);
-  if (options->abort)
+  if (is_abort(args))
     return cx.server.abort_shutdown() ? cx.reply.ok() : cx.reply.error(err::kNoShutdown);
-  if (!options->nosave && cx.server.slow_scripts.any())
-    return cx.reply.error(busy_error(cx.server));
-  if (!options->force && !data_log_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
+  const std::optional<StopWish> wish = stop_wish(args);
+  if (!wish) return cx.reply.error(err::kSyntax);
+  if (wish->failover && !cx.server.cluster.enabled()) return cx.reply.error(err::kShutdownFailover);
+  if (!wish->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
+  if (!wish->force && !data_log_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
   Session& session = *cx.session;
   log::warning("server", "client %s asked for a shutdown", session.info().address.c_str());
   session.await_letter();
   HomeLoop* const home = session.info().home;
   cx.server.clients.count_blocked(1);
-  cx.server.shutdown({.save = options->save,
-                      .nosave = options->nosave,
-                      .force = options->force,
-                      .now = options->now},
-                     [home, &session](bool ends) {
-                       home->server.clients.count_blocked(-1);
-                       home->post_reply(session, [ends, &session](Reply& reply) {
-                         ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
-                       });
-                     });
+  cx.server.shutdown(*wish, [home, &session](bool ends) {
+    home->server.clients.count_blocked(-1);
+    home->post_reply(session, [ends, &session](Reply& reply) {
+      ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
+    });
+  });
 }
 
 constexpr uint64_t kOperator = kAdmin | kNoscript | kLoading | kStale | kSolo;
@@ -344,8 +327,8 @@ constexpr CommandSpec kServerRows[] = {
      .complexity = "O(N) where N is the number of keys, if they are saved",
      .summary = "Ends the server.",
      .syntax = "[abort-selector{save-selector-block{[save-selector{NOSAVE | SAVE}] [NOW@7.0.0] "
-               "[FORCE@7.0.0]} | ABORT@7.0.0}]",
-     .history = "7.0.0 NOW, FORCE and ABORT.\n"},
+               "[FORCE@7.0.0] [SAFE@9.0.0] [FAILOVER@9.0.0]} | ABORT@7.0.0}]",
+     .history = "7.0.0 NOW, FORCE and ABORT.\n9.0.0 (Valkey) SAFE and FAILOVER.\n"},
     {.name = "time",
      .run = cmd_time,
      .arity = 1,
