@@ -11,7 +11,6 @@ constexpr Bytes kAbsentNames =
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
     " armset arnext arop arring arscan arseek arset"
     " cluster|migration digest"
-    " hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
     " module|load module|loadex module|unload sflush trimslots"
     " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim"
     " xcfgset xidmprecord xnack ";

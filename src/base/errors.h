@@ -420,6 +420,25 @@ constexpr const char* kDebugUnknown =
 constexpr const char* kNoLatencySamples = "ERR No samples available for event '%.*s'";
 constexpr const char* kNoSuchUser = "ERR No such user '%.*s'";
 
+// HOTKEYS
+constexpr Bytes kHotkeysActive = "ERR hotkey tracking session already in progress";
+constexpr Bytes kHotkeysNotStopped = "ERR hotkey tracking session in progress, stop tracking first";
+constexpr Bytes kHotkeysNoMetrics = "ERR METRICS parameter is required";
+constexpr Bytes kHotkeysMetricCount = "ERR METRICS count must be > 0 and <= 2";
+constexpr Bytes kHotkeysFewMetrics =
+    "ERR METRICS count does not match number of metric types provided";
+constexpr Bytes kHotkeysCpuTwice = "ERR METRICS CPU defined more than once!";
+constexpr Bytes kHotkeysNetTwice = "ERR METRICS NET defined more than once!";
+constexpr Bytes kHotkeysUnknownMetrics = "ERR METRICS no valid metrics passed. Supported: CPU|NET";
+constexpr Bytes kHotkeysCount = "ERR COUNT must be between 1 and 64";
+constexpr Bytes kHotkeysDuration = "ERR DURATION must be between 1 and 1000000";
+constexpr Bytes kHotkeysSample = "ERR SAMPLE ratio must be positive";
+constexpr Bytes kHotkeysNoCluster = "ERR SLOTS parameter cannot be used in non-cluster mode";
+constexpr Bytes kHotkeysSlotsTwice = "ERR SLOTS parameter already specified";
+constexpr Bytes kHotkeysSlotCount = "ERR SLOTS count must be between 1 and 16384";
+constexpr Bytes kHotkeysFewSlots = "ERR not enough slot numbers provided";
+constexpr Bytes kHotkeysSlotTwice = "ERR duplicate slot number";
+
 // maps
 constexpr Bytes kNoSuchMap = "ERR no such map";
 constexpr Bytes kSwapdbWithMap = "ERR SWAPDB is not allowed for a database that has a map db:N";

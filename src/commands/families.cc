@@ -70,6 +70,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kAclCommands},
     {&kSmallCommands},
     {&kCommandLogCommands},
+    {&kHotkeysCommands},
     {&kLatencyCommands},
     {&kMonitorCommands},
     {&kPubsubCommands},

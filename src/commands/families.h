@@ -82,6 +82,7 @@ extern const std::span<const CommandSpec> kClusterCommands;
 extern const std::span<const CommandSpec> kAclCommands;
 extern const std::span<const CommandSpec> kSmallCommands;
 extern const std::span<const CommandSpec> kCommandLogCommands;
+extern const std::span<const CommandSpec> kHotkeysCommands;
 extern const std::span<const CommandSpec> kLatencyCommands;
 extern const std::span<const CommandSpec> kMonitorCommands;
 extern const std::span<const CommandSpec> kPubsubCommands;

@@ -11,10 +11,14 @@
 namespace cobnut {
 namespace {
 
-uint64_t saturating_multiply(int64_t value, uint64_t factor) {
-  uint64_t product;
-  return __builtin_mul_overflow(static_cast<uint64_t>(value), factor, &product) ? UINT64_MAX
-                                                                                : product;
+// A negative threshold is off, and becomes the longest time that account() counts.
+uint64_t threshold_ns(int64_t threshold, uint64_t unit_ns) {
+  return std::min(static_cast<uint64_t>(threshold), DurationHistogram::kMostNs / unit_ns) * unit_ns;
+}
+
+// The conjunction is negative only if both thresholds are off.
+bool logs_large_commands(const Options& options) {
+  return (options.commandlog_request_larger_than & options.commandlog_reply_larger_than) >= 0;
 }
 
 size_t digits_of(size_t number) {
@@ -53,7 +57,8 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
       counters_(server.counters[loop_index]),
       stats_(server.stats[loop_index]),
       tick_scale_(tick_scale()),
-      coarse_step_ns_(static_cast<uint64_t>(coarse_clock_step_ns())) {}
+      coarse_step_ns_(static_cast<uint64_t>(coarse_clock_step_ns())),
+      keys_(server.hot_keys, loop_index) {}
 
 [[gnu::noinline]] void CommandClock::account(const Request& request, const Verdict& verdict) {
   if (verdict.outcome == Outcome::kRan) {
@@ -78,18 +83,19 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
 void CommandClock::begin_batch() {
   const Options& options = server_.options.current();
   track_latency_ = options.latency_tracking;
-  weighs_ =
-      options.commandlog_request_larger_than >= 0 || options.commandlog_reply_larger_than >= 0;
-  uint64_t ns = DurationHistogram::kMostNs;  // what is longer is cut by account()
-  if (options.slowlog_log_slower_than >= 0)
-    ns = std::min(ns, saturating_multiply(options.slowlog_log_slower_than, 1000));
+  weighs_ = logs_large_commands(options);
+  uint64_t ns = threshold_ns(options.slowlog_log_slower_than, 1000);
   if (options.latency_monitor_threshold > 0)
-    ns = std::min(ns, saturating_multiply(options.latency_monitor_threshold, 1'000'000));
+    ns = std::min(ns, threshold_ns(options.latency_monitor_threshold, 1'000'000));
   observed_ns_ = server_.monitors.any() ? 0 : ns;
   counts_slots_ = options.cluster_slot_stats_enabled;
   if (counts_slots_) [[unlikely]] {
     weighs_ = true;
     observed_ns_ = 0;
+  }
+  if (keys_.begin_batch(server_.hot_keys.readers.load(std::memory_order_relaxed))) [[unlikely]] {
+    weighs_ = true;
+    if (keys_.tracks()) observed_ns_ = 0;
   }
   // Ticks may come late: what takes two steps sees the clock go on.
   coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kEachAlone : coarse_clock_ns();
@@ -135,6 +141,7 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
   if (!verdict.error_code.empty()) stats.failed.add();
   const bool has_slots = counts_slots_ && server_.cluster.enabled();
   has_slots ? slots_.count_time(request, verdict.ns, verdict.in_script) : slots_.stop();
+  took_ns_ = verdict.ns;
   const Options& options = server_.options.current();
   const auto took_us = static_cast<int64_t>(verdict.ns / 1000);
   const int64_t took_ms = took_us / 1000;
@@ -159,8 +166,7 @@ LoggedCommand CommandClock::logged(const Request& request, int64_t amount) const
           .client_name = server_.clients.name(client)};
 }
 
-void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
-  if (!counts_slots_) return;
+[[gnu::noinline]] void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
   const size_t bytes = request_bytes(request.args);
   // Each subscriber gets a message that is as long as the request.
   if ((request.spec->flags & kMayReplicate) && request.spec->key_flags.has(KeyFlags::kNotKey) &&
@@ -170,9 +176,23 @@ void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
   slots_.count_bytes(request, bytes, reply_bytes);
 }
 
-void CommandClock::weigh(const Request& request, size_t reply_bytes) {
+// A command that has begun to wait for a key counts when its wait ends.
+void CommandClock::count_usage(const Request& request, Outcome outcome, size_t reply_bytes) {
+  if (counts_slots_) weigh_for_slot(request, reply_bytes);
+  if (outcome != Outcome::kRan) return;
+  if ((request.spec->flags & kBlocking) && request.session->info().key_wait) return;
+  if (keys_.tracks())
+    keys_.track(request, std::exchange(took_ns_, 0), request_bytes(request.args) + reply_bytes);
+  if (keys_.samples()) keys_.sample(request);
+}
+
+void CommandClock::weigh(const Request& request, Outcome outcome, size_t reply_bytes) {
   if (request.spec == nullptr) return;
-  weigh_for_slot(request, reply_bytes);
+  if (logs_large_commands(server_.options.current())) log_if_large(request, reply_bytes);
+  count_usage(request, outcome, reply_bytes);
+}
+
+[[gnu::noinline]] void CommandClock::log_if_large(const Request& request, size_t reply_bytes) {
   if (request.spec->flags & kSkipSlowlog) return;
   const Options& options = server_.options.current();
   const auto look = [&](CommandLog& log, size_t bytes, int64_t least, int64_t most) {

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "command/request.h"
+#include "executor/key_usage.h"
 #include "executor/slot_usage.h"
 #include "process/server.h"
 
@@ -54,9 +55,9 @@ class CommandClock {
   void account(const Request& request, const Verdict& verdict);
   // Whether weigh() wants to know of each command how large it was.
   bool weighs() const { return weighs_; }
-  // Keeps a command with a large request or reply for COMMANDLOG, and counts both for its slot.
-  void weigh(const Request& request, size_t reply_bytes);
-  void weigh_for_slot(const Request& request, size_t reply_bytes);  // only the latter
+  // Keeps a large command for COMMANDLOG, and counts each for its slot and its keys.
+  void weigh(const Request& request, Outcome outcome, size_t reply_bytes);
+  void count_usage(const Request& request, Outcome outcome, size_t reply_bytes);  // only the latter
   // account() does this for all commands except those with kSkipMonitor. Scripts call it
   // themselves, so that they are seen ahead of the commands that they call.
   void show_to_monitors(const Request& request, bool in_script = false);
@@ -67,6 +68,8 @@ class CommandClock {
  private:
   uint64_t lap_ns();
   void observe(const Request& request, const Verdict& verdict);
+  void weigh_for_slot(const Request& request, size_t reply_bytes);
+  void log_if_large(const Request& request, size_t reply_bytes);
   LoggedCommand logged(const Request& request, int64_t amount) const;
 
   // fixed after construction
@@ -81,11 +84,13 @@ class CommandClock {
   uint64_t run_length_ = 0;    // commands that have ended since, all of one row
   int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kEachAlone
   uint64_t observed_ns_ = 0;   // a command that took at least as long is observed
+  uint64_t took_ns_ = 0;       // of the command that was observed last
   bool track_latency_ = true;  // option latency-tracking, as of the batch
-  bool weighs_ = false;        // COMMANDLOG or CLUSTER SLOT-STATS wants sizes, as of the batch
+  bool weighs_ = false;        // weigh() has a reader, as of the batch
   bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch
   std::string monitor_lines_;  // not yet published
   SlotUsage slots_{server_.cluster};
+  KeyUsage keys_;
 };
 
 }  // namespace cobnut

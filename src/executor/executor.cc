@@ -209,7 +209,7 @@ template <bool kHasModes>
   if (outcome != Outcome::kRan) [[unlikely]]
     note_not_run(request, outcome, call.reply);
   if (home_.clock.weighs() && outcome != Outcome::kRunsAlone) [[unlikely]]
-    home_.clock.weigh(request, output.written() - before);
+    home_.clock.weigh(request, outcome, output.written() - before);
   return outcome;
 }
 
@@ -252,13 +252,14 @@ void Executor::run_transaction(const Request& exec) {
   open_output(session);
   const size_t before = session.output.written();
   Call call(server_, exec, session.client, held(exec), session.output);
-  if (const Outcome outcome = call.run_timed(Way::kRun); outcome != Outcome::kRan) {
+  const Outcome outcome = call.run_timed(Way::kRun);
+  if (outcome != Outcome::kRan) {
     note_not_run(exec, outcome, call.reply);
     if (outcome == Outcome::kWaits) return;
     note_refusal(session, exec, server_);
   }
   call.account(home_.clock);
-  if (home_.clock.weighs()) home_.clock.weigh(exec, session.output.written() - before);
+  if (home_.clock.weighs()) home_.clock.weigh(exec, outcome, session.output.written() - before);
   end_one_shot_modes(session);
 }
 

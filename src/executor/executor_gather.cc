@@ -285,7 +285,7 @@ void Executor::begin_transaction(const Request& multi) {
   note_answered(multi);
   begin_multi(*multi.session);
   home_.clock.account(multi, {});
-  if (home_.clock.weighs()) home_.clock.weigh(multi, kOk.size());
+  if (home_.clock.weighs()) home_.clock.weigh(multi, Outcome::kRan, kOk.size());
   owes_ok_ = true;
 }
 

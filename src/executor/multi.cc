@@ -34,11 +34,11 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   const Request request{&session, queued.spec, queued.args};
   const size_t written = output.written();
   Call call(cx.server, request, session.client, Call::held_by(cx), output);
-  call.run_timed(Way::kInTransaction);
+  const Outcome outcome = call.run_timed(Way::kInTransaction);
   HomeLoop* const home = session.info().home;
   if (home == nullptr) return;
   call.account(home->clock);
-  if (home->clock.weighs()) home->clock.weigh(request, output.written() - written);
+  if (home->clock.weighs()) home->clock.weigh(request, outcome, output.written() - written);
 }
 
 // The same for a whole queue that joins batches. As there, commands of one row that follow each
@@ -55,7 +55,7 @@ void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, Com
     Call call(cx.server, request, session.client, Call::held_by(cx), output);
     const Outcome outcome = call.run(Way::kInTransaction);
     clock.ended(request, outcome, call.reply);
-    if (clock.weighs()) clock.weigh(request, output.written() - written);
+    if (clock.weighs()) clock.weigh(request, outcome, output.written() - written);
   }
   if (clock.in_run()) clock.end_run(request);
 }

@@ -220,8 +220,10 @@ void Completion::reply() {
   owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
   const Request request = this->request();
+  // This loop may have run no batch since HOTKEYS START.
+  if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
   home_.clock.account(request, {outcome_, took_ns_, error_code_});
-  if (home_.clock.weighs()) home_.clock.weigh(request, output_.bytes());
+  if (home_.clock.weighs()) home_.clock.weigh(request, outcome_, output_.bytes());
   if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))

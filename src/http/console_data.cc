@@ -179,6 +179,15 @@ Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {
       {{"series", Json::array(kSeries, std::identity())}, {"samples", Json::array(converted)}});
 }
 
+Json hottest_json(const HottestKeys& hottest) {
+  const auto convert = [](const CountedKey& key) {
+    return Json::object({{"name", key.name}, {"db", key.db}, {"uses", key.amount}});
+  };
+  return Json::object({{"seconds", hottest.seconds()},
+                       {"uses", hottest.uses()},
+                       {"keys", Json::array(hottest.list(), convert)}});
+}
+
 Json keys_json(const KeyWalk& walk) {
   constexpr const char* kStates[] = {"none", "runs", "done", "given up"};
   const auto convert = [](const SizedKey& key) {

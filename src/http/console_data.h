@@ -7,6 +7,7 @@
 
 #include "http/health.h"
 #include "http/history.h"
+#include "http/hottest_keys.h"
 #include "http/json.h"
 #include "http/key_walk.h"
 #include "metrics/metric_table.h"
@@ -19,5 +20,6 @@ Json now_json(Server& server, const MetricFacts& facts, const History& history,
               const LoopWatch& watch);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
 Json keys_json(const KeyWalk& walk);
+Json hottest_json(const HottestKeys& hottest);
 
 }  // namespace cobnut::http

@@ -52,6 +52,9 @@ int64_t Site::work() {
   if (now_ms >= sample_due_ms_) {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
     sampler_.sample(now_ms);
+    server_.hot_keys.set_reading(HotKeyState::kSamples,
+                                 server_.options.current().http_console != Access::kNo);
+    hottest_.add_second(server_.hot_keys.samples->take());
     // The beat stays the same, unless the thread has missed one.
     sample_due_ms_ += kSamplePeriodMs;
     if (sample_due_ms_ < now_ms + kSamplePeriodMs / 2) sample_due_ms_ = now_ms + kSamplePeriodMs;
@@ -91,6 +94,7 @@ HttpAnswer Site::answer_console(const HttpRequest& request) {
     const auto& samples = name == "seconds.json" ? history_.seconds() : history_.minutes();
     return {.body = samples_json(samples, serial).text(), .type = kJson};
   }
+  if (name == "hottest.json") return {.body = hottest_json(hottest_).text(), .type = kJson};
   if (name == "keys.json") {
     if (request.query.contains("start")) walk_.start();
     walk_.note_look(monotonic_clock_ms());

@@ -7,6 +7,7 @@
 #include "http/exchange.h"
 #include "http/health.h"
 #include "http/history.h"
+#include "http/hottest_keys.h"
 #include "http/key_walk.h"
 #include "http/sampler.h"
 #include "process/server.h"
@@ -32,6 +33,7 @@ class Site {
   History history_;
   Sampler sampler_;
   KeyWalk walk_;
+  HottestKeys hottest_;
   int64_t sample_due_ms_ = 0;  // monotonic
 };
 

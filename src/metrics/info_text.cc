@@ -22,6 +22,7 @@ struct Section {
   std::string (*lines)(const Facts&) = nullptr;
   bool usual = true;  // shown when no section is asked for
 };
+std::string hotkeys_lines(const Facts& facts);
 std::string module_lines(const Facts&);
 std::string command_lines(const Facts& facts);
 std::string error_lines(const Facts& facts);
@@ -38,6 +39,7 @@ constexpr Section kSections[] = {
     {"Stats"},
     {"Replication", replica_lines},
     {"CPU"},
+    {"Hotkeys", hotkeys_lines},
     {"Modules", module_lines},
     {"Commandstats", command_lines, false},
     {"Errorstats", error_lines},
@@ -65,6 +67,13 @@ std::string text_of(const MetricValue& value, int digits) {
   char buffer[64];
   const int size = snprintf(buffer, sizeof buffer, "%.*f", digits, std::get<double>(value));
   return {buffer, static_cast<size_t>(size)};
+}
+
+// These are no rows of the table, because Prometheus allows no hyphen in a name.
+std::string hotkeys_lines(const Facts& facts) {
+  if (!facts.hotkeys_overhead_ms) return {};
+  return "hotkeys-tracking-active:" + std::to_string(int{facts.hotkeys_active}) +
+         "\r\nhotkeys-cmd-cpu-time:" + std::to_string(*facts.hotkeys_overhead_ms) + "\r\n";
 }
 
 std::string module_lines(const Facts&) {

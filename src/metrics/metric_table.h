@@ -73,6 +73,10 @@ struct MetricFacts {
   uint64_t client_input_most = 0, client_output_most = 0;
   std::string maxmemory_policy, allocator;
 
+  // HOTKEYS
+  bool hotkeys_active = false;
+  std::optional<uint64_t> hotkeys_overhead_ms;  // nothing: it has no results
+
   // scripts
   uint64_t scripts = 0, scripts_evicted = 0, script_bytes = 0;
   uint64_t libraries = 0, functions = 0;

@@ -32,6 +32,7 @@
 #include "process/cluster_state.h"
 #include "process/compression.h"
 #include "process/group_records.h"
+#include "process/hot_keys/state.h"
 #include "process/lifecycle.h"
 #include "process/loop_waker.h"
 #include "process/maps.h"
@@ -51,6 +52,7 @@ namespace cobnut {
 struct Server {
   Server(Options initial, size_t loop_count)
       : pages(initial.memory_page_size),
+        hot_keys(loop_count),
         options(std::move(initial), loop_count),
         counters(loop_count),
         stats(loop_count + 1) {}
@@ -71,6 +73,7 @@ struct Server {
   // any thread
   Holds holds;               // read by every command, hardly ever written
   WriteGuards write_guards;  // the same
+  HotKeyState hot_keys;      // the same
   ClientPause pause{holds};
   SlowScripts slow_scripts{holds};
   ChangeListeners change_listeners;  // any thread looks whether there are some

@@ -56,6 +56,7 @@
 #include "persist/log/log_keeper.h"
 #include "persist/log/replay/log_start.h"
 #include "persist/outbox_data.h"
+#include "process/hot_keys/tracker.h"
 #include "process/server.h"
 #include "replication/replicator.h"
 #include "script/library_data.h"
@@ -287,6 +288,7 @@ class Tender {
     maps_.tick();
     server_.compression.tend();
     server_.search->tend();
+    server_.hot_keys.tracker->stop_if_due();
     server_.stores.tend();
     server_.stores.save_tenure();
   }

@@ -238,6 +238,25 @@ def compression_panel(stage: Stage, tab: Chromium) -> None:
     check_events(tab, server)
 
 
+def indexes_and_hottest_keys(stage: Stage, tab: Chromium) -> None:
+    server = stage.server()
+    visit(tab, f"http://127.0.0.1:{server.http_port}/")
+    until("no key is hot", lambda: "No key stands out" in text_of(tab, "#hottest"))
+    assert tab.evaluate("document.querySelector('#indexes').offsetHeight") == 0
+    server.order("FT.CREATE", HTML_NAME, "PREFIX", 1, "doc:", "SCHEMA", "price", "NUMERIC")
+    with under_load(server), server.connect() as client:
+        client.call_all([("HSET", f"doc:{price}", "price", price) for price in (1, 2, 3, "no number")])
+        for _ in range(2000):
+            client.call("GET", HTML_KEY)
+        until("the index has its row", lambda: [(row[0], row[1], row[3]) for row in rows_of(tab, "#indexes")] ==
+              [(HTML_NAME, "3", "1")])
+        until("ten keys are hot", lambda: len(rows_of(tab, "#hottest")) == 10)
+        look_at(stage, tab, "indexes", [])
+    assert {HTML_KEY.decode(), "shop:ranking", "product:0:page"} < {row[0] for row in rows_of(tab, "#hottest")}
+    assert tab.evaluate("!document.querySelector('main img, main i')")
+    check_events(tab, server)
+
+
 def browser(stage: Stage) -> None:
     """the console in Chromium, light and dark, for a phone and a desk"""
     with contextlib.closing(Chromium(stage.folder)) as tab:
@@ -246,3 +265,4 @@ def browser(stage: Stage) -> None:
         maps_panel(stage, tab)
         stores_panel(stage, tab)
         compression_panel(stage, tab)
+        indexes_and_hottest_keys(stage, tab)

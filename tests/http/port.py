@@ -9,7 +9,8 @@ from tests.harness import WAIT_SECONDS, Client, until
 from .observed import Observed, Stage
 
 CONNECTIONS_MAX = 32
-CONSOLE_PATHS = ["/", "/console/main.js", "/console/now.json", "/console/seconds.json", "/console/keys.json?start"]
+CONSOLE_PATHS = ["/", "/console/main.js", "/console/now.json", "/console/seconds.json", "/console/keys.json?start",
+                 "/console/hottest.json"]
 OPEN_PATHS = ["/metrics", "/health/live", "/health/ready"]
 HTML_KEY = b"<img src=x onerror=alert(1)>"
 # A key, and how the console spells it.

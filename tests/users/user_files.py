@@ -54,17 +54,17 @@ def test_rules_of_other_servers(scene: Scene) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users.acl")
         flags = ["--dir", folder, "--aclfile", "users.acl"]
-        kept = "+@all -module|load -@array +hotkeys -ts.add -get"
+        kept = "+@all -module|load -@array +vadd -ts.add -get"
         file.write_text(f"user default on nopass sanitize-payload ~* &* alldbs +@all\n"
-                        f"user app on >pw ~* alldbs {kept} (alldbs -@all +hotkeys|get)\n")
+                        f"user app on >pw ~* alldbs {kept} (alldbs -@all +module|unload)\n")
         with scene.running(flags) as node:
-            assert "have no effect: @array, hotkeys, hotkeys|get, module|load, ts.add\n" in node.log(), node.log()
+            assert "have no effect: @array, module|load, module|unload, ts.add, vadd\n" in node.log(), node.log()
             admin, app = node.client(), node.client("app")
             app.ok("SET k 1")
             app.expect("GET k", "NOPERM*")
             app.expect("MODULE LOAD x", "ERR*")
             admin.ok("ACL SETUSER new +vadd", "ACL SAVE")
-            assert f"{kept} (resetchannels -@all +hotkeys|get)\n" in file.read_text(), file.read_text()
+            assert f"{kept} (resetchannels -@all +module|unload)\n" in file.read_text(), file.read_text()
             file.write_text("user default on nopass +@all -@topk\n")
             admin.ok("ACL LOAD")
             assert "have no effect: vadd\n" in node.log() and "have no effect: @topk\n" in node.log(), node.log()

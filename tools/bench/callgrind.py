@@ -18,7 +18,7 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 
-from tests.harness import ROOT
+from tests.harness import ROOT, reserved_ports
 
 from . import bloom_rows, cluster, documents, json_rows, maps, stores
 from .exchanges import LIMITER
@@ -96,16 +96,18 @@ def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def started(kind: Kind, wrapper: Sequence[str], in_cluster: bool, has_store: bool, row: str) -> Iterator[Metered]:
-    if in_cluster:
+def started(kind: Kind, wrapper: Sequence[str], options: argparse.Namespace, row: str) -> Iterator[Metered]:
+    if options.cluster:
         with cluster.started(kind, 1, wrapper=wrapper) as (node,):
             yield node
         return
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as folder, reserved_ports(1) as http_port:
         if row in LOADED_ROWS and kind.is_cobnut:
             flags = stores.sqlite_flags(folder, LOADED_KEYS, f"store-timeout 60s {LOADED_ROWS[row]}")
         else:
-            flags = stores.sqlite_flags(folder) if has_store else []
+            flags = stores.sqlite_flags(folder) if options.store and kind.is_cobnut else []
+        if options.http and kind.is_cobnut:
+            flags = [*flags, "--http-port", str(http_port)]
         with kind.server(wrapper=wrapper, options=flags) as server:
             yield server
 
@@ -114,7 +116,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
                  profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
-    with started(kind, wrapper, options.cluster, options.store and kind.is_cobnut, row) as server:
+    with started(kind, wrapper, options, row) as server:
         if options.maps and kind.is_cobnut:
             maps.define_31(server, KEYS)
         if row in LOADED_ROWS and kind.is_cobnut:
@@ -151,11 +153,14 @@ def main() -> int:
     parser.add_argument("--cluster", action="store_true", help="each server is a cluster of one node with all slots")
     parser.add_argument("--maps", action="store_true", help="our server has 31 maps below their limits")
     parser.add_argument("--store", action="store_true", help="our server has a map with a store, in which all GETs hit")
+    parser.add_argument("--http", action="store_true", help="our server has an HTTP port, so it samples hot keys")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
     if (options.store or LOADED_ROWS.keys() & options.rows.split(",")) and (options.cluster or options.maps):
         parser.error("--store, get_loaded and get_followed take neither --cluster nor --maps")
+    if options.http and options.cluster:
+        parser.error("--http does not take --cluster")
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
     print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))

@@ -144,6 +144,11 @@ endif()
 add_test(NAME http_port COMMAND ${suite} http --binary $<TARGET_FILE:cobnut>)
 set_tests_properties(http_port PROPERTIES TIMEOUT 600 LABELS integration)
 
+# HOTKEYS, the console's hottest keys and INFO keysizes; all scenarios: `tests/run hot_keys --redis PATH`.
+set(long_hot_keys hotkeys_as_redis keysizes_as_redis zipf_without_pipeline)
+add_test(NAME hot_keys COMMAND ${suite} hot_keys --except ${long_hot_keys} --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(hot_keys PROPERTIES TIMEOUT 600 LABELS integration)
+
 # cobnut-store with PostgreSQL, MariaDB, SQLite and HTTP, and store.h; all scenarios: `make stores`.
 set(long_store_program mysql_hosts mysql_key_parts_use_index mysql_killed mysql_late_batch mysql_server_defaults
     mysql_silent_handshake mysql_tls)

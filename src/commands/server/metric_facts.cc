@@ -20,6 +20,7 @@
 #include "memory/large.h"
 #include "memory/process_memory.h"
 #include "process/cluster.h"
+#include "process/hot_keys/tracker.h"
 #include "process/slot_migrations.h"
 #include "script/script_running.h"
 
@@ -407,6 +408,8 @@ MetricFacts gather_metric_facts(Server& server) {
   gather_log(server.data_log, facts);
   gather_replication(server, facts);
   gather_scripts(facts);
+  facts.hotkeys_active = server.hot_keys.tracker->is_active();
+  facts.hotkeys_overhead_ms = server.hot_keys.tracker->overhead_ms();
   return facts;
 }
 

@@ -10,6 +10,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "commands/server/keysizes.h"
 #include "commands/server/metric_facts.h"
 #include "config/config_command.h"
 #include "config/log_options.h"
@@ -33,8 +34,14 @@ void cmd_time(Context& cx, Args) {
   cx.reply.bulk_integer(now_us % 1'000'000);
 }
 
+// `all` leaves keysizes out: exporters ask for `all` at each scrape, and the section reads all keys.
 void cmd_info(Context& cx, Args args) {
-  cx.reply.verbatim(info_text(gather_metric_facts(cx.server), args.words().subspan(1)), "txt");
+  const std::span<const Bytes> sections = args.words().subspan(1);
+  std::string text = info_text(gather_metric_facts(cx.server), sections);
+  if (has_option(sections, {"keysizes"}) && !cx.client.never_waits &&
+      cx.session->info().home != nullptr)
+    return reply_with_keysizes(*cx.session, std::move(text));
+  cx.reply.verbatim(text, "txt");
 }
 
 // -- CONFIG
@@ -313,7 +320,7 @@ constexpr CommandSpec kServerRows[] = {
      .acl = "@dangerous",
      .group = "server",
      .since = "1.0.0",
-     .complexity = "O(N) where N is the number of shards",
+     .complexity = "O(N) where N is the number of shards, or of keys for the section keysizes",
      .summary = "Returns facts and counters of the server.",
      .syntax = "[section...]",
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special",

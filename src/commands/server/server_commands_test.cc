@@ -138,8 +138,8 @@ TEST_CASE("INFO chooses sections") {
   TestServer server;
   const std::string all = server.run("info");
   for (const char* section :
-       {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules",
-        "Errorstats", "Cluster", "Maps", "Search", "Keyspace"}) {
+       {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Hotkeys",
+        "Modules", "Errorstats", "Cluster", "Maps", "Search", "Keyspace"}) {
     CHECK(all.find("# " + std::string(section) + "\\x0d\\x0a") != std::string::npos);
   }
   const auto headings = [&](const char* request) {

@@ -86,12 +86,12 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
 void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
   if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
     const Request request{&session, &keys->spec, keys->words.args()};
-    const bool has_lost_right = error_code == "NOPERM";
-    clock_.account(request, {.outcome = has_lost_right ? Outcome::kRejected : Outcome::kRan,
+    const Outcome outcome = error_code == "NOPERM" ? Outcome::kRejected : Outcome::kRan;
+    clock_.account(request, {.outcome = outcome,
                              .ns = keys->took_ns + took_ns,
                              .error_code = error_code,
                              .after_wait = true});
-    clock_.weigh_for_slot(request, reply.bytes());
+    clock_.count_usage(request, outcome, reply.bytes());
   }
   sessions_.answer(session, reply);
 }

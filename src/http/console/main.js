@@ -1,6 +1,7 @@
 // The console. It asks the server once a second, and rests while its tab is hidden.
 
 import * as format from "./format.js";
+import {showHottest} from "./hottest.js";
 import {showIndexes} from "./indexes.js";
 import {KeysPanel} from "./keys.js";
 import {showMaps} from "./maps.js";
@@ -21,6 +22,7 @@ const keys = new KeysPanel(byId("keys"));
 const plots = Object.entries(painters).map(([id, paint]) => new Plot(byId(id), paint, movePointer));
 
 let now = null;  // the last answer of now.json
+let hottest = null;  // of hottest.json
 let spanMinutes = 10;
 let pointer = null;  // the time that all plots show
 let isDrawDue = false;
@@ -84,6 +86,7 @@ function showAll() {
   showIndexes(byId("indexes"), now);
   showSlowCommands(byId("slow"), now);
   showClients(byId("clients"), now);
+  showHottest(byId("hottest"), hottest);
   showNodes(byId("nodes"), now);
   drawPlots();
 }
@@ -96,7 +99,8 @@ async function fetchAll() {
     keys.state = null;
   }
   now = fresh;
-  await Promise.all([seconds.refresh(), spanMinutes > 10 && minutes.refresh(), keys.refresh()]);
+  [hottest] = await Promise.all(
+    [ask("hottest.json"), seconds.refresh(), spanMinutes > 10 && minutes.refresh(), keys.refresh()]);
 }
 
 // Each refresh waits for the one before, so that no sample is fetched twice.

@@ -1,0 +1,18 @@
+"""HOTKEYS, the console's hottest keys, and INFO keysizes. The scenarios `*_as_redis` need Redis 8.8:
+
+    tests/run hot_keys --redis /path/to/redis-server
+"""
+import functools
+
+from tests.harness import Runner
+from tests.harness.runner import tests_in
+
+from . import console, keysizes, tracking
+from .stage import Stage
+
+
+def main() -> int:
+    runner = Runner(__doc__, tests_in(console, tracking, keysizes), jobs=3)
+    runner.add_argument("--redis", default="", metavar="PATH", help="redis-server 8.8")
+    options = runner.parse()
+    return runner.run(runner.plays(functools.partial(Stage, redis=options.redis)))
