@@ -188,6 +188,24 @@ constexpr Fact kModuleFacts[] = {{"select 6", "OK"},
                                  {"bf.mexists valkey a d e", "[1, 1, 0, ]"},
                                  {"bf.mexists new a b", "[1, 0, ]"}};
 
+// From format 6 on, another one has a stream with producers and released entries.
+constexpr const char* kExtendedStream[] = {"select 7",
+                                           "xadd x 9000000000000-1 f v",
+                                           "xadd x idmp p a * f v",
+                                           "xgroup create x g 0",
+                                           "xnack x g fail ids 1 9000000000000-1 force",
+                                           "select 0"};
+constexpr const char* kExtendedChanges[] = {
+    "select 7", "xadd x idmpauto p * f v",
+    "xnack x g fail ids 1 9000000000000-2 force retrycount 3", "xadd y 9000000000000-1 f v",
+    "xadd y idmp p a * f v"};
+constexpr Fact kExtendedFacts[] = {
+    {"select 7", "OK"},
+    {"xadd x idmp p a * f v", "9000000000000-2"},
+    {"xadd x idmpauto p * f v", "9000000000000-3"},
+    {"xadd y idmp p a * f v", "9000000000000-2"},
+    {"xpending x g - + 9", "[[9000000000000-1, , -1, 0, ], [9000000000000-2, , -1, 3, ], ]"}};
+
 void check_facts(Connection& client, std::span<const Fact> facts) {
   for (const Fact& fact : facts) {
     CAPTURE(std::string(fact.request));
@@ -195,7 +213,7 @@ void check_facts(Connection& client, std::span<const Fact> facts) {
   }
 }
 
-void check_log(const std::string& files, bool has_modules = false) {
+void check_log(const std::string& files, int format = data_log::kFirstFormat) {
   CAPTURE(files);
   const Folder folder;
   std::filesystem::copy(files, folder.path + "/log");
@@ -203,14 +221,15 @@ void check_log(const std::string& files, bool has_modules = false) {
   REQUIRE(server.ok());
   Connection client = server.connect();
   check_facts(client, kFacts);
-  if (has_modules) check_facts(client, kModuleFacts);
+  if (format >= data_log::kModuleFormat) check_facts(client, kModuleFacts);
+  if (format >= data_log::kStreamFormat) check_facts(client, kExtendedFacts);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
   int versions = 0;
   for (const auto& entry : std::filesystem::directory_iterator(COBNUT_SOURCES "/tests/logs")) {
     if (!entry.is_directory()) continue;
-    check_log(entry.path(), std::stoi(entry.path().filename()) >= data_log::kModuleFormat);
+    check_log(entry.path(), std::stoi(entry.path().filename()));
     versions++;
   }
   CHECK(versions > 0);
@@ -224,6 +243,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     REQUIRE(server.ok());
     Connection client = server.connect();
     run_all(client, kModuleValues);
+    run_all(client, kExtendedStream);
     run_all(client, kFirst);
     client.run({"BGREWRITEAOF"});
     REQUIRE(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));
@@ -231,10 +251,11 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     REQUIRE(client.run({"BACKUP", "begins a new file"}).text() == "OK");
     run_all(client, kThird);
     run_all(client, kModuleChanges);
+    run_all(client, kExtendedChanges);
     REQUIRE(client.run({"BACKUP", "all"}).text() == "OK");
   }
   const std::string files = folder.path + "/backups/all";
-  check_log(files, true);
+  check_log(files, data_log::kFormat);
   if (const char* const kept = getenv("COBNUT_KEEP_LOG")) std::filesystem::copy(files, kept);
 }
 

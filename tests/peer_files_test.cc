@@ -149,13 +149,6 @@ const Names kInternals = {"radix-tree-keys", "radix-tree-nodes", "idmp-duration"
                           "idmp-maxsize",    "pids-tracked",     "iids-tracked",
                           "iids-added",      "iids-duplicates",  "nacked-count"};
 
-// Entries that no consumer has belong to one without a name here.
-bool is_nobody(const redisReply& part) {
-  return part.type == REDIS_REPLY_ARRAY && part.elements > 1 &&
-         std::string_view(part.element[0]->str ? part.element[0]->str : "") == "name" &&
-         part.element[1]->len == 0;
-}
-
 void append_facts(std::string& to, const redisReply& reply, const Names& left_out) {
   if (reply.type == REDIS_REPLY_INTEGER) to += std::to_string(reply.integer);
   if (reply.str != nullptr) to.append(reply.str, reply.len);
@@ -164,7 +157,7 @@ void append_facts(std::string& to, const redisReply& reply, const Names& left_ou
     const redisReply& part = *reply.element[i];
     if (part.str != nullptr && left_out.count({part.str, part.len}) > 0) {
       i++;
-    } else if (!is_nobody(part)) {
+    } else {
       append_facts(to, part, left_out);
       to += ", ";
     }

@@ -12,8 +12,7 @@ constexpr Bytes kAbsentNames =
     " armset arnext arop arring arscan arseek arset"
     " cluster|migration digest"
     " module|load module|loadex module|unload sflush trimslots"
-    " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim"
-    " xcfgset xidmprecord xnack ";
+    " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim ";
 
 // The commands of a module begin alike.
 constexpr Bytes kModulePrefixes[] = {"bf.",     "cf.",      "cms.",        "ft.",   "_ft.", "json.",

@@ -148,6 +148,26 @@ constexpr Bytes kReadGroupOnly =
     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.";
 constexpr Bytes kReadNoackOnly =
     "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.";
+constexpr Bytes kIdmpOwnId =
+    "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs";
+constexpr Bytes kIdmpTwice = "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
+constexpr Bytes kIdmpNoProducer = "ERR syntax error, IDMP requires a non-empty producer ID";
+constexpr Bytes kIdmpAutoNoProducer = "ERR syntax error, IDMPAUTO requires a non-empty producer ID";
+constexpr Bytes kIdmpNoIid = "ERR syntax error, IDMP requires a non-empty idempotent ID";
+constexpr Bytes kEmptyProducer = "ERR producer ID must be non-empty";
+constexpr Bytes kEmptyIid = "ERR idempotent ID must be non-empty";
+constexpr Bytes kNoSuchMessage = "ERR No such message in stream";
+constexpr Bytes kIidTaken = "ERR IID already exists for this producer with a different stream ID";
+constexpr Bytes kNoParameter = "ERR At least one parameter must be specified";
+constexpr Bytes kNackMode = "ERR mode must be SILENT, FAIL, or FATAL";
+constexpr Bytes kNackNumids = "ERR numids must be a positive integer";
+constexpr Bytes kNackNumidsMismatch = "ERR number of IDs doesn't match numids";
+constexpr Bytes kNackNoIds = "ERR syntax error, expected IDS keyword";
+constexpr Bytes kNackRetryCount = "ERR Invalid RETRYCOUNT value, must be >= 0";
+constexpr Bytes kReadClaimOnly =
+    "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.";
+constexpr Bytes kReadClaimIdle = "ERR min-idle-time is not an integer or out of range";
+constexpr Bytes kReadClaimNegative = "ERR min-idle-time must be a positive integer";
 constexpr Bytes kReadGroupMissing = "ERR Missing GROUP option for XREADGROUP";
 constexpr Bytes kReadLastOnly =
     "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
@@ -406,6 +426,9 @@ constexpr const char* kClientAttributeText =
     "ERR %.*s cannot contain spaces, newlines or special characters.";
 constexpr const char* kClientCapability = "ERR Unknown capa found in the %s filter: %.*s";
 constexpr const char* kClientFlags = "ERR Unknown flags found in the provided filter: %.*s";
+constexpr const char* kNackOption = "ERR Unrecognized XNACK option '%.*s'";
+constexpr const char* kIdmpLimitTwice = "ERR %s specified multiple times";
+constexpr const char* kIdmpLimitRange = "ERR %s must be between 1 and %d %s";
 constexpr const char* kNoGroup = "NOGROUP No such consumer group '%.*s' for key name '%.*s'";
 constexpr const char* kNoKeyOrGroup = "NOGROUP No such key '%.*s' or consumer group '%.*s'";
 constexpr const char* kReadNoGroup =

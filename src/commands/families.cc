@@ -26,6 +26,8 @@ constexpr CommandFamily kFamilies[] = {
     {&kStreamReadCommands, Type::kStream},
     {&kStreamGroupCommands, Type::kStream},
     {&kStreamClaimCommands, Type::kStream},
+    {&kStreamProducerCommands, Type::kStream},
+    {&kStreamReleaseCommands, Type::kStream},
     {&kStreamInfoCommands, Type::kStream},
     {&kBitmapCommands, Type::kString},
     {&kBitfieldCommands, Type::kString},

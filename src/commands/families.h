@@ -29,6 +29,8 @@ extern const std::span<const CommandSpec> kStreamCommands;
 extern const std::span<const CommandSpec> kStreamReadCommands;
 extern const std::span<const CommandSpec> kStreamGroupCommands;
 extern const std::span<const CommandSpec> kStreamClaimCommands;
+extern const std::span<const CommandSpec> kStreamProducerCommands;
+extern const std::span<const CommandSpec> kStreamReleaseCommands;
 extern const std::span<const CommandSpec> kStreamInfoCommands;
 // commands/bitmap
 extern const std::span<const CommandSpec> kBitmapCommands;

@@ -24,9 +24,15 @@ inline std::string groups_of(const StreamValue& stream) {
     for (auto each = group.pending().first(); each; each.next()) {
       const PendingEntry entry = *each;
       text += "\n    " + std::to_string(entry.id.ms) + "-" + std::to_string(entry.id.seq) + " " +
-              std::string(entry.consumer->name()) + " " + std::to_string(entry.delivered_ms) + " " +
+              std::string(owner_name(entry)) + " " + std::to_string(entry.idle_since_ms()) + " " +
               std::to_string(entry.deliveries);
     }
+    for (auto each = group.released().first(); each; each.next())
+      text += "\n    released " + std::string(StreamIdText().of(each->id));
+  }
+  if (const Producers* producers = stream.producers()) {  // each server expires iids by itself
+    text += "\n  producers " + std::to_string(producers->limits.seconds) + " " +
+            std::to_string(producers->limits.iids) + " " + std::to_string(producers->added);
   }
   return text + "\n  ids " + std::to_string(stream.last_id().ms) + "-" +
          std::to_string(stream.last_id().seq) + " " + std::to_string(stream.max_deleted_id().ms) +

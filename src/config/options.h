@@ -112,6 +112,8 @@ struct Options {
   int64_t list_compress_depth = 0;
   int64_t stream_node_max_bytes = 4096;   // 0: no limit
   int64_t stream_node_max_entries = 100;  // 0: no limit
+  int64_t stream_idmp_duration = 100;     // seconds
+  int64_t stream_idmp_maxsize = 100;
   int64_t hll_sparse_max_bytes = 3000;
   bool json_shared_names = true;
   double bf_error_rate = 0.01;
@@ -172,6 +174,7 @@ struct Options {
   uint64_t repl_backlog_disk_limit = 1 << 30;  // bytes; 0: the backlog has no file
   bool repl_disable_tcp_nodelay = false;
   std::string repl_field_ttl_replicas;
+  std::string repl_xnack_replicas;
   int64_t min_replicas_to_write = 0;           // 0: none
   int64_t min_replicas_max_lag = 10;           // seconds; 0: writes never depend on replicas
   int64_t shutdown_timeout = 10;               // seconds

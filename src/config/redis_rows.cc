@@ -45,7 +45,6 @@ constexpr Bytes kOwnGossip = "gossip sets its own pace";
 constexpr Bytes kNoSampling = "commands and keys are not sampled for statistics";
 constexpr Bytes kOwnReload = "the option tls-reload-seconds decides";
 constexpr Bytes kNoArrays = "there are no arrays and no vector sets";
-constexpr Bytes kNoIdempotence = "XADD has no IDMP";
 constexpr Bytes kOwnSlowlog = "the slow log always cuts a command at the same length";
 constexpr Bytes kOneLua = "scripts always have the same Lua functions";
 constexpr Bytes kNoMultipath = "there is no Multipath TCP";
@@ -167,8 +166,6 @@ const Option kTable[] = {
     number("array-sparse-kmax", "10", 0, 256, kNoArrays),
     number("array-sparse-kmin", "5", 0, 256, kNoArrays),
     yes_no("vset-force-single-threaded-execution", "no", kNoArrays),
-    number("stream-idmp-duration", "100", 1, 86400, kNoIdempotence),
-    number("stream-idmp-maxsize", "100", 1, 10000, kNoIdempotence),
     refused(text("hash-seed", "", kOwnSeed)),
     yes_no("lua-enable-insecure-api", "no", kOneLua,
            {.alias = "lua-enable-deprecated-api", .hidden = true}),

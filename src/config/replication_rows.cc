@@ -185,6 +185,15 @@ const Option kTable[] = {
      .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
             "patterns of address:port. It holds from their next connection on."},
     {.table = "redis",
+     .name = "repl-xnack-replicas",
+     .field = &Options::repl_xnack_replicas,
+     .runtime = true,
+     .ours = true,
+     .words = true,
+     .check = check_address_globs,
+     .doc = "Replicas that are Redis 8.8 or later, and so know XNACK and XADD IDMP: glob patterns "
+            "of address:port. It holds from their next connection on."},
+    {.table = "redis",
      .name = "propagation-error-behavior",
      .field = enum_field<&Options::propagation_error_behavior>(),
      .names = kPropagation,

@@ -13,6 +13,7 @@
 #include "executor/call.h"
 #include "executor/home_loop.h"
 #include "executor/waits/key_waits.h"
+#include "executor/waits/wait_reason.h"
 
 namespace cobnut {
 namespace {
@@ -102,6 +103,16 @@ void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effect
   for (; shard != nullptr; shard = first_changed(held))
     serve_key(server, *shard, shard->waits.take_changed(), effects);
   for (Shard* each : held) each->publish_memory();
+}
+
+// No client's write has passed the holds here. Whatever stops expiry stops this too: CLIENT PAUSE,
+// a failover, the role of a replica.
+void poll_waiting(Server& server, Shard& shard) {
+  if (!shard.waits.any_polled() || shard.keyspace.expiry_paused()) return;
+  shard.waits.poll([&](const KeyWait& wait) {
+    const Request request{nullptr, &wait.spec, wait.words.args()};
+    return !wait_reason(WaitWay::kGranted, request, server, shard.keyspace.clock_ms());
+  });
 }
 
 // No key is looked up. So a client goes on waiting while its slot moves, until the slot has left.

@@ -15,6 +15,10 @@ class Effects;
 // nullptr: nobody listens.
 void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
 
+// The next serve_waiting() also asks the clients with KeyTaker::is_polled, unless writes to their
+// keys must wait now. REQUIRES: the shard is held until then.
+void poll_waiting(Server& server, Shard& shard);
+
 // Answers the clients that wait for keys which this node serves no more, with MOVED or CLUSTERDOWN.
 // REQUIRES: the shard is held.
 void redirect_waiting(Server& server, Shard& shard);

@@ -35,7 +35,8 @@ bool is_script_command(const CommandSpec& spec) {
 }
 
 // Whether the request stores the present, or a time that counts from it. Streams store when an
-// entry was added or delivered, and when a consumer was seen. Nothing in them is ever due.
+// entry was added or delivered, and when a consumer was seen. Their iids expire by the
+// present on each server.
 bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
   if (spec.flags & kTakesPayload) return !has_option(words.subspan(4), {"absttl"});
   if (spec.name == "set") return has_option(words.subspan(3), {"ex", "px"});
@@ -158,6 +159,7 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   if (!rdb::load(record.value, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
   if (is_module_type(loaded.value.type)) server_.module_keys.note_key();
+  if (loaded.is_extended_stream) server_.extended_streams.note_one();
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != Written::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};

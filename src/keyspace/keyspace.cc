@@ -251,8 +251,9 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   const size_t reaped = collection->reap(now_ms_, kReapedAtOnce, note);
   if (reaped == 0) return true;
   const Event event = row_of(found->type()).members_expired;
-  stats_.dirty.add(1);
   if (has_maps_) commit_with_maps(t.db(), key, false);
+  if (event == Event::kNone) return true;  // a stream has only freed memory
+  stats_.dirty.add(1);
   if (heard_) {
     tell({.kind = Mutation::Kind::kPut,
           .event = event,

@@ -62,6 +62,7 @@ void ChangeFeed::hear(const Effects& effects) {
   if (effects.logs_map_ttl()) [[unlikely]]
     stream_.need_format(kMapTtlFormat);
   if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);
+  if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);
   const bool changes = records.size() != bookmark.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        effects.keyless_format() == 0 &&

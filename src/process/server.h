@@ -31,6 +31,7 @@
 #include "process/backup_state.h"
 #include "process/cluster_state.h"
 #include "process/compression.h"
+#include "process/extended_streams.h"
 #include "process/group_records.h"
 #include "process/hot_keys/state.h"
 #include "process/lifecycle.h"
@@ -96,6 +97,7 @@ struct Server {
   AppendOnlyLogState data_log;
   ReplicationState replication;
   alignas(64) ModuleKeys module_keys{replication};  // apart from the counts, which change often
+  ExtendedStreams extended_streams;
   BackupState backups{data_log};
   SideDataList side_data;
   GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());

@@ -38,7 +38,8 @@ class Loaded {
   Value value;
   std::string bytes;  // of a string or a blob: value.bytes is a view of it, or of the payload
   bool empty = false;
-  Bytes trailer;  // of a payload: what follows the value
+  bool is_extended_stream = false;  // I39
+  Bytes trailer;                    // of a payload: what follows the value
 };
 
 // The functions are references, so that a codec without one of them does not compile.

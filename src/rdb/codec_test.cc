@@ -13,6 +13,7 @@
 #include "keyspace/values/collection.h"
 #include "memory/pages.h"
 #include "rdb/digest.h"
+#include "rdb/stream_codec.h"
 #include "rdb/test_packs.h"
 #include "rdb/test_streams.h"
 #include "types/stream/stream.h"
@@ -266,7 +267,7 @@ TEST_CASE("codec: when consumers of a stream were active") {
   REQUIRE(shard.restore(*checked_payload(kStreamOfRedis88)));
   const int64_t me_ms = active_ms("me");
   CHECK(active_ms("idle") == Consumer::kNever);
-  const std::string body = value_body(shard.entry());
+  const std::string body = stream_fallback(value_body(shard.entry()));
   for (const size_t zeros : {0u, 1u, 7u}) {
     REQUIRE(shard.restore(body + std::string(zeros, '\0')));
     CHECK(active_ms("idle") == Consumer::kNever);

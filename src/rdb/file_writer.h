@@ -1,7 +1,7 @@
 // Writes a dump.rdb, the file in which Redis keeps all keys. The file has a temporary name until it
 // is whole and on disk: then it takes the place of the old one. Readers since Redis 7.0 know it,
 // unless a member of a collection has a deadline: hashes then need Redis 7.4, sets and sorted sets
-// need this server.
+// need this server. Streams with producers or released entries need Redis 8.8.
 //
 // Owner: one thread, which holds no shard.
 #pragma once

@@ -47,7 +47,8 @@ enum class ValueType : uint8_t {
 
 // Every server from Redis 7.0 on reads this one.
 constexpr uint16_t kVersionWritten = 10;
-constexpr uint16_t kVersionFieldDeadlines = 12;  // where only Redis 7.4 can read the value
+constexpr uint16_t kVersionFieldDeadlines = 12;   // where only Redis 7.4 can read the value
+constexpr uint16_t kVersionExtendedStreams = 14;  // where only Redis 8.8 can
 
 // Redis's numbers up to 8.10, then Valkey's own.
 constexpr bool readable_version(uint16_t version) {
@@ -84,6 +85,8 @@ constexpr std::string_view kSideFactPrefix = "cobnut-";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
 // last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.
 constexpr char kActiveTimesFact[] = "cobnut-active-times";
+// This one follows a stream whose producers look unused, although XCFGSET has set their limits.
+constexpr char kOwnLimitsFact[] = "cobnut-idmp-limits";
 
 // "REDIS" and four digits.
 constexpr size_t kFileHeaderBytes = 9;

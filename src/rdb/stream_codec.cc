@@ -1,11 +1,15 @@
 // Streams: their blocks as listpacks of the published layout, as Redis 7.0 writes them; then ids
-// and counts, groups, pending entries, consumers. What Redis 8.6 adds about producers, so that a
-// repeated XADD adds nothing, has no place here and is passed over.
+// and counts, groups, pending entries, consumers. An extended stream has the form of Redis 8.8,
+// which adds released entries and producers. A reader that lacks it gets the fallback: no
+// producers, and the released entries belong to the consumer without a name, idle since 1970.
+#include "rdb/stream_codec.h"
+
 #include <algorithm>
 #include <cstring>
 #include <string>
 #include <vector>
 
+#include "memory/large.h"
 #include "rdb/codec.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_listpack.h"
@@ -46,7 +50,27 @@ size_t saved_bytes(const StreamValue& stream) {
   return bytes;
 }
 
-void save_group(Writer& out, const ConsumerGroup& group) {
+void save_released(Writer& out, const ConsumerGroup& group) {
+  for (auto at = group.released().first(); at; at.next()) save_raw_id(out, at->id);
+}
+
+// Whether the fallback has one more consumer than the group. It comes first, by its name.
+bool lacks_nameless(const ConsumerGroup& group) {
+  return !group.released().empty() && group.find_consumer("") == nullptr;
+}
+
+void save_consumer(Writer& out, const ConsumerGroup& group, const Consumer& consumer,
+                   bool is_extended) {
+  const bool takes_released = !is_extended && consumer.name().empty();
+  out.text(consumer.name());
+  out.fixed(consumer.seen_ms);
+  if (is_extended) out.fixed(consumer.active_ms);
+  out.length(consumer.pending().size() + (takes_released ? group.released().size() : 0));
+  for (auto id = consumer.pending().first(); id; id.next()) save_raw_id(out, id.id());
+  if (takes_released) save_released(out, group);
+}
+
+void save_group(Writer& out, const ConsumerGroup& group, bool is_extended) {
   out.text(group.name());
   save_id(out, group.last_id);
   out.length(static_cast<uint64_t>(group.entries_read));
@@ -54,16 +78,45 @@ void save_group(Writer& out, const ConsumerGroup& group) {
   for (auto at = group.pending().first(); at; at.next()) {
     const PendingEntry pending = *at;
     save_raw_id(out, pending.id);
-    out.fixed(pending.delivered_ms);
+    out.fixed(pending.idle_since_ms());
     out.length(pending.deliveries);
   }
-  out.length(group.consumers().size());
-  for (auto consumer = group.consumers().first(); consumer; consumer.next()) {
-    out.text((*consumer)->name());
-    out.fixed((*consumer)->seen_ms);
-    out.length((*consumer)->pending().size());
-    for (auto id = (*consumer)->pending().first(); id; id.next()) save_raw_id(out, id.id());
+  const bool adds_nameless = !is_extended && lacks_nameless(group);
+  out.length(group.consumers().size() + (adds_nameless ? 1 : 0));
+  if (adds_nameless) save_consumer(out, group, Consumer(), false);
+  for (auto consumer = group.consumers().first(); consumer; consumer.next())
+    save_consumer(out, group, **consumer, is_extended);
+  if (!is_extended) return;
+  out.length(group.released().size());
+  save_released(out, group);
+}
+
+// Redis saves this for each stream that has never had a producer.
+bool looks_unused(const Producers& producers) {
+  return producers.limits == ProducerLimits() && producers.added == 0 &&
+         producers.stored_iids() == 0;
+}
+
+void save_producers(Writer& out, const StreamValue& stream) {
+  const Producers none;
+  const Producers& producers = stream.producers() != nullptr ? *stream.producers() : none;
+  out.length(static_cast<uint64_t>(producers.limits.seconds));
+  out.length(static_cast<uint64_t>(producers.limits.iids));
+  out.length(producers.by_name().size());
+  for (auto at = producers.by_name().first(); at; at.next()) {
+    out.text((*at)->name());
+    out.length((*at)->iids.size());
+    for (const Producers::Iid* iid = (*at)->oldest; iid != nullptr; iid = iid->newer) {
+      out.text(iid->name());
+      save_id(out, iid->entry);
+    }
   }
+  out.length(producers.added);
+  out.length(producers.duplicates);
+  if (stream.producers() == nullptr || !looks_unused(producers)) return;
+  out.fixed(Opcode::kAuxiliary);
+  out.text(kOwnLimitsFact);
+  out.text("yes");
 }
 
 // Redis 7.0 has no place for them in the value.
@@ -71,6 +124,7 @@ void save_active_times(Writer& out, const StreamValue& stream) {
   std::string times;
   bool needed = false;
   for (auto group = stream.groups().first(); group; group.next()) {
+    if (lacks_nameless(**group)) times.append(sizeof(int64_t), '\0');
     for (auto consumer = (*group)->consumers().first(); consumer; consumer.next()) {
       const int64_t active_ms = (*consumer)->active_ms;
       times.append(reinterpret_cast<const char*>(&active_ms), sizeof active_ms);
@@ -83,9 +137,9 @@ void save_active_times(Writer& out, const StreamValue& stream) {
   out.text(times);
 }
 
-bool save_stream(Writer& out, const Entry& entry, int64_t) {
-  const auto& stream = *static_cast<const StreamValue*>(entry.collection());
-  out.type(ValueType::kStreamListpacks2);
+void write_stream(Writer& out, const StreamValue& stream, bool is_extended) {
+  out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
+  if (is_extended) out.needs_version(kVersionExtendedStreams);
   out.expect(saved_bytes(stream));
   out.length(stream.blocks());
   for (auto block = stream.block_index().first(); block; block.next()) {
@@ -99,8 +153,16 @@ bool save_stream(Writer& out, const Entry& entry, int64_t) {
   save_id(out, stream.max_deleted_id());
   out.length(stream.entries_added());
   out.length(stream.groups().size());
-  for (auto group = stream.groups().first(); group; group.next()) save_group(out, **group);
-  save_active_times(out, stream);
+  for (auto group = stream.groups().first(); group; group.next())
+    save_group(out, **group, is_extended);
+  is_extended ? save_producers(out, stream) : save_active_times(out, stream);
+}
+
+bool save_stream(Writer& out, const Entry& entry, int64_t) {
+  const auto& stream = *static_cast<const StreamValue*>(entry.collection());
+  const bool reader_knows =
+      out.deadlines() == Deadlines::kAll || out.deadlines() == Deadlines::kRedis88;
+  write_stream(out, stream, reader_knows && stream.is_extended());
   return true;
 }
 
@@ -172,14 +234,16 @@ bool load_pending(Reader& in, std::vector<Delivered>& pending) {
   return !in.failed();
 }
 
-// False: the entry is not among the group's, or it is another consumer's.
+// False: the entry is not among the group's, or it is another consumer's. Without a consumer, the
+// entry is released.
 bool assign_pending(StreamId id, Consumer* consumer, StreamValue& stream, ConsumerGroup& group,
                     const std::vector<Delivered>& pending) {
   const auto at = std::lower_bound(
       pending.begin(), pending.end(), id,
       [](const Delivered& delivered, const StreamId& wanted) { return delivered.id < wanted; });
   if (at == pending.end() || at->id != id || group.find_pending(id)) return false;
-  group.assign(stream, id, consumer, at->ms, at->deliveries);
+  consumer != nullptr ? group.assign(stream, id, consumer, at->ms, at->deliveries)
+                      : group.release(stream, id, at->deliveries);
   return true;
 }
 
@@ -201,16 +265,11 @@ bool load_consumer(Reader& in, ValueType type, StreamValue& stream, ConsumerGrou
   return true;
 }
 
-// Loads entries that consumers gave back by XNACK. Here a pending entry always has a consumer, so
-// these get one without a name, as XPENDING of Redis shows them. The next consumer that claims idle
-// entries gets them first.
-bool load_returned(Reader& in, StreamValue& stream, ConsumerGroup& group,
+bool load_released(Reader& in, StreamValue& stream, ConsumerGroup& group,
                    const std::vector<Delivered>& pending) {
   const size_t count = in.count(kRawIdBytes);
-  Consumer* consumer = count == 0 ? nullptr : group.find_consumer(Bytes());
-  if (count > 0 && consumer == nullptr) consumer = group.create_consumer(stream, Bytes(), 0);
   for (size_t i = 0; i < count; i++) {
-    if (!assign_pending(id_of(in.raw(kRawIdBytes)), consumer, stream, group, pending)) return false;
+    if (!assign_pending(id_of(in.raw(kRawIdBytes)), nullptr, stream, group, pending)) return false;
   }
   return !in.failed();
 }
@@ -230,55 +289,94 @@ bool load_group(Reader& in, ValueType type, StreamValue& stream) {
   const size_t consumers = in.count(1 + sizeof(int64_t) + 1);
   for (size_t i = 0; i < consumers; i++)
     if (!load_consumer(in, type, stream, *group, pending)) return false;
-  if (type >= ValueType::kStreamListpacks5 && !load_returned(in, stream, *group, pending))
+  if (type >= ValueType::kStreamListpacks5 && !load_released(in, stream, *group, pending))
     return false;
   return !in.failed() && group->pending().size() == pending.size();
 }
 
-void pass_over_producers(Reader& in) {
-  in.length();  // for how long an entry is known, in seconds
-  in.length();  // and how many entries of a producer
-  const size_t producers = in.count(2);
-  for (size_t i = 0; i < producers && !in.failed(); i++) {
-    in.skip_text();
-    const size_t entries = in.count(1 + kIdBytesMin);
-    for (size_t j = 0; j < entries && !in.failed(); j++) {
-      in.skip_text();
-      load_id(in);
-    }
+// Takes the name of the fact, if it follows the value. Its text comes next.
+bool take_fact(Reader& in, Bytes name) {
+  Reader ahead = in;
+  std::string scratch;
+  if (ahead.left() == 0 || ahead.byte() != static_cast<uint8_t>(Opcode::kAuxiliary) ||
+      ahead.text(&scratch) != name)
+    return false;
+  in = ahead;
+  return true;
+}
+
+void load_producer(Reader& in, StreamValue& stream) {
+  std::string name_scratch, iid_scratch;
+  const Bytes name = in.text(&name_scratch);
+  for (size_t left = in.count(1 + kIdBytesMin); left > 0 && !in.failed(); left--) {
+    const Bytes iid = in.text(&iid_scratch);
+    stream.producers()->add(stream, {name, iid}, load_id(in));
   }
-  in.length();  // how many entries were ever known
-  in.length();  // and how many were sent again
+}
+
+bool load_producers(Reader& in, StreamValue& stream) {
+  ProducerLimits limits;
+  limits.seconds = static_cast<int64_t>(in.length());
+  limits.iids = static_cast<int64_t>(in.length());
+  if (limits.seconds < 1 || limits.seconds > ProducerLimits::kSecondsMax || limits.iids < 1 ||
+      limits.iids > ProducerLimits::kIidsMax)
+    return false;
+  Producers& producers = stream.track_producers(limits);
+  for (size_t left = in.count(2); left > 0 && !in.failed(); left--) load_producer(in, stream);
+  producers.added = in.length();
+  producers.duplicates = in.length();
+  if (take_fact(in, kOwnLimitsFact)) {
+    in.skip_text();
+  } else if (looks_unused(producers)) {
+    stream.drop_producers();
+  }
+  return !in.failed();
 }
 
 // False: they are not those of this stream's consumers.
 bool load_active_times(Reader& in, StreamValue& stream) {
-  Reader ahead = in;
-  std::string name, scratch;
-  if (ahead.left() == 0 || ahead.byte() != static_cast<uint8_t>(Opcode::kAuxiliary) ||
-      ahead.text(&name) != kActiveTimesFact)
-    return true;
-  Reader times(ahead.text(&scratch));
+  if (!take_fact(in, kActiveTimesFact)) return true;
+  std::string scratch;
+  Reader times(in.text(&scratch));
   for (auto group = stream.groups().first(); group; group.next()) {
     for (auto consumer = (*group)->consumers().first(); consumer; consumer.next())
       (*consumer)->active_ms = std::max(times.fixed<int64_t>(), Consumer::kNever);
   }
-  in = ahead;
   return !times.failed() && times.left() == 0;
+}
+
+bool read_stream(Reader& in, ValueType type, StreamValue& stream) {
+  if (!load_blocks(in, stream) || !load_facts(in, type, stream)) return false;
+  const size_t groups = in.count(1 + kIdBytesMin + 2);
+  for (size_t i = 0; i < groups; i++)
+    if (!load_group(in, type, stream)) return false;
+  if (type >= ValueType::kStreamListpacks4 && !load_producers(in, stream)) return false;
+  return !in.failed() && load_active_times(in, stream);
 }
 
 bool load_stream(Reader& in, ValueType type, const Options&, Loaded& loaded) {
   auto* stream = new StreamValue(loaded.keyspace.heap());
   loaded.value = {.type = Type::kStream, .encoding = Encoding::kStream, .collection = stream};
-  if (!load_blocks(in, *stream) || !load_facts(in, type, *stream)) return false;
-  const size_t groups = in.count(1 + kIdBytesMin + 2);
-  for (size_t i = 0; i < groups; i++)
-    if (!load_group(in, type, *stream)) return false;
-  if (type >= ValueType::kStreamListpacks4) pass_over_producers(in);
-  return !in.failed() && load_active_times(in, *stream);
+  if (!read_stream(in, type, *stream)) return false;
+  loaded.is_extended_stream = stream->is_extended();
+  return true;
 }
 
 }  // namespace
+
+std::string stream_fallback(Bytes body) {
+  ASSERT(is_extended_stream(body));
+  CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
+  auto* const stream = new StreamValue(heap);
+  Reader in(body.substr(1));
+  ASSERT(read_stream(in, ValueType::kStreamListpacks5, *stream));
+  Writer out(LongTexts::kPlain);
+  write_stream(out, *stream, false);
+  heap.discard(stream);
+  while (heap.free_step()) {
+  }
+  return out.take();
+}
 
 const Codec kStreamCodec = {
     .type = Type::kStream,

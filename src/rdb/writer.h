@@ -19,6 +19,7 @@ enum class LongTexts : uint8_t { kCompressed, kPlain, kLeft };
 // Which deadlines of members a reader knows. The others are left out: their members stay for ever.
 enum class Deadlines : uint8_t {
   kAll,           // of this server
+  kRedis88,       // as kRedisFields; besides, this reader and kAll know extended streams
   kRedisFields,   // of hashes, in the form of Redis 7.4
   kValkeyFields,  // of hashes, in the form of Valkey 9
   kNone,

@@ -185,10 +185,11 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
                     words[2], effects);
   } else if (is(name, "echo")) {
     constexpr Bytes kMark = Converter::kHiddenMark;
-    if (words.size() == 2 && words[1].starts_with(kMark))
-      run_wrapped(words[1].substr(kMark.size()), effects);
+    if (words.size() == 2 &&
+        (words[1].starts_with(kMark) || words[1].starts_with(Converter::kStreamMark)))
+      run_wrapped(words[1].substr(kMark.size()), effects, gives_map_ttl);
   } else if (purge_ = SlotPurge::of(words); !purge_) {
-    const auto others = in_known_words(server_, db_, words);
+    const auto others = in_known_words(words);
     if (!others) return repeat(words, effects, gives_map_ttl);
     for (const std::vector<std::string>& other : *others)
       repeat(std::vector<Bytes>(other.begin(), other.end()), effects);
@@ -204,12 +205,12 @@ bool Applier::finish_purge(Effects* effects, int64_t until_us) {
   return true;
 }
 
-void Applier::run_wrapped(Bytes text, Effects* effects) {
+void Applier::run_wrapped(Bytes text, Effects* effects, bool gives_map_ttl) {
   RequestParser parser;
   Arena arena;
   const RequestParser::Outcome read = parser.next(text, {.bulk_bytes_max = UINT32_MAX}, arena);
   if (read == RequestParser::Outcome::kRequest && !parser.words().empty())
-    repeat(parser.words(), effects);
+    repeat(parser.words(), effects, gives_map_ttl);
 }
 
 void Applier::repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl) {

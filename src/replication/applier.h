@@ -92,7 +92,7 @@ class Applier final : private MultiShardJob {
   void run_slice(Effects* effects);
   void take(std::span<const Bytes> words, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
-  void run_wrapped(Bytes text, Effects* effects);
+  void run_wrapped(Bytes text, Effects* effects, bool gives_map_ttl);
   void repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl = false);
   void failed(std::span<const Bytes> words, Bytes reply);
   void count(std::span<const Bytes> words, uint64_t ns);

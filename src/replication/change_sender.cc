@@ -60,6 +60,7 @@ void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
     const ReadsOptions reads(parts_.server.options, PublishedOptions::Other::kReplication);
     replicas_.set_field_ttl_patterns(
         split_words(parts_.server.options.current().repl_field_ttl_replicas));
+    replicas_.set_xnack_patterns(split_words(parts_.server.options.current().repl_xnack_replicas));
   }
   replicas_.adopt(socket, peer, request);
 }

@@ -14,6 +14,7 @@
 #include "rdb/crc64.h"
 #include "rdb/format.h"
 #include "rdb/member_deadlines.h"
+#include "rdb/stream_codec.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut::replication {
@@ -56,6 +57,34 @@ std::string respelled(Bytes score) {
   const std::from_chars_result read = std::from_chars(score.data(), end, value);
   if (read.ec == std::errc() && read.ptr == end) return {};
   return std::string(bracket) + format_double(std::strtod(std::string(score).c_str(), nullptr));
+}
+
+// The commands of streams write these names in upper case.
+bool is_of_extended_stream(Bytes command) {
+  return command == "XIDMPRECORD" || command == "XNACK" || command == "XCFGSET";
+}
+
+// The record is XNACK key group FAIL RETRYCOUNT count FORCE IDS number id ...
+std::vector<Bytes> fallback_of_xnack(std::span<const Bytes> words) {
+  constexpr size_t kCountAt = 5, kIdsAt = 9;
+  ASSERT_OP(words.size(), >, kIdsAt);
+  std::vector<Bytes> claim = {"XCLAIM", words[1], words[2], "", "0"};
+  claim.insert(claim.end(), words.begin() + kIdsAt, words.end());
+  claim.insert(claim.end(), {"TIME", "0", "RETRYCOUNT", words[kCountAt], "FORCE", "JUSTID"});
+  return claim;
+}
+
+// A payload is the value, its version, and the sum of both.
+std::string footer_of(Bytes body) {
+  const uint16_t version =
+      rdb::is_extended_stream(body) ? rdb::kVersionExtendedStreams : rdb::kVersionWritten;
+  std::string footer(reinterpret_cast<const char*>(&version), sizeof version);
+  const uint64_t sum = rdb::crc64(rdb::crc64(0, body), footer);
+  return footer.append(reinterpret_cast<const char*>(&sum), sizeof sum);
+}
+
+std::string absolute_ttl_of(const Record& record) {
+  return record.expiry_ms < 0 ? "0" : to_text(std::max<int64_t>(record.expiry_ms, 1));
 }
 
 struct ExpiryWords {
@@ -120,6 +149,8 @@ void Converter::convert(const Record& record, bool more) {
   if (record.has_map_ttl) command({"PING", rdb::kMapTtlFact});
   if (has_deadlines) {
     write_timed_value(record);
+  } else if (is_value && rdb::is_extended_stream(record.value)) {
+    write_extended_stream(record);
   } else if (record.kind == Record::Kind::kRename) {
     write_rename(record);
   } else {
@@ -132,14 +163,41 @@ void Converter::convert(const Record& record, bool more) {
 }
 
 void Converter::write_words(std::span<const Bytes> words) {
+  if (is_of_extended_stream(words[0])) return write_stream_words(words);
   const bool is_field_ttl = is_field_ttl_command(words[0]);
   if (!is_field_ttl && !is_unknown_to_redis(words[0], side_data_)) {
     const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
     return is_of_zset ? write_with_scores(words) : command(words);
   }
-  if (is_field_ttl && know_field_deadlines_) return command(words);
-  if (is_field_ttl) leave_room(words[0]);
-  command({"ECHO", std::string(kHiddenMark) + encode_request(words)});
+  if (is_field_ttl && migrates_) return command(words);
+  hide(kHiddenMark, words);
+}
+
+void Converter::hide(Bytes mark, std::span<const Bytes> words) {
+  if (mark != kHiddenMark || is_field_ttl_command(words[0])) leave_room(words[0]);
+  command({"ECHO", std::string(mark) + encode_request(words)});
+}
+
+void Converter::write_stream_words(std::span<const Bytes> words) {
+  if (migrates_) return command(words);
+  if (words[0] == "XNACK") hide(kFallbackMark, fallback_of_xnack(words));
+  hide(kStreamMark, words);
+}
+
+void Converter::write_extended_stream(const Record& record) {
+  if (migrates_) {
+    write_value(record, record.value);
+    return command({"ECHO", kStreamMark});  // Cobnut before 0.4.0 takes the value, but refuses this
+  }
+  const auto restore = [&](Bytes mark, std::string body) {
+    const std::string ttl = absolute_ttl_of(record);
+    body += footer_of(body);
+    const Bytes words[] = {"RESTORE", record.key, ttl, body, "REPLACE", "ABSTTL"};
+    hide(mark, words);
+  };
+  restore(kFallbackMark, rdb::stream_fallback(record.value));
+  if (record.has_map_ttl) command({"PING", rdb::kMapTtlFact});
+  restore(kStreamMark, std::string(record.value));
 }
 
 void Converter::write_with_scores(std::span<const Bytes> words) {
@@ -158,18 +216,13 @@ void Converter::write_rename(const Record& record) {
   command({rename.command_name(), rename.from, is_move ? db : rename.to});
 }
 
-// A payload is the value, its version, and the sum of both.
 void Converter::write_value(const Record& record, Bytes body) {
-  const uint16_t version = rdb::kVersionWritten;
-  const Bytes version_bytes(reinterpret_cast<const char*>(&version), sizeof version);
-  const uint64_t sum = rdb::crc64(rdb::crc64(0, body), version_bytes);
   begin_command("RESTORE", 6);
   word(record.key);
-  word(record.expiry_ms < 0 ? "0" : to_text(std::max<int64_t>(record.expiry_ms, 1)));
+  word(absolute_ttl_of(record));
   count('$', body.size() + rdb::kFooterBytes);
   raw(body);
-  raw(version_bytes);
-  raw({reinterpret_cast<const char*>(&sum), sizeof sum});
+  raw(footer_of(body));
   raw("\r\n");
   word("REPLACE");
   word("ABSTTL");

@@ -16,13 +16,16 @@
 //                              but pass over any PING, also in a slot migration.
 //   field TTLs                 hidden in the same way. translator.h takes them out for the replicas
 //                              that know them.
+//   extended streams           XNACK, XCFGSET, XIDMPRECORD and RESTORE of such a stream are hidden
+//                              under kStreamMark. What other replicas run in their place comes
+//                              before them, under kFallbackMark. translator.h unwraps one of them.
 //   a renamed command          its original name, after as many empty lines as the new name is
 //                              longer. translator.h needs that room.
 //   scores like 0x10           in decimal, since Valkey 9 reads no other spelling
 //   copies of the log's cycles nothing
 //
-// Memory: values with deadlines are built anew, so one of them is in memory a second time. All
-// other long texts go to the sink as they are.
+// Memory: values with deadlines and extended streams are built anew, so one of them is in memory a
+// second time. All other long texts go to the sink as they are.
 //
 // Owner: one thread at a time. It reads no clock and no option.
 #pragma once
@@ -46,6 +49,8 @@ class Converter {
  public:
   // What the word of a hidden command begins with.
   static constexpr Bytes kHiddenMark{"\0cobnut", 7};
+  // Cobnut before 0.4.0 ignores these two. All marks have the same length.
+  static constexpr Bytes kStreamMark{"\0stream", 7}, kFallbackMark{"\0legacy", 7};
 
   static bool is_field_ttl_command(Bytes name);
   // Whether the request says that the next one gives the TTL of a map.
@@ -72,8 +77,9 @@ class Converter {
   void forget_database() { db_ = kNone; }
   int database() const { return db_ == kNone ? 0 : db_; }  // that readers have selected
 
-  // For a single reader that knows HPEXPIREAT and HPERSIST, so that they need not be hidden.
-  void set_know_field_deadlines(bool know) { know_field_deadlines_ = know; }
+  // For the target of a slot migration, which must fail rather than lose field TTLs or a part of a
+  // stream. So their commands are not hidden.
+  void set_migrates(bool migrates) { migrates_ = migrates; }
 
  private:
   static constexpr int kNone = -1;
@@ -88,6 +94,9 @@ class Converter {
   void write_with_scores(std::span<const Bytes> words);
   void write_rename(const Record& record);
   void write_value(const Record& record, Bytes body);
+  void write_extended_stream(const Record& record);
+  void write_stream_words(std::span<const Bytes> words);
+  void hide(Bytes mark, std::span<const Bytes> words);
   void write_timed_value(const Record& record);
   void select(int db);
   void command(std::span<const Bytes> words);
@@ -110,7 +119,7 @@ class Converter {
   Parsed parsed_[2];
   int db_ = kNone;  // that is selected
   bool in_transaction_ = false;
-  bool know_field_deadlines_ = false;
+  bool migrates_ = false;
 };
 
 }  // namespace cobnut::replication

@@ -151,7 +151,7 @@ TEST_CASE("converter: commands that others may not know are hidden") {
   to.add({"HPERSIST", "h", "fields", "1", "f"}, 0, kJoined);
   const std::string records = to.records;
   CHECK(to.run() == "MULTI; ECHO [hpexpireat h 5 fields 1 f]; ECHO [HPERSIST h fields 1 f]; EXEC");
-  to.converter.set_know_field_deadlines(true);
+  to.converter.set_migrates(true);
   to.records = records;
   CHECK(to.run() == "MULTI; hpexpireat h 5 fields 1 f; HPERSIST h fields 1 f; EXEC");
 }
@@ -212,7 +212,7 @@ TEST_CASE("converter: deadlines of members follow their value") {
   CHECK(to.run() ==
         "MULTI; SELECT 0; RESTORE h 0 <24> REPLACE ABSTTL; "
         "ECHO [HPEXPIREAT h 5000 FIELDS 2 a b]; EXEC");
-  to.converter.set_know_field_deadlines(true);
+  to.converter.set_migrates(true);
   to.add_value("h", timed_hash());
   to.add({"del", "k"}, 0, kJoined);
   CHECK(to.run() ==

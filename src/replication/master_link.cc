@@ -231,7 +231,7 @@ void MasterLink::ask(Stage stage) {
       return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
     case Stage::kCapabilities:
       return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
-                   kModulesCapability});
+                   kModulesCapability, "capa", kStreamsCapability});
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:

@@ -41,6 +41,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     if (equal_ignore_case(value, "psync2")) knows_continue = true;
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;
     if (equal_ignore_case(value, kModulesCapability)) knows_modules = true;
+    if (equal_ignore_case(value, kStreamsCapability)) knows_stream_mark = true;
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
     says_version = true;
@@ -71,6 +72,8 @@ rdb::Deadlines ReplicaPeer::deadlines() const {
       return rdb::Deadlines::kAll;
     case Kind::kValkey:
       return rdb::Deadlines::kValkeyFields;
+    case Kind::kRedis88:
+      return rdb::Deadlines::kRedis88;
     case Kind::kRedis:
       return rdb::Deadlines::kRedisFields;
     default:
@@ -80,6 +83,7 @@ rdb::Deadlines ReplicaPeer::deadlines() const {
 
 Bytes ReplicaPeer::header() const {
   if (kind == Kind::kCobnut) return "REDIS0012";
+  if (kind == Kind::kRedis88) return "REDIS0014";
   return kind == Kind::kValkey ? "VALKEY080" : "REDIS0010";
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "process/extended_streams.h"
 #include "process/module_keys.h"
 #include "rdb/writer.h"
 
@@ -16,13 +17,16 @@ namespace cobnut::replication {
 // the make of server whose JSON commands the stream may hold, since replicas pass those on.
 constexpr Bytes kModulesCapability = "cobnut-modules";
 constexpr Bytes kRedisMake = "redis", kValkeyMake = "valkey";
+// A Cobnut replica with this one runs the commands under Converter::kStreamMark.
+constexpr Bytes kStreamsCapability = "cobnut-streams";
 
 struct ReplicaPeer {
   enum class Kind : uint8_t {
     kCobnut,
-    kValkey,  // 9 or newer
-    kRedis,   // 8.8 or newer
-    kOlder,   // or one that does not say what it knows
+    kValkey,   // 9 or newer
+    kRedis88,  // or newer, as repl-xnack-replicas says
+    kRedis,    // with field TTLs
+    kOlder,    // or one that does not say what it knows
   };
 
   int port = 0;                  // listening-port; 0: unknown
@@ -32,14 +36,16 @@ struct ReplicaPeer {
   Kind kind = Kind::kOlder;
   bool says_version = false;
   bool knows_modules = false;
+  bool knows_stream_mark = false;
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
   bool knows_continue = false;   // that its master may have got a new id
   bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
   // Of the data, only what is named: redis-cli --replica wants nothing at all.
   bool filters = false, wants_functions = true;
-  // The master sets these two.
+  // The master sets these three.
   Bytes make_of_stream = kRedisMake;
   const ModuleKeys* module_keys = nullptr;
+  const ExtendedStreams* extended_streams = nullptr;
 
   // The words of a REPLCONF: names and values in turn, each of which is kept. Returns the error
   // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.

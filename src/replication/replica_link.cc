@@ -45,6 +45,8 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
                         std::shared_ptr<const Snapshot> snapshot) {
+  if (translator_ && peer_.extended_streams != nullptr && peer_.extended_streams->were_made())
+    translator_->warn_of_fallback();
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);

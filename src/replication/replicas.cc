@@ -18,15 +18,21 @@ Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
 // -- a new one
 
 // Redis 7.4 says no more about itself than Redis 7.0 does, so only the operator can tell them
-// apart.
+// apart. The same holds for Redis 8.8 and Redis 8.0.
 void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
   const ReplicaPeer& peer = link.peer();
-  if (peer.kind == ReplicaPeer::Kind::kCobnut) return;
+  if (peer.kind == ReplicaPeer::Kind::kCobnut) {
+    if (!peer.knows_stream_mark) link.translate_for({.name = link.name(), .is_cobnut = true});
+    return;
+  }
   const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
   if (peer.is_unknown() && std::ranges::any_of(field_ttl_patterns_, names_link))
     link.assume_kind(ReplicaPeer::Kind::kRedis);
+  if (!peer.says_version && std::ranges::any_of(xnack_patterns_, names_link))
+    link.assume_kind(ReplicaPeer::Kind::kRedis88);
   link.translate_for({.name = link.name(),
                       .knows_field_ttls = peer.knows_field_deadlines(),
+                      .knows_extended_streams = peer.kind == ReplicaPeer::Kind::kRedis88,
                       .counts_offsets = !by_sync,
                       .renames = renames_});
 }

@@ -58,6 +58,7 @@ class Replicas final : private ReplicaLink::Owner {
   void set_field_ttl_patterns(std::vector<std::string> globs) {
     field_ttl_patterns_ = std::move(globs);
   }
+  void set_xnack_patterns(std::vector<std::string> globs) { xnack_patterns_ = std::move(globs); }
 
   // A client's connection becomes that of a replica. `request`: the words of its PSYNC or SYNC. It
   // takes the descriptor, from which nobody else may read.
@@ -112,7 +113,7 @@ class Replicas final : private ReplicaLink::Owner {
   Host& host_;
   Backlog& backlog_;
   const Renames renames_;
-  std::vector<std::string> field_ttl_patterns_;
+  std::vector<std::string> field_ttl_patterns_, xnack_patterns_;
   History history_;
   std::vector<std::unique_ptr<ReplicaLink>> links_;
   std::vector<ReplicaLink*> waiting_;  // for a snapshot

@@ -166,7 +166,8 @@ TEST_CASE("replicas: a short break is mended from the backlog") {
 TEST_CASE("replicas: try_send() leaves to send() what the socket does not take") {
   Master master;
   Sockets replica;
-  master.adopt(replica, {"PSYNC", master.id, "6"}, {"capa", "psync2", "capa", "cobnut"});
+  master.adopt(replica, {"PSYNC", master.id, "6"},
+               {"capa", "psync2", "capa", "cobnut", "capa", kStreamsCapability});
   CHECK(replica.read_line() == "+CONTINUE " + master.id);
   const auto try_send = [&](const std::string& text) {
     return master.holds([&] { return master.backlog.append(text), master.replicas.try_send(); });
@@ -191,7 +192,9 @@ TEST_CASE("replicas: one that needs a translation or a snapshot is never level")
   Master master;
   Sockets replica;
   SUBCASE("Redis") { master.adopt(replica, {"PSYNC", master.id, "6"}); }
-  SUBCASE("a full sync") { master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut"}); }
+  SUBCASE("a full sync") {
+    master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut", "capa", kStreamsCapability});
+  }
   CHECK(master.holds([&] { return !master.replicas.are_level(); }));
 }
 

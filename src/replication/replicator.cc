@@ -201,6 +201,7 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
   peer.user = said.back();
   peer.make_of_stream = applier_.speaks_valkey() ? kValkeyMake : kRedisMake;
   peer.module_keys = &server_.module_keys;
+  peer.extended_streams = &server_.extended_streams;
   const Options now = options();
   if (now.repl_disable_tcp_nodelay) delay_small_packets(socket.fd);
   if (ends_) {

@@ -114,17 +114,13 @@ bool Translator::take_command(Bytes& bytes, std::string& out) {
   Scanner inner(outer.text(std::min<uint64_t>(word_bytes, kHiddenHeadMax)));
   if (!outer.ok()) return give_up(outer, out);
 
-  if (inner.text(Converter::kHiddenMark.size()) == Converter::kHiddenMark) {
-    const Head hidden = inner.head();
-    const bool is_field_ttl = inner.ok() && Converter::is_field_ttl_command(hidden.name);
-    if (is_field_ttl && target_.knows_field_ttls) {
-      to_copy_ = word_bytes - inner.at();
-      to_drop_ = kLineEnd.size();
-      write_head(hidden, word_at + inner.at() + to_drop_, out);
-      bytes.remove_prefix(word_at + inner.at());
-      return true;
-    }
-    if (is_field_ttl) warn_of_lost_ttls();
+  const Bytes mark = inner.text(Converter::kHiddenMark.size());
+  if (const Head hidden = inner.head(); inner.ok() && unwraps(mark, hidden.name)) {
+    to_copy_ = word_bytes - inner.at();
+    to_drop_ = kLineEnd.size();
+    write_head(hidden, word_at + inner.at() + to_drop_, out);
+    bytes.remove_prefix(word_at + inner.at());
+    return true;
   }
   words_left_ = head.words - 1;
   if (empty_lines_ == 0 && target_.renames.is_empty()) {
@@ -162,6 +158,30 @@ void Translator::write_head(const Head& head, size_t room, std::string& out) {
     out.append(room - text.size(), '\n');
   }
   out.append(text);
+}
+
+// Whether a hidden command comes out of its ECHO. It warns of what the replica misses.
+bool Translator::unwraps(Bytes mark, Bytes command) {
+  if (mark == Converter::kFallbackMark) return !target_.knows_extended_streams;
+  if (mark == Converter::kStreamMark) {
+    warn_of_fallback();
+    return target_.knows_extended_streams;
+  }
+  if (mark != Converter::kHiddenMark || !Converter::is_field_ttl_command(command) ||
+      target_.is_cobnut)
+    return false;
+  if (!target_.knows_field_ttls) warn_of_lost_ttls();
+  return target_.knows_field_ttls;
+}
+
+void Translator::warn_of_fallback() {
+  if (target_.knows_extended_streams || std::exchange(has_warned_of_fallback_, true)) return;
+  log::warning("replication",
+               "replica %s gets no idempotent ids of streams, and gets the entries that XNACK has "
+               "released as those of a consumer without a name. %s",
+               target_.name.c_str(),
+               target_.is_cobnut ? "Upgrade it to Cobnut 0.4.0 or later"
+                                 : "If it is Redis 8.8 or later, name it in repl-xnack-replicas");
 }
 
 void Translator::warn_of_lost_ttls() {

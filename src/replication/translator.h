@@ -1,9 +1,10 @@
-// Rewrites the stream of commands for one replica that is not Cobnut.
+// Rewrites the stream of commands for one replica that is not Cobnut, or is one before 0.4.0.
 //
-// The backlog holds one stream for all replicas, in the form that Cobnut reads (converter.h). Two
+// The backlog holds one stream for all replicas, in the form that Cobnut reads (converter.h). These
 // things differ for other servers:
 //
 //   field TTLs        HPEXPIREAT and HPERSIST come out of their ECHO, if the replica knows them
+//   extended streams  their commands come out if the replica knows them, and else their fallbacks
 //   rename-command    a command gets its new name
 //
 // A rewritten command ends at the same offset as the original. So offsets mean the same on all
@@ -30,10 +31,15 @@ class Translator {
   struct Target {
     std::string name;  // for the log
     bool knows_field_ttls = false;
+    bool knows_extended_streams = false;
+    bool is_cobnut = false;      // it reads hidden field TTLs
     bool counts_offsets = true;  // false: it has sent SYNC, and gets no empty lines
     Renames renames;
   };
   explicit Translator(Target target) : target_(std::move(target)) {}
+
+  // Logs once that the replica gets only the fallback of extended streams, if that is so.
+  void warn_of_fallback();
 
   // Appends the translation of the next bytes of the stream, which may end anywhere. The first
   // bytes begin with a command. If they do not, the rest of the stream is only copied.
@@ -56,6 +62,7 @@ class Translator {
   bool give_up(const Scanner& scanner, std::string& out);
 
   void write_head(const Head& head, size_t room, std::string& out);
+  bool unwraps(Bytes mark, Bytes command);
   void warn_of_lost_ttls();
 
   const Target target_;
@@ -64,7 +71,7 @@ class Translator {
   uint64_t to_copy_ = 0;     // bytes
   size_t to_drop_ = 0;       // bytes, after those
   uint64_t words_left_ = 0;  // of the command, after those
-  bool has_warned_ = false;
+  bool has_warned_ = false, has_warned_of_fallback_ = false;
 };
 
 }  // namespace cobnut::replication

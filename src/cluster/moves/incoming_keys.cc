@@ -121,6 +121,8 @@ Status IncomingKeys::apply(std::span<const Bytes> words) {
     if (read != RequestParser::Outcome::kRequest || parser.words().empty())
       return Error{"The source has sent a malformed command"};
     return run(parser.words());
+  } else if (is("echo") && words.back() == replication::Converter::kStreamMark) {
+    return Ok{};  // it is there to stop a target that lacks extended streams
   } else if (!is("ping") && !is("spublish")) {
     return run(words, gives_map_ttl);
   }

@@ -41,7 +41,7 @@ bool is_change_of_key(const Server& server, const Record& record) {
 
 OutgoingKeys::OutgoingKeys(Server& server, const SlotSet& slots, SocketLink& link)
     : server_(server), slots_(slots), link_(link), converter_(link), walks_(server.shards.size()) {
-  converter_.set_know_field_deadlines(true);
+  converter_.set_migrates(true);
   run_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
 }
 

@@ -90,6 +90,7 @@ void cmd_restore(Context& cx, Args args) {
         value.collection == nullptr ? value.bytes.size() : value.collection->bytes();
     if (!may_store_module_value(cx, key, bytes)) return;
   }
+  if (loaded.is_extended_stream) cx.server.extended_streams.note_one();
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
   if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;

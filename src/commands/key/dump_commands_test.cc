@@ -172,7 +172,7 @@ TEST_CASE("restore: a stream of Redis 8.8, and no array") {
   TestServer server;
   CHECK(server.run({"restore", "s", "0", std::string(rdb::kStreamOfRedis88)}) == "+OK");
   CHECK(server.run("xlen s") == ":5");
-  CHECK(server.run("xpending s g") == R"([:2, "1-1", "2-1", [["", "1"], ["me", "1"]]])");
+  CHECK(server.run("xpending s g") == R"([:2, "1-1", "2-1", [["me", "1"]]])");
   CHECK(server.run("xautoclaim s g you 999999999999 0") ==
         R"(["0-0", [["2-1", ["f", "b"]]], []])");  // what was given back is idle for ever
   CHECK(server.run(

@@ -117,6 +117,8 @@ const Lines kStream = lines_of(
     "XINFO GROUPS k; XINFO CONSUMERS k g; XGROUP CREATE k g2 %i MKSTREAM; "
     "XGROUP DELCONSUMER k g c; XGROUP DESTROY k g; XGROUP SETID k g %i ENTRIESREAD %n; "
     "XSETID k %i; XSETID k %i ENTRIESADDED %n MAXDELETEDID %i; XDELEX k DELREF IDS 1 %i; "
+    "XNACK k g SILENT IDS 2 %i %i FORCE; XREADGROUP GROUP g c CLAIM 0 COUNT %n STREAMS k >; "
+    "XADD k IDMP p %e * f v; XIDMPRECORD k q %e %i; XCFGSET k IDMP-MAXSIZE %n; "
     "XACKDEL k g ACKED IDS 1 %i; XTRIM k MAXLEN %n ACKED");
 const Lines kJson = lines_of(
     "JSON.GET k $..*; JSON.SET k $..[%n] [%f]; JSON.DEL k $..[%n:%n]; JSON.ARRINSERT k $..* %n {}; "

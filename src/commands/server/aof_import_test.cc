@@ -121,9 +121,9 @@ TEST_CASE("aof import: commands of Redis 8 that this server says in other words"
                        "SET a 1",
                        "SET a 2 IFDNE 0123456789abcdef",
                        "SET a 3 IFDEQ 00 EX 100",
-                       "XCFGSET s IDMP-DURATION 100",
                        "XADD s IDMP one first 1-1 f v",
                        "XADD s IDMP one first * f v",
+                       "XCFGSET s IDMP-DURATION 100",
                        "XADD s MAXLEN ~ 5 IDMPAUTO two 2-1 f w",
                        "XADD s NOMKSTREAM IDMPAUTO two MAXLEN = 5 * f w",
                        "XADD s 3-1 IDMP x",
@@ -144,8 +144,8 @@ TEST_CASE("aof import: commands of Redis 8 that this server says in other words"
         R"(["4-1", ["f", "y"]], ["5-1", ["f", "z"]]])");
   server.now_ms = 0;
   CHECK(server.run("xpending s g - + 10") ==
-        R"([["1-1", "", :0, :2], ["2-1", "", :0, :3], ["3-1", "", :0, :9223372036854775807], )"
-        R"(["4-1", "", :0, :0], ["5-1", "", :0, :9]])");
+        R"([["1-1", "", :-1, :2], ["2-1", "", :-1, :3], ["3-1", "", :-1, :9223372036854775807], )"
+        R"(["4-1", "", :-1, :0], ["5-1", "", :-1, :9]])");
 }
 
 TEST_CASE("aof import: what has no place here is named with its key") {

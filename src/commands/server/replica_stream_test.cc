@@ -146,7 +146,7 @@ class StreamTest {
       return Ok{};
     };
     REQUIRE(server_.server.options.update(change).ok());
-    converter_.set_know_field_deadlines(seed % 2 == 0);
+    converter_.set_migrates(seed % 2 == 0);
   }
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {

@@ -39,7 +39,7 @@ struct Claim {
     changed |= created;
   }
   bool idle_enough(const PendingEntry& entry) const {
-    return idle_ms_min == 0 || cx.keys.now_ms() - entry.delivered_ms >= idle_ms_min;
+    return entry.has_idled(idle_ms_min, cx.keys.now_ms());
   }
   void take(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
     consumer->active_ms = cx.keys.now_ms();
@@ -131,11 +131,12 @@ void claim_one(Claim& claim, const ClaimOptions& options, int64_t delivered_ms, 
   }
   if (!pending && !options.force) return;
   if (pending && !claim.idle_enough(*pending)) return;
-  uint64_t deliveries = pending ? pending->deliveries : 1;  // as if delivered before
+  const PendingEntry entry = pending.value_or(PendingEntry{.deliveries = 1});  // as if delivered
+  uint64_t deliveries = entry.deliveries;
   if (options.deliveries >= 0) {
     deliveries = static_cast<uint64_t>(options.deliveries);
   } else if (!options.only_ids) {
-    deliveries++;
+    deliveries = entry.next_deliveries();
   }
   claim.take(id, delivered_ms, deliveries);
 }
@@ -220,7 +221,7 @@ void cmd_xautoclaim(Context& cx, Args args) {
       claim.drop(id);
       left--;
     } else if (claim.idle_enough(entry)) {
-      claim.take(id, cx.keys.now_ms(), entry.deliveries + (claim.only_ids ? 0 : 1));
+      claim.take(id, cx.keys.now_ms(), claim.only_ids ? entry.deliveries : entry.next_deliveries());
       left--;
     }
     more = id != kStreamIdMax;

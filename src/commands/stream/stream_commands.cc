@@ -7,6 +7,7 @@
 #include "command/effects.h"
 #include "command/well_formed.h"
 #include "commands/stream/stream_parts.h"
+#include "commands/stream/stream_producers.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -100,15 +101,34 @@ struct AddArguments : TrimArguments {
   bool id_given = false;
   bool auto_seq = false;
   bool create = true;
-  size_t pairs_at = 0;  // of the words
+  size_t pairs_at = 0;                 // of the words
+  std::optional<MessageName> message;  // IDMPAUTO leaves its iid empty
 };
+
+// The same as parse_trim_option(), for IDMP and IDMPAUTO.
+std::optional<bool> parse_idmp(Context& cx, std::span<const Bytes> words, size_t* i,
+                               AddArguments* arguments) {
+  const bool is_auto = equal_ignore_case(words[*i], "idmpauto") && *i + 1 < words.size();
+  if (!is_auto && !(equal_ignore_case(words[*i], "idmp") && *i + 2 < words.size()))
+    return std::nullopt;
+  if (arguments->message) return failed(cx, err::kIdmpTwice);
+  MessageName& message = arguments->message.emplace();
+  message.producer = words[++*i];
+  if (message.producer.empty())
+    return failed(cx, is_auto ? err::kIdmpAutoNoProducer : err::kIdmpNoProducer);
+  if (is_auto) return true;
+  message.iid = words[++*i];
+  return !message.iid.empty() || failed(cx, err::kIdmpNoIid);
+}
 
 std::optional<AddArguments> parse_add(Context& cx, Args args) {
   AddArguments arguments;
   const std::span<const Bytes> words = args.words();
   size_t i = 2;
   for (; i < words.size() && words[i] != "*"; i++) {
-    if (const std::optional<bool> parsed = parse_trim_option(cx, words, &i, &arguments)) {
+    std::optional<bool> parsed = parse_trim_option(cx, words, &i, &arguments);
+    if (!parsed) parsed = parse_idmp(cx, words, &i, &arguments);
+    if (parsed) {
       if (!*parsed) return std::nullopt;
       continue;
     }
@@ -118,6 +138,7 @@ std::optional<AddArguments> parse_add(Context& cx, Args args) {
     }
     const std::optional<StreamId> id = parse_stream_id(words[i], 0, &arguments.auto_seq);
     if (!id) return nothing(cx, err::kStreamId);
+    if (arguments.message && !cx.client.replays) return nothing(cx, err::kIdmpOwnId);
     arguments.id = *id;
     arguments.id_given = true;
     break;
@@ -165,37 +186,62 @@ void record_added(Context& cx, Args args, const AddArguments& arguments, StreamI
   cx.keys.effects()->write(cx.keys, key, words);
 }
 
-void cmd_xadd(Context& cx, Args args) {
-  const std::optional<AddArguments> arguments = parse_add(cx, args);
-  if (!arguments) return;
+// `stream`: nullptr if it has to be made.
+void add_entry(Context& cx, Args args, const AddArguments& arguments, StreamValue* stream) {
   const Key key = args.key();
-  StreamValue* stream = nullptr;
-  if (!edit_stream(cx, key, &stream)) return;
-  if (stream == nullptr && !arguments->create) return cx.reply.null();
   const StreamId last = stream != nullptr ? stream->last_id() : StreamId{};
   if (last == kStreamIdMax) return cx.reply.error(err::kStreamIdsExhausted);
-  const StreamId id = next_id(cx, *arguments, last);
+  const StreamId id = next_id(cx, arguments, last);
   if (id <= last) return cx.reply.error(err::kStreamIdNotAbove);
   const bool made = stream == nullptr;
   CollectionHeap& heap = cx.keys.at(key).heap();
   if (made) stream = new StreamValue(heap);
-  if (!stream->append(id, args.words().subspan(arguments->pairs_at), limits_of(cx))) {
+  if (!stream->append(id, args.words().subspan(arguments.pairs_at), limits_of(cx))) {
     if (made) heap.discard(stream);
     return cx.reply.error(err::kStreamElementsTooLarge);
   }
-  const bool trimmed = stream->trim(arguments->trim) > 0;
+  std::optional<NewMessage> message;
+  if (arguments.message) message.emplace(cx, *stream, *arguments.message, id);
+  const bool trimmed = stream->trim(arguments.trim) > 0;
   if (made) {
     if (!put_stream(cx, key, stream, Event::kXadd)) return;
   } else {
     stream_changed(cx, key, Event::kXadd);
   }
   if (trimmed) cx.keys.at(key).announce(cx.keys.db(), key, Event::kXtrim);
-  if (cx.keys.effects() != nullptr &&
-      (!trimmed || arguments->trim.references == StreamReferences::kKeep)) {
-    record_added(cx, args, *arguments, id);
-    if (trimmed) record_trimmed(cx, key, *stream);
-  }
+  const bool records = cx.keys.effects() != nullptr &&
+                       (!trimmed || arguments.trim.references == StreamReferences::kKeep);
+  if (records) record_added(cx, args, arguments, id);
+  if (message) message->committed(key, records);
+  if (records && trimmed) record_trimmed(cx, key, *stream);
   reply_stream_id(cx, id);
+}
+
+// A master of Redis has decided already: it sends a new message with its id, and a duplicate with
+// "*". The count of duplicates is a statistic of this server, so it gets no record.
+void add_once(Context& cx, Args args, AddArguments arguments, StreamValue* stream) {
+  std::string hash;
+  if (arguments.message->iid.empty()) {
+    hash = iid_of_content(args.words().subspan(arguments.pairs_at));
+    arguments.message->iid = hash;
+  }
+  if (arguments.id_given) return add_entry(cx, args, arguments, stream);
+  if (const auto known =
+          stream != nullptr ? find_message(cx, *stream, *arguments.message) : std::nullopt) {
+    stream->producers()->duplicates++;
+    return reply_stream_id(cx, *known);
+  }
+  cx.client.replays ? cx.reply.null() : add_entry(cx, args, arguments, stream);
+}
+
+void cmd_xadd(Context& cx, Args args) {
+  const std::optional<AddArguments> arguments = parse_add(cx, args);
+  if (!arguments) return;
+  StreamValue* stream = nullptr;
+  if (!edit_stream(cx, args.key(), &stream)) return;
+  if (stream == nullptr && !arguments->create) return cx.reply.null();
+  arguments->message ? add_once(cx, args, *arguments, stream)
+                     : add_entry(cx, args, *arguments, stream);
 }
 
 void cmd_xtrim(Context& cx, Args args) {
@@ -420,12 +466,13 @@ constexpr CommandSpec kStreamRows[] = {
      .complexity = "O(1), and O(N) where N is the number of entries that are trimmed",
      .summary = "Appends an entry to a stream, which is created if it does not exist.",
      .syntax = "key [NOMKSTREAM@6.2.0] [condition@8.2.0{KEEPREF | DELREF | ACKED}] "
+               "[idmp@8.6.0{IDMPAUTO pid | IDMP idmp{pid iid}}] "
                "[trim{strategy{MAXLEN | MINID@6.2.0} [operator{equal== | "
                "approximately=~}] threshold [LIMIT count@6.2.0]}] id_or_auto{auto_id=* | id} "
                "field_value{field value}...",
      .tips = "nondeterministic_output",
      .history = "6.2.0 NOMKSTREAM, MINID and LIMIT.\n7.0.0 Ids of the form <ms>-*.\n8.2.0 KEEPREF, "
-                "DELREF and ACKED.\n"},
+                "DELREF and ACKED.\n8.6.0 IDMP and IDMPAUTO.\n"},
     {.name = "xdel",
      .run = cmd_xdel,
      .arity = -3,

@@ -225,7 +225,7 @@ void for_each_pending(const ConsumerGroup& group, const Consumer* consumer,
                       const PendingArguments& arguments, int64_t now_ms, Visit visit) {
   int64_t left = arguments.limit;
   const auto matches = [&](const PendingEntry& entry) {
-    if (arguments.idle_ms_min != 0 && now_ms - entry.delivered_ms < arguments.idle_ms_min) return;
+    if (!entry.has_idled(arguments.idle_ms_min, now_ms)) return;
     visit(entry);
     left--;
   };
@@ -260,8 +260,8 @@ void cmd_xpending(Context& cx, Args args) {
   for_each_pending(*group, consumer, *arguments, now_ms, [&](const PendingEntry& entry) {
     cx.reply.array(4);
     reply_stream_id(cx, entry.id);
-    cx.reply.bulk(entry.consumer->name());
-    cx.reply.integer(std::max<int64_t>(now_ms - entry.delivered_ms, 0));
+    cx.reply.bulk(owner_name(entry));
+    cx.reply.integer(entry.is_released() ? -1 : std::max<int64_t>(now_ms - entry.delivered_ms, 0));
     cx.reply.integer(static_cast<int64_t>(entry.deliveries));
   });
 }

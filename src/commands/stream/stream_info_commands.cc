@@ -1,10 +1,12 @@
-// XINFO: what is known of a stream, its groups and their consumers.
+// XINFO: what is known of a stream, its groups and their consumers. Only an extended stream
+// has the further fields of Redis 8.8, since clients that expect Redis 7.2 may refuse them.
 #include <algorithm>
 
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/stream/stream_parts.h"
+#include "commands/stream/stream_producers.h"
 
 namespace cobnut {
 namespace {
@@ -63,13 +65,14 @@ void reply_consumer_full(Context& cx, const ConsumerGroup& group, const Consumer
 }
 
 void reply_group_full(Context& cx, const StreamValue& stream, const ConsumerGroup& group,
-                      size_t limit) {
-  cx.reply.map(7);
+                      size_t limit, bool is_extended) {
+  cx.reply.map(is_extended ? 8 : 7);
   name_text(cx, "name", group.name());
   name_id(cx, "last-delivered-id", group.last_id);
   name_optional(cx, "entries-read", entries_read(group));
   name_optional(cx, "lag", stream.lag(group));
   name_number(cx, "pel-count", group.pending().size());
+  if (is_extended) name_number(cx, "nacked-count", group.released().size());
   cx.reply.bulk("pending");
   size_t left = shown(group.pending().size(), limit);
   cx.reply.array(left);
@@ -77,8 +80,8 @@ void reply_group_full(Context& cx, const StreamValue& stream, const ConsumerGrou
     const PendingEntry entry = *at;
     cx.reply.array(4);
     reply_stream_id(cx, entry.id);
-    cx.reply.bulk(entry.consumer->name());
-    cx.reply.integer(entry.delivered_ms);
+    cx.reply.bulk(owner_name(entry));
+    cx.reply.integer(entry.idle_since_ms());
     cx.reply.integer(static_cast<int64_t>(entry.deliveries));
   }
   cx.reply.bulk("consumers");
@@ -87,7 +90,22 @@ void reply_group_full(Context& cx, const StreamValue& stream, const ConsumerGrou
     reply_consumer_full(cx, group, **at, limit);
 }
 
-void reply_stream_facts(Context& cx, const StreamValue& stream) {
+void reply_producer_facts(Context& cx, const StreamValue& stream) {
+  const Producers none;
+  const Producers& producers = stream.producers() != nullptr ? *stream.producers() : none;
+  const ProducerLimits limits = producer_limits(cx, stream);
+  const Producers::Counts tracked = producers.tracked(cx.keys.now_ms());
+  name_optional(cx, "idmp-duration", limits.seconds);
+  name_optional(cx, "idmp-maxsize", limits.iids);
+  name_number(cx, "pids-tracked", tracked.producers);
+  name_number(cx, "iids-tracked", tracked.iids);
+  name_number(cx, "iids-added", producers.added);
+  name_number(cx, "iids-duplicates", producers.duplicates);
+}
+
+// Begins the map, to which the caller adds `more` fields.
+void reply_stream_facts(Context& cx, const StreamValue& stream, bool is_extended, size_t more) {
+  cx.reply.map((is_extended ? 13 : 7) + more);
   name_number(cx, "length", stream.length());
   name_number(cx, "radix-tree-keys", stream.blocks());
   name_number(cx, "radix-tree-nodes", std::max<size_t>(stream.index_nodes(), 1));  // with the root
@@ -95,6 +113,7 @@ void reply_stream_facts(Context& cx, const StreamValue& stream) {
   name_id(cx, "max-deleted-entry-id", stream.max_deleted_id());
   name_number(cx, "entries-added", stream.entries_added());
   name_id(cx, "recorded-first-entry-id", stream.first_id());
+  if (is_extended) reply_producer_facts(cx, stream);
 }
 
 void reply_edge(Context& cx, Bytes name, const StreamValue& stream, bool backward) {
@@ -106,22 +125,21 @@ void reply_edge(Context& cx, Bytes name, const StreamValue& stream, bool backwar
 }
 
 void reply_stream_full(Context& cx, const StreamValue& stream, size_t limit) {
-  cx.reply.map(9);
-  reply_stream_facts(cx, stream);
+  const bool is_extended = stream.is_extended();
+  reply_stream_facts(cx, stream, is_extended, 2);
   cx.reply.bulk("entries");
   reply_stream_range(cx, stream, kStreamIdMin, kStreamIdMax, limit);
   cx.reply.bulk("groups");
   cx.reply.array(stream.groups().size());
   for (auto group = stream.groups().first(); group; group.next())
-    reply_group_full(cx, stream, **group, limit);
+    reply_group_full(cx, stream, **group, limit, is_extended);
 }
 
 void cmd_xinfo_stream(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!find_known(cx, args, &stream)) return;
   if (args.size() == 3) {
-    cx.reply.map(10);
-    reply_stream_facts(cx, *stream);
+    reply_stream_facts(cx, *stream, stream->is_extended(), 3);
     name_number(cx, "groups", stream->groups().size());
     reply_edge(cx, "first-entry", *stream, false);
     return reply_edge(cx, "last-entry", *stream, true);

@@ -33,8 +33,8 @@ std::optional<StreamId> interval_end(Context& cx, Bytes text);
 std::optional<StreamId> any_stream_id_argument(Context& cx, Bytes text, uint64_t missing_seq);
 
 void reply_stream_id(Context& cx, StreamId id);
-// [id, [field, value, ...]]; `ids`: of this reply.
-void reply_stream_entry(Context& cx, const StreamEntry& entry, StreamIdText& ids);
+// [id, [field, value, ...]], to which the caller adds `more` elements. `ids`: of this reply.
+void reply_stream_entry(Context& cx, const StreamEntry& entry, StreamIdText& ids, size_t more = 0);
 inline void reply_stream_entry(Context& cx, const StreamEntry& entry) {
   StreamIdText ids;
   reply_stream_entry(cx, entry, ids);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command/arguments.h"
 #include "command/well_formed.h"
+#include "commands/stream/stream_delivery.h"
 #include "commands/stream/stream_parts.h"
 #include "executor/waits/key_waits.h"
 
@@ -15,6 +16,7 @@ namespace {
 struct ReadArguments {
   bool of_group = false;  // XREADGROUP
   std::optional<int64_t> block_ms;
+  std::optional<int64_t> claim_idle_ms;
   size_t limit = 0;  // entries of each stream; 0: all
   bool acknowledged = false;
   Bytes group, consumer;
@@ -27,7 +29,8 @@ struct ReadArguments {
 size_t streams_word(std::span<const Bytes> words) {
   for (size_t i = 1; i < words.size(); i++) {
     if (equal_ignore_case(words[i], "streams")) return i;
-    if (equal_ignore_case(words[i], "block") || equal_ignore_case(words[i], "count")) {
+    if (equal_ignore_case(words[i], "block") || equal_ignore_case(words[i], "count") ||
+        equal_ignore_case(words[i], "claim")) {
       i++;
     } else if (equal_ignore_case(words[i], "group")) {
       i += 2;
@@ -61,6 +64,11 @@ std::optional<ReadArguments> parse_read(Context& cx, Args args) {
       const std::optional<int64_t> limit = integer_argument(cx, args[++i]);
       if (!limit) return std::nullopt;
       arguments.limit = *limit > 0 ? static_cast<size_t>(*limit) : 0;
+    } else if (equal_ignore_case(args[i], "claim") && behind > 0) {
+      if (!arguments.of_group) return nothing(cx, err::kReadClaimOnly);
+      arguments.claim_idle_ms = integer_argument(cx, args[++i], err::kReadClaimIdle);
+      if (!arguments.claim_idle_ms) return std::nullopt;
+      if (*arguments.claim_idle_ms < 0) return nothing(cx, err::kReadClaimNegative);
     } else if (equal_ignore_case(args[i], "streams") && behind > 0) {
       if (behind % 2 != 0) {
         cx.reply.error_format(err::kStreamsUnbalanced, arguments.of_group ? "xreadgroup" : "xread",
@@ -206,30 +214,6 @@ void reply_new(Context& cx, const Source& source, Consumer* consumer,
                      });
 }
 
-// What a consumer has got before and not acknowledged.
-void reply_history(Context& cx, const Source& source, Consumer* consumer, size_t limit,
-                   std::vector<StreamId>* delivered) {
-  const StreamId first = source.after.next();
-  size_t count = 0;
-  for (auto at = consumer->pending().lower_bound(first); at && (limit == 0 || count < limit);
-       at.next())
-    count++;
-  cx.reply.array(count);
-  for (auto at = consumer->pending().lower_bound(first); count > 0; at.next(), count--) {
-    StreamEntry entry;
-    if (!StreamValue::Reader(*source.stream, at.id(), at.id()).next(&entry)) {  // deleted meanwhile
-      cx.reply.array(2);
-      reply_stream_id(cx, at.id());
-      cx.reply.null_array();
-      continue;
-    }
-    reply_stream_entry(cx, entry);
-    const uint64_t deliveries = source.group->find_pending(at.id())->deliveries;
-    source.group->assign(*source.stream, at.id(), consumer, cx.keys.now_ms(), deliveries + 1);
-    if (delivered != nullptr) delivered->push_back(at.id());
-  }
-}
-
 // The consumer of each source is there from now on, and was seen, even if there is nothing to read.
 void see_consumers(Context& cx, Args args, const std::vector<Source>& sources, Bytes name) {
   for (const Source& source : sources) {
@@ -242,32 +226,77 @@ void see_consumers(Context& cx, Args args, const std::vector<Source>& sources, B
 
 void reply_for_consumer(Context& cx, const Key& key, const Source& source,
                         const ReadArguments& arguments) {
+  if (source.history) {
+    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit);
+    delivery.take_history(source.after);
+    delivery.commit(key);
+    return delivery.reply();
+  }
   Consumer* consumer = source.group->find_consumer(arguments.consumer);
   std::vector<StreamId> ids;
-  std::vector<StreamId>* const delivered = cx.keys.effects() != nullptr ? &ids : nullptr;
-  if (source.history) {
-    reply_history(cx, source, consumer, arguments.limit, delivered);
-  } else {
-    reply_new(cx, source, consumer, arguments, delivered);
-  }
+  reply_new(cx, source, consumer, arguments, cx.keys.effects() != nullptr ? &ids : nullptr);
   stream_changed(cx, key, Event::kNone);
   record_pending(cx, key, *source.group, ids);
-  if (!source.history) record_read_position(cx, key, *source.group);
+  record_read_position(cx, key, *source.group);
+}
+
+void begin_streams(Context& cx, size_t count) {
+  cx.reply.resp() == 2 ? cx.reply.array(count) : cx.reply.map(count);
+}
+
+void begin_stream(Context& cx, Bytes name) {
+  if (cx.reply.resp() == 2) cx.reply.array(2);
+  cx.reply.bulk(name);
 }
 
 void reply_sources(Context& cx, Args args, const ReadArguments& arguments,
                    std::span<const Source> sources) {
-  cx.reply.resp() == 2 ? cx.reply.array(sources.size()) : cx.reply.map(sources.size());
+  begin_streams(cx, sources.size());
   for (const Source& source : sources) {
     const Key key = args.key(source.index);
-    if (cx.reply.resp() == 2) cx.reply.array(2);
-    cx.reply.bulk(key.bytes);
+    begin_stream(cx, key.bytes);
     if (source.group != nullptr) {
       reply_for_consumer(cx, key, source, arguments);
     } else {
       reply_stream_range(cx, *source.stream, source.after.next(), kStreamIdMax, arguments.limit);
     }
   }
+}
+
+// The same as read_sources(), with CLAIM.
+bool claim_sources(Context& cx, Args args, const ReadArguments& arguments,
+                   std::span<const Source> sources) {
+  std::vector<std::pair<Bytes, StreamDelivery>> deliveries;
+  for (const Source& source : sources) {
+    const Key key = args.key(source.index);
+    const bool has_grown = source.group->index_by_age(*source.stream);
+    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit);
+    if (source.after != kStreamIdMax) {
+      delivery.take_history(source.after);
+    } else {
+      delivery.take_idle(*arguments.claim_idle_ms);
+      delivery.take_new(arguments.acknowledged);
+    }
+    if (delivery.has_reply() || has_grown) delivery.commit(key);
+    if (delivery.has_reply()) deliveries.emplace_back(key.bytes, std::move(delivery));
+  }
+  if (deliveries.empty()) return false;
+  begin_streams(cx, deliveries.size());
+  for (const auto& [name, delivery] : deliveries) {
+    begin_stream(cx, name);
+    delivery.reply();
+  }
+  return true;
+}
+
+// False: they have nothing, and nothing is replied.
+bool read_sources(Context& cx, Args args, const ReadArguments& arguments,
+                  std::vector<Source> sources) {
+  if (arguments.of_group) see_consumers(cx, args, sources, arguments.consumer);
+  if (arguments.claim_idle_ms) return claim_sources(cx, args, arguments, sources);
+  keep_readable(sources, arguments.limit);
+  if (!sources.empty()) reply_sources(cx, args, arguments, sources);
+  return !sources.empty();
 }
 
 // -- waiting
@@ -280,8 +309,12 @@ bool has_entries(Context& cx, Args args, size_t key) {
   if (!found || found->type() != Type::kStream) return of_group;
   StreamValue& stream = *stream_of(found);
   if (of_group) {
-    const ConsumerGroup* group = stream.find_group(parse_read(cx, args)->group);
-    return group == nullptr || stream.any_behind(group->last_id);
+    const ReadArguments arguments = *parse_read(cx, args);
+    ConsumerGroup* const group = stream.find_group(arguments.group);
+    if (group == nullptr || stream.any_behind(group->last_id)) return true;
+    if (!arguments.claim_idle_ms) return false;
+    group->index_by_age(stream);  // another value may have replaced the key meanwhile
+    return has_idle_entry(stream, *group, *arguments.claim_idle_ms, cx.keys.now_ms());
   }
   const KeyRange keys = read_keys(args.words());
   return stream.any_behind(*parse_stream_id(args[keys.first + keys.count + key], 0));
@@ -290,11 +323,7 @@ bool has_entries(Context& cx, Args args, size_t key) {
 void take_entries(Context& cx, Args args, size_t key) {
   const std::optional<ReadArguments> arguments = parse_read(cx, args);
   const std::optional<Source> source = find_source(cx, args, *arguments, key);
-  if (!source) return;
-  std::vector<Source> sources{*source};
-  if (arguments->of_group) see_consumers(cx, args, sources, arguments->consumer);
-  keep_readable(sources, arguments->limit);
-  reply_sources(cx, args, *arguments, sources);
+  if (source && !read_sources(cx, args, *arguments, {*source})) begin_streams(cx, 0);
 }
 
 // "$" means what it means now, not when something comes.
@@ -304,8 +333,14 @@ void wait_for_entries(Context& cx, Args args, const ReadArguments& arguments,
       .type = Type::kStream, .has_some = has_entries, .take = take_entries};
   static constexpr KeyTaker kConsumer{
       .type = Type::kStream, .has_some = has_entries, .take = take_entries, .minds_absence = true};
+  static constexpr KeyTaker kClaimer{.type = Type::kStream,
+                                     .has_some = has_entries,
+                                     .take = take_entries,
+                                     .minds_absence = true,
+                                     .is_polled = true};
   const int64_t until_ms = wait_until(*arguments.block_ms);
-  if (arguments.of_group) return wait_for_keys(cx, args, kConsumer, until_ms);
+  if (arguments.of_group)
+    return wait_for_keys(cx, args, arguments.claim_idle_ms ? kClaimer : kConsumer, until_ms);
   std::vector<Bytes> words(args.words().begin(), args.words().end());
   std::vector<std::string> ids(after.size());
   for (size_t i = 0; i < after.size(); i++) {
@@ -326,9 +361,7 @@ void cmd_xread(Context& cx, Args args) {
   if (arguments->block_ms) {
     for (const Source& source : *sources) after.push_back(source.after);
   }
-  if (arguments->of_group) see_consumers(cx, args, *sources, arguments->consumer);
-  keep_readable(*sources, arguments->limit);
-  if (!sources->empty()) return reply_sources(cx, args, *arguments, *sources);
+  if (read_sources(cx, args, *arguments, std::move(*sources))) return;
   arguments->block_ms ? wait_for_entries(cx, args, *arguments, after) : cx.reply.null_array();
 }
 
@@ -360,8 +393,8 @@ constexpr CommandSpec kStreamReadRows[] = {
      .since = "5.0.0",
      .complexity = "O(log N) for each stream and each of the entries returned",
      .summary = "Returns new or pending entries of several streams to a consumer of a group.",
-     .syntax = "GROUP group-block{group consumer} [COUNT count] [BLOCK milliseconds] [NOACK] "
-               "STREAMS streams{key... id...}"},
+     .syntax = "GROUP group-block{group consumer} [COUNT count] [BLOCK milliseconds] "
+               "[CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS streams{key... id...}"},
 };
 static_assert(well_formed(kStreamReadRows));
 

@@ -45,6 +45,11 @@ NextSlice tidy_tables(const ShardSlice& slice) {
   return NextSlice::kIdle;
 }
 
+NextSlice poll_clients(const ShardSlice& slice) {
+  poll_waiting(slice.server, slice.shard);
+  return NextSlice::kIdle;
+}
+
 uint64_t changes_of(const Shard& shard) {
   const KeyspaceStats& stats = shard.keyspace.stats();
   return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
@@ -67,6 +72,7 @@ class QueuedUpkeep final : public Job {
     effects.begin(server_.change_listeners, held);
     shard_->keyspace.upkeep().expire_due(kSliceUs);
     evict_from_held(server_, *shard_, kSliceUs);
+    poll_waiting(server_, *shard_);
     serve_waiting(server_, held, effects.if_begun());
     effects.finish();
     shard_->publish_all_memory();
@@ -98,7 +104,7 @@ BackgroundWork::BackgroundWork(Server& server, size_t index, LoopPort& loop)
   const auto defragment = [this](const ShardSlice& slice) {
     return overdue_if(defrag_.run(slice.shard.keyspace));
   };
-  tasks_ = {keep_up, sort_into_maps, repack, defragment, tidy_tables};
+  tasks_ = {keep_up, sort_into_maps, repack, defragment, tidy_tables, poll_clients};
 }
 
 NextSlice BackgroundWork::on_timer(int64_t now_ms) {
@@ -138,7 +144,7 @@ size_t BackgroundWork::choose_shards(int64_t now_ms) {
     overdue += tended.next == NextSlice::kOverdue;
     tended.is_wanted |= tended.next != NextSlice::kIdle || tended.expiry_ms <= unix_ms;
     if (!looks || tended.is_wanted) continue;
-    tended.is_wanted = polls_all || tended.is_polled ||
+    tended.is_wanted = polls_all || tended.is_polled || tended.shard->waits.any_polled() ||
                        changes_of(*tended.shard) != tended.changes ||
                        tended.shard->keyspace.maps().is_sorting();
   }

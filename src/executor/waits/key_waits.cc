@@ -42,7 +42,8 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
         .waits.add(cx.keys.db(), key, {wait->number, i},
                    {.wait = wait,
                     .moves = wait->sources < args.key_count(),
-                    .minds_absence = taker.minds_absence});
+                    .minds_absence = taker.minds_absence,
+                    .is_polled = taker.is_polled});
   }
   cx.client.info->key_wait = std::move(wait);
 }

@@ -45,6 +45,8 @@ struct KeyTaker {
   size_t sources = SIZE_MAX;
   // has_some() wants to see the key even if it has gone.
   bool minds_absence = false;
+  // has_some() may become true as time passes, so background work asks it too.
+  bool is_polled = false;
 };
 
 // What a waiting client is served by: its request, and who it is. Fixed while it waits.

@@ -25,6 +25,7 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
   waited.moving += waiter.moves;
   moving_ += waiter.moves;
   if (waiter.minds_absence && waited.minding_absence++ == 0) minding_count_.add(1);
+  if (waiter.is_polled) polled_count_.add(1);
   waited.waiters.emplace(place, std::move(waiter));
 }
 
@@ -33,6 +34,7 @@ std::map<WaitTable::Place, WaitTable::Waiter>::iterator WaitTable::erase(
   waited.moving -= at->second.moves;
   moving_ -= at->second.moves;
   if (at->second.minds_absence && --waited.minding_absence == 0) minding_count_.add(0 - 1ull);
+  if (at->second.is_polled) polled_count_.add(0 - 1ull);
   return waited.waiters.erase(at);
 }
 

@@ -6,6 +6,7 @@
 // thread that holds the shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -30,6 +31,7 @@ class WaitTable final : public MutationListener {
     std::shared_ptr<KeyWait> wait;
     bool moves = false;          // what it takes goes to another key
     bool minds_absence = false;  // it wants to know when the key has gone
+    bool is_polled = false;      // the key may come to have something for it without a change
   };
   // A key that somebody waits for. It stays where it is until settle() or remove().
   struct Waited {
@@ -69,6 +71,18 @@ class WaitTable final : public MutationListener {
     for (const auto& [position, waited] : keys_) f(waited);
   }
 
+  // Treats each key as changed that has a polled waiter for which may_serve(const KeyWait&) holds.
+  template <typename F>
+  void poll(F may_serve) {
+    const auto asks = [&](const auto& at) {
+      return at.second.is_polled && may_serve(*at.second.wait);
+    };
+    for (auto& [position, waited] : keys_) {
+      if (std::ranges::any_of(waited.waiters, asks)) mark_changed(waited);
+    }
+  }
+  bool any_polled() const { return polled_count_.get() > 0; }  // any thread
+
   // For INFO, any thread: keys that are waited for, and those whose absence matters to somebody.
   uint64_t keys() const { return key_count_.get(); }
   uint64_t keys_minding_absence() const { return minding_count_.get(); }
@@ -87,7 +101,7 @@ class WaitTable final : public MutationListener {
   Keys keys_;
   std::map<uint64_t, Waited*> changed_;
   size_t moving_ = 0;
-  Counter key_count_, minding_count_;
+  Counter key_count_, minding_count_, polled_count_;
 };
 
 }  // namespace cobnut

@@ -7,13 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "process/server.h"
+#include "base/bytes.h"
 
 namespace cobnut {
 
-// The requests to run instead of this one, perhaps none; nullopt: the request itself. REQUIRES: all
-// shards are held.
-std::optional<std::vector<std::vector<std::string>>> in_known_words(const Server& server, int db,
-                                                                    std::span<const Bytes> words);
+// The requests to run instead of this one, perhaps none; nullopt: the request itself.
+std::optional<std::vector<std::vector<std::string>>> in_known_words(std::span<const Bytes> words);
 
 }  // namespace cobnut

@@ -241,7 +241,7 @@ class Importer {
       }
       return Ok{};
     }
-    const auto others = in_known_words(server_, db_, words);
+    const auto others = in_known_words(words);
     if (!others) return run_here(words);
     for (const std::vector<std::string>& other : *others) {
       if (Status done = run_here(Words(other.begin(), other.end())); !done.ok()) return done;

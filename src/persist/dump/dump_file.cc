@@ -79,6 +79,7 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   const Found old = keyspace.peek(file_key.db, key);
   if (old && !how.replaces) return false;
   if (is_module_type(loaded.value.type)) server.module_keys.note_key();
+  if (loaded.is_extended_stream) server.extended_streams.note_one();
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) != Written::kOk)
     return false;

@@ -1,27 +1,9 @@
 #include "types/stream/consumer_group.h"
 
 #include <algorithm>
-#include <new>
+#include <utility>
 
 namespace cobnut {
-namespace {
-
-// An object with its name after it.
-template <typename T>
-T* make_named(AccountedCollection& memory, Bytes name) {
-  char* block = memory.allocate(sizeof(T) + name.size());
-  T* made = new (block) T();
-  if (!name.empty()) memcpy(block + sizeof(T), name.data(), name.size());
-  return made;
-}
-template <typename T>
-void free_named(AccountedCollection& memory, T* named) {
-  const size_t bytes = sizeof(T) + named->name().size();
-  named->~T();
-  memory.release(reinterpret_cast<char*>(named), bytes);
-}
-
-}  // namespace
 
 ConsumerGroup* ConsumerGroup::create(AccountedCollection& memory, Bytes name) {
   auto* group = make_named<ConsumerGroup>(memory, name);
@@ -58,7 +40,12 @@ void ConsumerGroup::free_consumer(AccountedCollection& memory, Consumer* consume
 
 size_t ConsumerGroup::remove_consumer(AccountedCollection& memory, Consumer* consumer) {
   const size_t pending = consumer->pending_.size();
-  for (auto at = consumer->pending_.first(); at; at.next()) ASSERT(pending_.erase(memory, at.id()));
+  for (auto at = consumer->pending_.first(); at; at.next()) {
+    const PendingTable::Cursor row = pending_.find(at.id());
+    ASSERT(row);
+    unrank(memory, *row);
+    pending_.erase(memory, row);
+  }
   ASSERT(consumers_.erase(memory, consumer->name()));
   free_consumer(memory, consumer);
   return pending;
@@ -72,26 +59,59 @@ std::optional<PendingEntry> ConsumerGroup::find_pending(StreamId id) const {
 
 void ConsumerGroup::assign(AccountedCollection& memory, StreamId id, Consumer* consumer,
                            int64_t delivered_ms, uint64_t deliveries) {
-  const PendingEntry entry{.id = id,
-                           .consumer = consumer,
-                           .delivered_ms = std::max<int64_t>(delivered_ms, 0),
-                           .deliveries = deliveries};
-  if (const PendingTable::Cursor at = pending_.find(id)) {
-    Consumer* const before = (*at).consumer;
+  put(memory, {.id = id,
+               .consumer = consumer,
+               .delivered_ms = std::max<int64_t>(delivered_ms, 0),
+               .deliveries = deliveries});
+}
+
+void ConsumerGroup::release(AccountedCollection& memory, StreamId id, uint64_t deliveries) {
+  const int64_t place = released_.empty() ? 0 : released_.last()->delivered_ms + 1;
+  put(memory, {.id = id, .delivered_ms = place, .deliveries = deliveries});
+}
+
+void ConsumerGroup::put(AccountedCollection& memory, const PendingEntry& entry) {
+  Consumer* before = nullptr;
+  if (const PendingTable::Cursor at = pending_.find(entry.id)) {
+    const PendingEntry old = *at;
+    before = old.consumer;
+    unrank(memory, old);
     pending_.replace(memory, at, entry);
-    if (before == consumer) return;
-    ASSERT(before->pending_.erase(memory, id));
   } else {
     pending_.insert(memory, entry);
   }
-  consumer->pending_.insert(memory, {.id = id});
+  rank(memory, entry);
+  if (before == entry.consumer) return;
+  if (before != nullptr) ASSERT(before->pending_.erase(memory, entry.id));
+  if (!entry.is_released()) entry.consumer->pending_.insert(memory, {.id = entry.id});
 }
 
 bool ConsumerGroup::acknowledge(AccountedCollection& memory, StreamId id) {
   const PendingTable::Cursor at = pending_.find(id);
   if (!at) return false;
-  ASSERT((*at).consumer->pending_.erase(memory, id));
+  const PendingEntry entry = *at;
+  if (!entry.is_released()) ASSERT(entry.consumer->pending_.erase(memory, id));
+  unrank(memory, entry);
   pending_.erase(memory, at);
+  return true;
+}
+
+void ConsumerGroup::rank(AccountedCollection& memory, const PendingEntry& entry) {
+  if (!entry.is_released() && !has_age_index_) return;
+  (entry.is_released() ? released_ : by_age_).insert(memory, {entry.delivered_ms, entry.id});
+}
+
+void ConsumerGroup::unrank(AccountedCollection& memory, const PendingEntry& entry) {
+  if (!entry.is_released() && !has_age_index_) return;
+  const PendingRank place{entry.delivered_ms, entry.id};
+  ASSERT((entry.is_released() ? released_ : by_age_).erase(memory, place));
+}
+
+bool ConsumerGroup::index_by_age(AccountedCollection& memory) {
+  if (std::exchange(has_age_index_, true)) return false;
+  for (auto at = pending_.first(); at; at.next()) {
+    if (const PendingEntry entry = *at; !entry.is_released()) rank(memory, entry);
+  }
   return true;
 }
 
@@ -107,8 +127,9 @@ ConsumerGroup* ConsumerGroup::copy(AccountedCollection& to) const {
   }
   for (auto at = pending_.first(); at; at.next()) {
     PendingEntry entry = *at;
-    entry.consumer = copied->find_consumer(entry.consumer->name());
+    if (!entry.is_released()) entry.consumer = copied->find_consumer(entry.consumer->name());
     copied->pending_.insert(to, entry);
+    copied->rank(to, entry);
   }
   return copied;
 }
@@ -116,6 +137,10 @@ ConsumerGroup* ConsumerGroup::copy(AccountedCollection& to) const {
 bool ConsumerGroup::free_some(AccountedCollection& memory, size_t records) {
   size_t freed = 0;
   while (freed < records) {
+    if (const size_t some = released_.free_last_leaf(memory) + by_age_.free_last_leaf(memory)) {
+      freed += some;
+      continue;
+    }
     if (const size_t some = pending_.free_some(memory)) {
       freed += some;
       continue;

@@ -1,6 +1,7 @@
 // A consumer group of a stream: how far it has read, its consumers, and the entries that were
 // delivered but not acknowledged. Each pending entry stands once in the group, with its consumer,
 // and its id once more with that consumer: pending in exactly one. About 12 bytes a pending entry.
+// XNACK releases an entry: it stays pending without a consumer, in a queue of released entries.
 //
 // The memory is the stream's, which is an argument of every call that takes or frees some. Owner:
 // the thread that holds the stream's shard.
@@ -8,19 +9,11 @@
 
 #include <optional>
 
+#include "types/stream/named.h"
 #include "types/stream/ordered_tree.h"
 #include "types/stream/pending_table.h"
 
 namespace cobnut {
-
-// Orders groups and consumers by the bytes of their names.
-template <typename Named>
-struct NameOrder {
-  using Key = Named*;
-  using Probe = Bytes;
-  static Key key(Named* const& record) { return record; }
-  static Probe probe(Named* const& key) { return key->name(); }
-};
 
 class Consumer {
  public:
@@ -36,9 +29,21 @@ class Consumer {
   uint32_t name_bytes_ = 0;
 };
 
+inline Bytes owner_name(const PendingEntry& entry) {
+  return entry.is_released() ? Bytes("") : entry.consumer->name();
+}
+
+// A pending entry in an index by PendingEntry::delivered_ms.
+struct PendingRank {
+  int64_t delivered_ms;
+  StreamId id;
+  auto operator<=>(const PendingRank&) const = default;
+};
+
 class ConsumerGroup {
  public:
   using Consumers = OrderedTree<Consumer*, NameOrder<Consumer>>;
+  using Ranks = OrderedSet<PendingRank>;
   static constexpr int64_t kUnknown = -1;  // entries_read
 
   static ConsumerGroup* create(AccountedCollection& memory, Bytes name);
@@ -62,6 +67,14 @@ class ConsumerGroup {
   void assign(AccountedCollection& memory, StreamId id, Consumer* consumer, int64_t delivered_ms,
               uint64_t deliveries);
   bool acknowledge(AccountedCollection& memory, StreamId id);  // false: not pending
+  // The entry is pending for nobody from now on, and is the last of released().
+  void release(AccountedCollection& memory, StreamId id, uint64_t deliveries);
+  const Ranks& released() const { return released_; }
+
+  // The entries that consumers have, the longest idle first. Only XREADGROUP CLAIM needs this
+  // index, so it is empty until index_by_age() builds it. False: it was there already.
+  bool index_by_age(AccountedCollection& memory);
+  const Ranks& by_age() const { return by_age_; }
 
   ConsumerGroup* copy(AccountedCollection& to) const;
   // A slice of destroy(), about `records`. True: more is left.
@@ -69,10 +82,15 @@ class ConsumerGroup {
 
  private:
   static void free_consumer(AccountedCollection& memory, Consumer* consumer);
+  void put(AccountedCollection& memory, const PendingEntry& entry);
+  void rank(AccountedCollection& memory, const PendingEntry& entry);
+  void unrank(AccountedCollection& memory, const PendingEntry& entry);
 
   PendingTable pending_;
   Consumers consumers_;
+  Ranks released_, by_age_;
   uint32_t name_bytes_ = 0;
+  bool has_age_index_ = false;
 };
 
 }  // namespace cobnut

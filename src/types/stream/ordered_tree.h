@@ -169,6 +169,9 @@ class OrderedTree {
     size_ -= count;
     return count;
   }
+  size_t free_last_leaf(AccountedCollection& memory) {
+    return free_last_leaf(memory, [](const Record&) {});
+  }
 
  private:
   static constexpr size_t kLeafMin = kLeafMax < 4 ? kLeafMax : std::min<size_t>(kLeafMax, 2);
@@ -394,5 +397,16 @@ class OrderedTree {
   uint32_t nodes_ = 0;
   int height_ = 0;  // of inner nodes above the leaves
 };
+
+// A tree whose records are their own keys.
+template <typename Record>
+struct NaturalOrder {
+  using Key = Record;
+  using Probe = Record;
+  static Key key(const Record& record) { return record; }
+  static Probe probe(const Key& key) { return key; }
+};
+template <typename Record>
+using OrderedSet = OrderedTree<Record, NaturalOrder<Record>>;
 
 }  // namespace cobnut

@@ -27,9 +27,19 @@ class Consumer;
 
 struct PendingEntry {
   StreamId id;
-  Consumer* consumer = nullptr;
-  int64_t delivered_ms = 0;  // Unix ms, not negative
-  uint64_t deliveries = 0;   // RETRYCOUNT may set it to anything: it wraps
+  Consumer* consumer = nullptr;  // nullptr: it is released
+  // Unix ms, not negative. A released entry has its place among the released ones here.
+  int64_t delivered_ms = 0;
+  uint64_t deliveries = 0;
+
+  // XNACK FATAL sets this count, and further deliveries keep it.
+  static constexpr uint64_t kDeliveriesMax = INT64_MAX;
+  bool is_released() const { return consumer == nullptr; }
+  int64_t idle_since_ms() const { return is_released() ? 0 : delivered_ms; }
+  bool has_idled(int64_t idle_ms, int64_t now_ms) const {
+    return idle_ms == 0 || is_released() || now_ms - delivered_ms >= idle_ms;
+  }
+  uint64_t next_deliveries() const { return deliveries + (deliveries == kDeliveriesMax ? 0 : 1); }
 };
 
 class PendingTable {

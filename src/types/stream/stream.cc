@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "types/stream/stream_listpack.h"
@@ -377,7 +378,39 @@ bool StreamValue::drop_references(StreamId id) {
   return dropped;
 }
 
+// -- idempotent producers
+
+Producers& StreamValue::track_producers(ProducerLimits limits) {
+  if (producers_ == nullptr) producers_ = new (allocate(sizeof(Producers))) Producers();
+  producers_->free_some(*this, SIZE_MAX);
+  producers_->limits = limits;
+  return *producers_;
+}
+
+void StreamValue::drop_producers() {
+  if (producers_ == nullptr) return;
+  producers_->free_some(*this, SIZE_MAX);
+  producers_->~Producers();
+  release(reinterpret_cast<char*>(std::exchange(producers_, nullptr)), sizeof(Producers));
+}
+
+int64_t StreamValue::next_expiry_ms() const {
+  return producers_ != nullptr ? producers_->next_expiry_ms() : INT64_MAX;
+}
+
+size_t StreamValue::reap(int64_t now_ms, size_t limit, const Reaped&) {
+  return producers_ != nullptr ? producers_->free_expired(*this, now_ms, limit) : 0;
+}
+
 // -- as a whole
+
+bool StreamValue::is_extended() const {
+  if (producers_ != nullptr) return true;
+  for (auto group = groups_.first(); group; group.next()) {
+    if (!(*group)->released().empty()) return true;
+  }
+  return false;
+}
 
 bool StreamValue::add_block(StreamId first, Bytes pack) {
   if (blocks_.last() && tail_id_ >= first) {
@@ -407,14 +440,16 @@ bool StreamValue::set_facts(const Facts& facts) {
 }
 
 size_t StreamValue::elements() const {
-  size_t elements = length_;
+  size_t elements = length_ + (producers_ != nullptr ? producers_->stored_iids() : 0);
   for (auto group = groups_.first(); group; group.next())
     elements += (*group)->pending().size() + (*group)->consumers().size();
   return elements;
 }
 
 bool StreamValue::free_some(size_t elements) {
-  size_t freed = 0;
+  size_t freed = producers_ != nullptr ? producers_->free_some(*this, elements) : 0;
+  if (producers_ != nullptr && producers_->stored_iids() > 0) return true;
+  drop_producers();
   while (freed < elements) {
     const size_t blocks =
         blocks_.free_last_leaf(*this, [this](StreamBlock& block) { free_block(*this, block); });
@@ -440,6 +475,7 @@ Collection* StreamValue::copy(CollectionHeap& to) const {
     copied->blocks_.insert(*copied, copy_block(*copied, *block));
   for (auto group = groups_.first(); group; group.next())
     copied->groups_.insert(*copied, (*group)->copy(*copied));
+  if (producers_ != nullptr) producers_->copy_to(*copied, copied->track_producers({}));
   copied->length_ = length_;
   copied->entries_added_ = entries_added_;
   copied->last_id_ = last_id_;

@@ -12,6 +12,7 @@
 
 #include "types/stream/consumer_group.h"
 #include "types/stream/ordered_tree.h"
+#include "types/stream/producers.h"
 #include "types/stream/stream_block.h"
 
 namespace cobnut {
@@ -106,6 +107,14 @@ class StreamValue final : public AccountedCollection {
   // No group has the entry pending any more; false: none had.
   bool drop_references(StreamId id);
 
+  // -- idempotent producers
+  Producers* producers() const { return producers_; }  // nullptr: the stream has never had any
+  Producers& track_producers(ProducerLimits limits);   // forgets all iids, and keeps the counters
+  void drop_producers();
+  // Whether it tracks producers or has released entries. Of other servers, only Redis 8.8 and later
+  // can hold all of such a stream.
+  bool is_extended() const;
+
   // -- for DUMP and RESTORE: blocks in order (`first` and listpack_of()), and a stream from such.
   // Groups are made by create_group(), create_consumer() and assign(), which take what an attacker
   // sends.
@@ -126,6 +135,9 @@ class StreamValue final : public AccountedCollection {
   size_t elements() const override;
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
+  // What expires in a stream are the iids of its producers.
+  int64_t next_expiry_ms() const override;
+  size_t reap(int64_t now_ms, size_t limit, const Reaped& reaped) override;
 
  private:
   bool append_block(StreamId id, std::span<const Bytes> pairs, size_t capacity_max);
@@ -140,6 +152,7 @@ class StreamValue final : public AccountedCollection {
 
   Blocks blocks_;
   Groups groups_;
+  Producers* producers_ = nullptr;  // in the memory of the stream
   uint64_t length_ = 0;
   uint64_t entries_added_ = 0;
   StreamId last_id_, first_id_, max_deleted_id_;

@@ -175,7 +175,8 @@ std::optional<LogWriter::Cycle> LogCollector::begin_walk(Kind kind) {
   for (LogWriter::Cycle cycle; !stopped(); std::this_thread::sleep_for(kRest)) {
     if (!writer_.may_begin_cycle()) continue;
     run_with_all_shards(server_, [&] {
-      if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);  // I38
+      if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);       // I38
+      if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);  // I39
       cycle = writer_.begin_cycle();
       if (cycle.serial == 0) return;
       walk_.begin(kind);

@@ -34,7 +34,8 @@
 // (executor/stores/outbox_records.h), and Record::Kind::kRename. Format 4 adds Record::has_map_ttl.
 // A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
-// with its marks has format 5 then.
+// with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
+// producers or released entries.
 #pragma once
 
 #include <compare>
@@ -53,7 +54,8 @@ constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kMapTtlFormat = 4;
 constexpr uint16_t kModuleFormat = 5;
-constexpr uint16_t kFormat = 5;  // the newest that this server knows
+constexpr uint16_t kStreamFormat = 6;
+constexpr uint16_t kFormat = 6;  // the newest that this server knows
 constexpr size_t kUnit = 8;      // bytes
 
 struct FileHeader {

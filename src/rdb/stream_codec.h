@@ -1,0 +1,19 @@
+// Serialized streams that only Redis 8.8 and Cobnut can hold: StreamValue::is_extended(). A body is
+// what append_value_body() writes (codec.h). Any thread.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.h"
+#include "rdb/format.h"
+
+namespace cobnut::rdb {
+
+inline bool is_extended_stream(Bytes body) {
+  return body.starts_with(static_cast<char>(ValueType::kStreamListpacks5));
+}
+
+// The body for servers since Redis 7.0. The stream is in memory once more while it is made.
+std::string stream_fallback(Bytes body);
+
+}  // namespace cobnut::rdb

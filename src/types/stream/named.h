@@ -1,0 +1,36 @@
+// Objects that share one block of a stream's memory with their name: groups, consumers, producers.
+#pragma once
+
+#include <cstring>
+#include <new>
+
+#include "base/bytes.h"
+#include "types/stream/accounted.h"
+
+namespace cobnut {
+
+// An object with its name after it.
+template <typename T>
+T* make_named(AccountedCollection& memory, Bytes name) {
+  char* block = memory.allocate(sizeof(T) + name.size());
+  T* made = new (block) T();
+  if (!name.empty()) memcpy(block + sizeof(T), name.data(), name.size());
+  return made;
+}
+template <typename T>
+void free_named(AccountedCollection& memory, T* named) {
+  const size_t bytes = sizeof(T) + named->name().size();
+  named->~T();
+  memory.release(reinterpret_cast<char*>(named), bytes);
+}
+
+// Orders such objects by the bytes of their names.
+template <typename Named>
+struct NameOrder {
+  using Key = Named*;
+  using Probe = Bytes;
+  static Key key(Named* const& record) { return record; }
+  static Probe probe(Named* const& key) { return key->name(); }
+};
+
+}  // namespace cobnut
