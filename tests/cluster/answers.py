@@ -3,8 +3,9 @@ import os
 import re
 import shlex
 import socket
+from collections.abc import Container, Mapping
 
-from tests.harness import programs, resp, until
+from tests.harness import Server, programs, resp, until
 from tests.harness.cluster import Cluster, Node
 from tests.harness.slots import THIRDS, tag_of
 
@@ -32,10 +33,16 @@ def replies(cluster: Cluster) -> str:
     nodes = dict(zip("ABCR", cluster.form(replicas=1)))
     # Newer servers word some errors differently.
     judged = [name for name, node in nodes.items() if node.is_cobnut or "Redis 7" in programs.version(node.program)]
-    with open(REPLIES, encoding="utf-8") as file:
+    return check_replies(cluster, REPLIES, nodes, judged)
+
+
+def check_replies(cluster: Cluster, path: str, nodes: Mapping[str, Server], judged: Container[str]) -> str:
+    """Sends the requests of a file in the form of replies.txt."""
+    with open(path, encoding="utf-8") as file:
         text = file.read()
     for name, node in nodes.items():
-        text = text.replace(f"<{name}>", node.id).replace(f"<{name}-port>", str(node.port))
+        if isinstance(node, Node):
+            text = text.replace(f"<{name}>", node.id).replace(f"<{name}-port>", str(node.port))
     steps = re.findall(r"^(\w+)([?~]?) (.*?) *=> (.*)$", text, re.MULTILINE)
     connections = {who: cluster.connect(nodes[who[0]]) for who in {step[0] for step in steps}}
     wrong = []

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from tests.cluster.moves import await_end
 from tests.harness import HOST, until
 from tests.harness.resp import is_error
-from tests.maps.clusters import TAG, atomically, hold_atomic
+from tests.maps.clusters import SLOT, TAG, atomically, hold_atomic
 from tests.maps.stage import DURABLE, lines, run
 
 from .databases import BAD
@@ -76,6 +76,26 @@ def test_replica_is_reset(scene: Stage) -> None:
 def test_reset_in_transaction(scene: Stage) -> None:
     """the same inside EXEC"""
     check_outbox_ends(scene, reset_in_transaction, LOGGED)
+
+
+def test_replica_is_detached(scene: Stage) -> None:
+    """the same after CLUSTER REPLICATE NO ONE"""
+    check_outbox_ends(scene, lambda node: node.order("CLUSTER", "REPLICATE", "NO", "ONE"), LOGGED)
+
+
+def test_slot_is_flushed(scene: Stage) -> None:
+    """CLUSTER FLUSHSLOT deletes no row, and drops no write that waits; an import source is an ordinary client"""
+    store = scene.own_store()
+    master, = scene.store_cluster(store, BEHIND, 1)
+    client = scene.connect(master)
+    client.ok("CONFIG SET import-mode yes", "CLIENT IMPORT-SOURCE ON", f"SET m:{TAG}sent 1")
+    master.await_sent()
+    with store.away():
+        client.ok(f"SET m:{TAG}waits 2", f"CLUSTER FLUSHSLOT {SLOT}")
+        assert client.call("DBSIZE") == 0
+    master.await_sent()
+    assert store.rows() == {f"{TAG}sent": "1", f"{TAG}waits": "2"}
+    until("the key is loaded", lambda: client.call("GET", f"m:{TAG}sent") == b"1")
 
 
 def test_replica_changes_group(scene: Stage) -> None:

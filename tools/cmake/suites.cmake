@@ -45,6 +45,10 @@ add_test(NAME clusters COMMAND ${suite} cluster --except ${long_cluster} --binar
          --servers cobnut,redis)
 set_tests_properties(clusters PROPERTIES TIMEOUT 600 LABELS integration)
 
+# Valkey 9's commands for operators. `--valkey` compares them with that server.
+add_test(NAME admin COMMAND ${suite} admin --binary $<TARGET_FILE:cobnut>)
+set_tests_properties(admin PROPERTIES TIMEOUT 600 LABELS integration)
+
 # Backups through kills and cut links; all scenarios, and more rounds: `make backups`.
 set(long_backups all_die all_lose_data all_stop answers_anyway config_set eighth_node empty_master forgotten impatient
     loading_replica migrating_replica open_source_stops open_target_dies outvoted_setslot record_of_old_release
