@@ -27,6 +27,7 @@ class Table(NamedTuple):
     figures: list[Figure]
     columns: Sequence[str] = ()  # by default the servers
     title: str = ""  # in the plot
+    picture: str = ""  # a plot of its own, as SVG. Its file is named after the table
 
     def plotted(self) -> list[Figure]:
         return [figure for figure in self.figures if figure.in_plot]

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from tests.harness import Server, programs, resp
 
 KEY_BYTES = 16
-REQUESTS_PER_ROUND_TRIP = 2000
+REQUESTS_PER_ROUND_TRIP, BYTES_PER_ROUND_TRIP = 2000, 4 << 20
 CPUCLOCK_SCHED = 2
 OK = b"+OK\r\n"
 
@@ -64,10 +64,10 @@ class Metered(Server):
         ttl = ("EX", ttl_seconds) if ttl_seconds else ()
         # One encoded request serves for all keys. `load` would spend most of a benchmark's time on encoding.
         head, _, tail = resp.encode(("SET", key(0), b"x" * value_bytes, *ttl)).partition(key(0))
-        numbers = shuffled(keys)
+        numbers, step = shuffled(keys), min(REQUESTS_PER_ROUND_TRIP, BYTES_PER_ROUND_TRIP // len(tail) + 1)
         with self.connect() as client, client.socket.makefile("rb") as replies:
-            for first in range(0, keys, REQUESTS_PER_ROUND_TRIP):
-                batch = numbers[first:first + REQUESTS_PER_ROUND_TRIP]
+            for first in range(0, keys, step):
+                batch = numbers[first:first + step]
                 client.socket.sendall(b"".join([head + key(i) + tail for i in batch]))
                 if (got := replies.read(len(OK) * len(batch))) != OK * len(batch):
                     raise RuntimeError(f"{self.name} refused to be loaded: {got.replace(OK, b'')[:200]!r}")

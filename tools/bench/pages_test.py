@@ -101,6 +101,10 @@ class Pages(unittest.TestCase):
         pages.write(COMPARISON, self.root)
         self.assertEqual(self.files(), written)
 
+    def test_a_table_brings_its_own_plot(self) -> None:
+        pages.write(COMPARISON._replace(tables=[Table("cpu", "µs", [], picture="<svg/>")], is_whole=False), self.root)
+        self.assertEqual(self.files()[self.root / "docs/cpu.svg"], "<svg/>")
+
     def test_the_section_on_cores_is_written_alone(self) -> None:
         section = COMPARISON._replace(tables=[Table("cpu", "µs", [Figure("GET", [1, 2])])], is_whole=False)
         pages.write(section, self.root)

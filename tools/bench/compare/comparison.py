@@ -11,7 +11,7 @@ Part = Callable[[Run], list[Table]]
 OF_CORES: list[Part] = [commands.all_cores, commands.threads]
 PARTS: list[Part] = [
     commands.strings, commands.data_types, *OF_CORES, commands.with_tls,
-    footprint.keys, footprint.elements, footprint.hit_ratios,
+    footprint.keys, footprint.value_sizes, footprint.elements, footprint.hit_ratios,
     features.compressed_values, features.with_maps, features.flood, features.with_stores,
     persistence.log, persistence.disk, persistence.restarts, persistence.snapshots,
     replication.one_replica, replication.synchronous, replication.failovers, replication.migration]
