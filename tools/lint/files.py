@@ -1,10 +1,12 @@
 """What the checks share: our files, their includes, C++ without comments and strings."""
 import functools
+import hashlib
 import os
 import re
 import subprocess
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+CACHE = os.environ.get("COBNUT_CACHE", os.path.expanduser("~/.cache/cobnut"))  # all clones share it
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]', re.MULTILINE)
 # Whatever opens first wins, so that a quote in a comment or // in a string is not misread.
 TOKENS = re.compile(
@@ -25,6 +27,7 @@ def jobs() -> int:
     return int(subprocess.run([os.path.join(ROOT, "tools/jobs")], stdout=subprocess.PIPE, check=True).stdout)
 
 
+@functools.cache
 def read(path):
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
         return file.read()
@@ -58,3 +61,9 @@ def closure(path, seen=None):
                     closure(os.path.normpath(candidate), seen)
                     break
     return seen
+
+
+def fingerprint(path: str, *settings: str) -> str:
+    """Changes with the file, with our headers that it includes, and with the settings of a check."""
+    texts = [text for name_and_text in sorted(closure(path).items()) for text in name_and_text]
+    return hashlib.sha256("\0".join([*settings, *texts]).encode()).hexdigest()

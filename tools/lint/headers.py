@@ -2,7 +2,10 @@
 """Each header of src/, tests/ and tools/ must compile alone: whoever includes it needs to know nothing else.
 
 The compiler would spend most of its time on includes that many headers share. So these are precompiled. A header gets
-only such of them as it includes itself, directly or not.
+only such of them as it includes itself, directly or not. The compiler is the clang that comes with clang-tidy. It also
+precompiles the instances of their templates, which g++ would make again for each header.
+
+A header that passed gets a stamp, as in tidy.py.
 """
 import concurrent.futures
 import os
@@ -12,53 +15,81 @@ import tempfile
 
 import files
 
+STAMPS = os.path.join(files.CACHE, "headers")
+COMPILER = "clang++-22"
 FLAGS = ("-std=c++20 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
+         "-Wno-deprecated-declarations "  # of std::stable_sort() in libstdc++ 12
          "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I. "
          '-DCOBNUT_SOURCES="."').split()
 # The largest come first.
 SHARED = [frozenset(names.split()) for names in (
-    "process/server.h",
+    "process/server.h shard/port.h",
     "command/command.h",
+    "cluster/state/context.h",
+    "cluster/bus_step.h",
     "keyspace/keyspace.h",
-    "algorithm array functional map optional span string variant vector",
-    "atomic functional memory string vector",
-    "map optional string vector",
+    "keyspace/values/collection.h",
+    "algorithm array atomic functional memory optional span string string_view vector",
+    "atomic functional memory mutex vector",
+    "functional memory string string_view vector",
+    "algorithm memory optional span string string_view variant vector",
+    "memory string string_view vector",
+    "memory",
     "functional string",
-    "memory string",
+    "config/options.h",
+    "algorithm optional string string_view vector",
+    "atomic",
+    "mutex",
+    "optional string vector",
     "string vector",
     "string",
+    "algorithm",
+    "string_view",
+    "vector",
+    "cstdint",
     "",
 )]
 
 
-def included_by(header: str) -> set[str]:
-    return {name for text in files.closure(header).values() for _, _, name in files.includes(text)}
+def shared_part(header: str) -> frozenset[str]:
+    included = {name for text in files.closure(header).values() for _, _, name in files.includes(text)}
+    return next(filter(included.issuperset, SHARED))
 
 
-def precompile(names: frozenset[str], path: str) -> None:
+def stamp_of(header: str) -> str:
+    return os.path.join(STAMPS, files.fingerprint(header, files.read("tools/lint/headers.py")))
+
+
+def precompile(names: frozenset[str], folder: str) -> list[str]:
+    """The flags that use the result. If there is a fault, there are none, and the header with the fault fails later."""
+    path = os.path.join(folder, f"{SHARED.index(names)}.hh")
     with open(path, "w", encoding="utf-8") as file:
         file.writelines(f"#include <{name}>\n" for name in sorted(names))
-    # If that fails, the compiler reads the text instead, and the header with the fault fails alone.
-    subprocess.run(["g++", *FLAGS, path], cwd=files.ROOT, stderr=subprocess.DEVNULL, check=False)
+    run = subprocess.run([COMPILER, *FLAGS, "-fpch-instantiate-templates", path, "-o", f"{path}.pch"],
+                         cwd=files.ROOT, stderr=subprocess.DEVNULL, check=False)
+    return ["-include-pch", f"{path}.pch"] if run.returncode == 0 else []
 
 
-def compiles(header: str, precompiled: dict[frozenset[str], str]) -> bool:
-    shared = next(filter(included_by(header).issuperset, SHARED))
+def compiles(header: str, precompiled: list[str]) -> bool:
     # From standard input: a `#pragma once` in the main file would be a warning.
-    run = subprocess.run(["g++", "-x", "c++", "-fsyntax-only", *FLAGS, "-include", precompiled[shared], "-"],
+    run = subprocess.run([COMPILER, "-x", "c++", "-fsyntax-only", *FLAGS, *precompiled, "-"],
                          input=f'#include "{header}"\n', cwd=files.ROOT, text=True, check=False)
-    if run.returncode != 0:
+    if run.returncode == 0:
+        open(stamp_of(header), "wb").close()
+    else:
         print(f"{header} does not compile alone", flush=True)
     return run.returncode == 0
 
 
 def main() -> int:
-    headers = files.ours("src/*.h", "tests/*.h", "tools/*.h")
+    os.makedirs(STAMPS, exist_ok=True)
+    parts = {header: shared_part(header) for header in files.ours("src/*.h", "tests/*.h", "tools/*.h")
+             if not os.path.exists(stamp_of(header))}
+    needed = [names for names in SHARED if names in parts.values()]
     with (tempfile.TemporaryDirectory() as folder,
           concurrent.futures.ThreadPoolExecutor(files.jobs()) as pool):
-        precompiled = {names: os.path.join(folder, f"{number}.h") for number, names in enumerate(SHARED)}
-        list(pool.map(precompile, precompiled.keys(), precompiled.values()))
-        return 0 if all(list(pool.map(lambda header: compiles(header, precompiled), headers))) else 1
+        precompiled = dict(zip(needed, pool.map(lambda names: precompile(names, folder), needed)))
+        return 0 if all(list(pool.map(lambda header: compiles(header, precompiled[parts[header]]), parts))) else 1
 
 
 if __name__ == "__main__":

@@ -12,7 +12,6 @@ names another folder).
 """
 import collections
 import concurrent.futures
-import hashlib
 import json
 import os
 import re
@@ -24,7 +23,7 @@ import tempfile
 import files
 import groups
 
-STAMPS = os.path.join(os.environ.get("COBNUT_CACHE", os.path.expanduser("~/.cache/cobnut")), "tidy")
+STAMPS = os.path.join(files.CACHE, "tidy")
 JOINED = os.path.join(files.ROOT, ".cache", "tidy")  # below .clang-tidy, which holds for these files too
 GROUP_FILES_MAX = 30
 WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option",
@@ -48,12 +47,8 @@ def flags_by_path(build: str) -> dict[str, Flags]:
 
 
 def stamp_of(path: str, flags: Flags) -> str:
-    digest = hashlib.sha256(" ".join(flags).replace(files.ROOT, "").encode())
-    for name, text in sorted(files.closure(path).items()):
-        digest.update(f"{name}\0{text}\0".encode())
-    for name in (".clang-tidy", "tools/lint/tidy.py"):
-        digest.update(files.read(name).encode())
-    return os.path.join(STAMPS, digest.hexdigest())
+    settings = " ".join(flags).replace(files.ROOT, ""), files.read(".clang-tidy"), files.read("tools/lint/tidy.py")
+    return os.path.join(STAMPS, files.fingerprint(path, *settings))
 
 
 def is_test(path: str) -> bool:
