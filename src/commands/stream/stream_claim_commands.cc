@@ -165,7 +165,9 @@ void cmd_xclaim(Context& cx, Args args) {
   // A time that cannot be (of a client whose clock is wrong) is now, as is none.
   const int64_t now_ms = cx.keys.now_ms();
   int64_t delivered_ms = options->delivered_ms.value_or(now_ms);
-  if (delivered_ms < 0 || delivered_ms > now_ms) delivered_ms = now_ms;
+  constexpr int64_t kRoundingMs = 2;  // by which a master with the same clock may seem ahead
+  const int64_t latest_ms = now_ms + (cx.client.replays ? kRoundingMs : 0);
+  if (delivered_ms < 0 || delivered_ms > latest_ms) delivered_ms = now_ms;
   for (const StreamId id : ids) claim_one(claim, *options, delivered_ms, id);
   claim.reply_claimed();
   claim.tell();
