@@ -7,13 +7,15 @@ of servers that may be missing here. The others run for each real server.
 import contextlib
 import os
 import random
-import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
-from tests.harness import WAIT_SECONDS, Client, Runner, Scene, Server, programs, resp, until
+from tests.harness import Client, Runner, Server, programs, resp, until
 from tests.harness.runner import named
-from tests.replicas import contents, load
+from tests.replicas import load
 from tools.differ import generators
+
+from . import streams
+from .bench import Bench, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 LATER = 33_000_000_000_000  # Unix time in ms
 RANDOM_REQUESTS = 2000
@@ -30,12 +32,6 @@ FOLLOWED = {
     "set IFDNE": "SET text new IFDNE 0000000000000000",
     "hsetex NX": f"HSETEX other NX PXAT {LATER} FIELDS 1 f v",
     "hsetex XX": "HSETEX hash XX FIELDS 1 g v",
-    "xadd IDMP": "XADD stream IDMP producer 1 * f v",
-    "xadd IDMPAUTO": "XADD stream IDMPAUTO producer * f v",
-    "xcfgset": "XCFGSET stream IDMP-MAXSIZE 5",
-    "xidmprecord": "XIDMPRECORD stream producer 2 1-1",
-    "xnack": "XNACK stream group FAIL IDS 1 1-1",
-    "xreadgroup CLAIM": "XREADGROUP GROUP group other CLAIM 0 STREAMS stream >",
     "zinterstore COUNT": "ZINTERSTORE result 2 places places AGGREGATE COUNT",
     "zunionstore COUNT": "ZUNIONSTORE result 2 places places AGGREGATE COUNT",
 }
@@ -52,100 +48,6 @@ SCRIPTS = ["for i = 1, 5 do redis.call('rpush', KEYS[1], math.random(1000000)) e
            "redis.call('sadd', 's', 'p', 'd', 'x', 'b'); "
            "redis.call('rpush', KEYS[1], unpack(redis.call('smembers', 's')))",
            "redis.call('select', 3); redis.call('publish', 'news', 'x'); redis.call('set', 'k', ARGV[1])"]
-
-
-class Bench(Scene):
-    """Starts real servers, and plays scripted ones."""
-
-    def start(self, name: str, program: str = "", flags: str = "", master: int = 0) -> Server:
-        program = program or self.binary
-        words = ["--save", "", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600", *flags.split()]
-        words += ["--threads", "2"] if programs.is_cobnut(program) else []
-        words += ["--replicaof", "127.0.0.1", str(master)] if master else []
-        server = self.add(Server(program, words, name=name, parent=self.folder))
-        server.connect().close()
-        return server
-
-    def scripted_replica(self, master: Server, *said: str) -> Client:
-        """A connection that has said this of itself, has got its snapshot, and reads the stream."""
-        client = self.connect(master)
-        assert client.call("REPLCONF", *said) == b"OK"
-        client.send_requests([("PSYNC", "?", -1)])
-        while not (line := client.file.readline()).startswith(b"$"):
-            assert line, "the master has closed the link"
-        client.file.read(int(line[1:]))
-        return client
-
-    def replica_of_script(self, flags: str = "",
-                          snapshot: bytes = b"REDIS0004\xff") -> tuple[Server, Callable[[list[list[object]]], None]]:
-        """A replica of a scripted master, and a function that sends it requests and waits until it has run them."""
-        listener = self.endings.enter_context(socket.create_server(("127.0.0.1", 0)))
-        listener.settimeout(WAIT_SECONDS)
-        replica = self.start("replica", flags=flags, master=listener.getsockname()[1])
-        link = self.endings.enter_context(listener.accept()[0])
-        for line in link.makefile("rb"):
-            if line == b"PSYNC\r\n":
-                break
-            if line in (b"PING\r\n", b"REPLCONF\r\n"):
-                link.sendall(b"+OK\r\n")
-        link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(snapshot), snapshot))
-        sent = bytearray()
-
-        def send(requests: list[list[object]]) -> None:
-            data = b"".join(map(resp.encode, requests))
-            link.sendall(data)
-            sent.extend(data)
-            until("the replica has run the requests",
-                  lambda: replica.info("replication")["slave_repl_offset"] == str(len(sent)))
-        return replica, send
-
-
-def do(server: Server, *lines: str) -> None:
-    for line in lines:
-        reply = server.ask(*line.split())
-        assert not isinstance(reply, resp.Error), f"{line} at {server.name}: {reply}"
-
-
-def catch_up(master: Server, *replicas: Server) -> None:
-    """Waits until the replicas have all of the master's changes, and its offset."""
-    def is_up(replica: Server) -> bool:
-        return replica.info("replication").get("master_link_status") == "up"
-
-    def has_all(replica: Server) -> bool:
-        return replica.info("replication")["slave_repl_offset"] == master.info("replication")["master_repl_offset"]
-
-    until("the replicas have synced", lambda: all(map(is_up, replicas)))
-    mark = b"%d" % random.getrandbits(60)
-    master.ask("SET", "{mark}", mark)
-    until("the replicas have caught up",
-          lambda: all(replica.ask("GET", "{mark}") == mark and has_all(replica) for replica in replicas))
-
-
-def assert_failures(replica: Server, count: int) -> None:
-    errors = {name: int(about.removeprefix("count=")) for name, about in replica.info("errorstats").items()}
-    errors.pop("errorstat_LOADING", None)  # the test itself has got those
-    assert sum(errors.values()) == count, [line for line in replica.log().splitlines() if "CRITICAL" in line][:10]
-    until("the failures are counted",
-          lambda: replica.info("replication")["cobnut_master_commands_failed"] == str(count))
-
-
-def assert_equal(one: Server, other: Server, after: str) -> None:
-    both = []
-    for server in (one, other):
-        with server.connect() as client:
-            both.append(contents.Reader(client, {name.upper().encode() for name in flags_of(server)}, False).read())
-    found = contents.differences(*both)
-    assert not found, f"after {after}: {list(found.items())[:3]}"
-
-
-def flags_of(server: Server) -> dict[str, set[bytes]]:
-    """The flags of each command and subcommand."""
-    def walk(rows: list) -> Iterator[tuple[str, set[bytes]]]:
-        for row in rows:
-            yield row[0].decode().lower(), set(row[2])
-            yield from walk(row[9] if len(row) > 9 else [])
-    with server.connect() as client:
-        return dict(walk(client.call("COMMAND")))
 
 
 def options_of(client: Client, command: str) -> set[str]:
@@ -168,10 +70,6 @@ def commands_until(client: Client, last: bytes) -> list[bytes]:
             client.file.read(1)
         names.append(client.read()[0].upper())
     return names
-
-
-def version_of(program: str) -> tuple[int, ...]:
-    return tuple(map(int, programs.version(program).split()[1].split(".")))
 
 
 # -- with scripted peers
@@ -294,8 +192,7 @@ def command_list(bench: Bench, program: str) -> None:
         digest = master.ask("DIGEST", "text")
         do(master, line.replace("<digest>", digest.decode() if isinstance(digest, bytes) else ""))
         catch_up(master, replica)
-        if not line.startswith("XNACK"):  # its entries get a consumer without a name here
-            assert_equal(master, replica, line)
+        assert_equal(master, replica, line)
     catch_up(master, replica)
     assert_failures(replica, 0)
     counted = [line for name, line in COUNTED.items() if name in unlisted]
@@ -409,6 +306,8 @@ def field_ttls_of_real_replica(bench: Bench, program: str) -> None:
 ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
                        field_ttls_of_real_replica])
+ONCE |= named(streams.ONCE)
+FOR_EACH_PEER |= named(streams.FOR_EACH_PEER)
 
 
 def main() -> int:

@@ -18,6 +18,7 @@ DEADLINES = {b"hash": (b"HPEXPIRETIME", b"FIELDS"), b"set": (b"SPEXPIRETIME", b"
              b"zset": (b"ZPEXPIRETIME", b"MEMBERS")}
 # Of a stream: how it is stored, and when a consumer was seen, which each server notes for itself.
 NOT_COMPARED = {b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"active-time"}
+NOT_COMPARED |= {b"iids-duplicates"}  # Cobnut does not send this counter
 # Real servers do not send all that changes these, and do not take all that is sent. Nor do they send a consumer that
 # has got nothing.
 NOT_SENT = {b"entries-read", b"lag"}

@@ -346,7 +346,8 @@ def arguments():
     )
     parser.add_argument("--binary", default="build/cobnut")
     parser.add_argument("--reference", default="valkey", help="valkey, redis, or the path of a server")
-    parser.add_argument("--types", default=",".join(generators.TYPES), help="some of %(default)s")
+    parser.add_argument("--types", default=",".join(generators.TYPES),
+                        help="some of %(default)s; or stream88, with Redis 8.8 as the reference")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=20000, help="commands a protocol")
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")
@@ -356,7 +357,7 @@ def arguments():
     options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
     options.types = options.types.split(",")
     for name in options.types:
-        if name not in generators.TYPES:
+        if name not in generators.ALL_TYPES:
             parser.error(f"no type called {name!r}")
     return options
 

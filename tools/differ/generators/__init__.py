@@ -10,6 +10,7 @@ many as those of the rows. Between them come looks at what the last one has made
 
 from . import (
     bitmaps,
+    extended_streams,
     geo,
     grammar,
     hashes,
@@ -37,13 +38,15 @@ TYPES = {
     "geo": geo,
     "server": server,
 }
+# With those that take part only if they are named, because the usual reference lacks them.
+ALL_TYPES = TYPES | {"stream88": extended_streams}
 # No nonsense in these: a time-out of 0 waits for ever, a count or an offset of two thousand million fills memory, and
 # so on. (Their wrong numbers of arguments are in sweeps.py.)
 DANGEROUS = [b"BLPOP", b"BRPOP", b"BLMOVE", b"BLMPOP", b"BRPOPLPUSH", b"BZPOPMIN", b"BZPOPMAX", b"BZMPOP"]
 DANGEROUS += [b"HRANDFIELD", b"SRANDMEMBER", b"ZRANDMEMBER", b"SETBIT", b"BITFIELD", b"WAIT"]
 DANGEROUS += [b"DEBUG", b"CLIENT", b"CONFIG"]
 DANGEROUS += [b"PEXPIRE", b"PSETEX"]  # a few milliseconds run out on one server before the other
-RULES = {name: rule for module in TYPES.values() for name, rule in module.RULES.items()}
+RULES = {name: rule for module in ALL_TYPES.values() for name, rule in module.RULES.items()}
 
 
 DIGESTED = [b"DEBUG", b"DIGEST-VALUE"]
@@ -54,7 +57,8 @@ class Generator:
 
     def __init__(self, rng, types, docs=()):
         # Keys are always there: times to live, copies and deletions concern every type.
-        modules = [TYPES[name] for name in types] + ([] if "key" in types else [keys])
+        # The exception is stream88, since Redis 8.8 answers some of their commands otherwise than 7.2.
+        modules = [ALL_TYPES[name] for name in types] + ([] if {"key", "stream88"} & set(types) else [keys])
         self.arguments = Arguments(rng, sorted({key for module in modules for key in module.KEYS}))
         self.makers = []
         self.last_key = b""
@@ -87,7 +91,7 @@ class Generator:
         a = self.arguments
         words = a.rng.choice(self.makers)()
         if isinstance(words, list) and type(words) is not list:
-            return words  # an inline request
+            return words  # an inline request, or one that must stay as it is
         dangerous = words[0].upper() in DANGEROUS or any(word.upper() == b"BLOCK" for word in words)
         words = [a.mixed_case(words[0])] + words[1:]
         words = words if dangerous else a.nonsense(words)

@@ -21,6 +21,9 @@ GROUPS = {
 LEFT_OUT = {b"wait", b"waitaof", b"migrate", b"pfdebug", b"pfselftest", b"flushall"}
 LEFT_OUT |= {b"object|help", b"xgroup|help", b"xinfo|help"}  # in our own words
 LEFT_OUT |= {b"blpop", b"brpop", b"blmove", b"blmpop", b"brpoplpush", b"bzpopmin", b"bzpopmax", b"bzmpop"}
+# Their outcome depends on the clock, and on the make of a replica. extended_streams.py sends them.
+LEFT_OUT |= {b"xnack", b"xcfgset", b"xidmprecord"}
+LEFT_OUT_ARGUMENTS = {(b"xadd", b"idmp"), (b"xreadgroup", b"min-idle-time")}
 LEXICAL = {b"zrangebylex", b"zrevrangebylex", b"zlexcount", b"zremrangebylex"}
 
 EDGES = NUMBERS + NOT_NUMBERS + [
@@ -85,6 +88,7 @@ class Grammar:
         if b"|".join(words) in LEFT_OUT or b"subcommands" in about:
             return []
         arguments = [as_dict(argument) for argument in about.get(b"arguments", [])]
+        arguments = [each for each in arguments if (words[0], each[b"name"]) not in LEFT_OUT_ARGUMENTS]
         return [(2, lambda: self.request(words, arguments))]
 
     # -- one request

@@ -144,6 +144,9 @@ def rows(a):
 INTERNAL = (b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"active-time", b"idle", b"inactive")
 # Valkey 8.1 counts otherwise than 8.0 once entries are deleted, and its test suite asks for that.
 INTERNAL += (b"entries-read", b"lag")
+# Redis 8.8 shows these for every stream, and Cobnut only for one with producers or released entries.
+UNUSED = [(b"idmp-duration", 100), (b"idmp-maxsize", 100), (b"pids-tracked", 0), (b"iids-tracked", 0),
+          (b"iids-added", 0), (b"iids-duplicates", 0), (b"nacked-count", 0)]
 
 
 def without_moments(reply):
@@ -151,9 +154,12 @@ def without_moments(reply):
     if isinstance(reply, tuple) or not isinstance(reply, list):
         return reply
     if type(reply) is list and len(reply) % 2 == 0 and reply and isinstance(reply[0], bytes):
-        return [part for name, value in rules.pairs(reply) for part in (name, masked_field(name, value))]
-    made = [(name, masked_field(name, value)) for name, value in reply] if is_map(reply) else None
-    return type(reply)(made if made is not None else map(without_moments, reply))
+        return [part for field in masked_fields(rules.pairs(reply)) for part in field]
+    return type(reply)(masked_fields(reply) if is_map(reply) else map(without_moments, reply))
+
+
+def masked_fields(fields: list[tuple[bytes, object]]) -> list[tuple[bytes, object]]:
+    return [(name, masked_field(name, value)) for name, value in fields if (name, value) not in UNUSED]
 
 
 def is_map(reply):
@@ -169,9 +175,9 @@ def masked_field(name, value):
 
 
 def without_idle(reply):
-    """XPENDING's extended form: id, consumer, idle, count; the idle time only as more or less than an hour."""
+    """XPENDING's extended form: id, consumer, idle, count; the idle time only as -1, or more or less than an hour."""
     if isinstance(reply, list) and reply and isinstance(reply[0], list):
-        return [[i, c, idle >= 3_600_000, n] for i, c, idle, n in reply]
+        return [[i, c, min(idle // 3_600_000, 1), n] for i, c, idle, n in reply]
     return reply
 
 
