@@ -14,7 +14,7 @@ from tests.harness.runner import named
 from tests.replicas import load
 from tools.differ import generators
 
-from . import streams
+from . import conditions, streams
 from .bench import Bench, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 LATER = 33_000_000_000_000  # Unix time in ms
@@ -26,12 +26,6 @@ POLYGON = "BYPOLYGON 4 10 35 16 35 16 39 13 40"
 FOLLOWED = {
     "trimslots": "",  # it needs a cluster: see slots_of_a_cluster()
     **{f"bitop {name}": f"BITOP {name} result text text2" for name in ("ANDOR", "DIFF", "DIFF1", "ONE")},
-    "delex IFDEQ": "DELEX text IFDEQ <digest>",
-    "delex IFDNE": "DELEX text IFDNE 0000000000000000",
-    "set IFDEQ": "SET text new IFDEQ <digest>",
-    "set IFDNE": "SET text new IFDNE 0000000000000000",
-    "hsetex NX": f"HSETEX other NX PXAT {LATER} FIELDS 1 f v",
-    "hsetex XX": "HSETEX hash XX FIELDS 1 g v",
     "zinterstore COUNT": "ZINTERSTORE result 2 places places AGGREGATE COUNT",
     "zunionstore COUNT": "ZUNIONSTORE result 2 places places AGGREGATE COUNT",
 }
@@ -188,9 +182,7 @@ def command_list(bench: Bench, program: str) -> None:
     if isinstance(master.ask("GEOSEARCH", "none", *POLYGON.split()), list):
         requests += [f"GEOSEARCHSTORE result places {POLYGON} {more}" for more in ("", "STOREDIST", "COUNT 1")]
     for line in requests:
-        do(master, *BEFORE_EACH)
-        digest = master.ask("DIGEST", "text")
-        do(master, line.replace("<digest>", digest.decode() if isinstance(digest, bytes) else ""))
+        do(master, *BEFORE_EACH, line)
         catch_up(master, replica)
         assert_equal(master, replica, line)
     catch_up(master, replica)
@@ -306,8 +298,8 @@ def field_ttls_of_real_replica(bench: Bench, program: str) -> None:
 ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
                        field_ttls_of_real_replica])
-ONCE |= named(streams.ONCE)
-FOR_EACH_PEER |= named(streams.FOR_EACH_PEER)
+ONCE |= named(conditions.ONCE + streams.ONCE)
+FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + streams.FOR_EACH_PEER)
 
 
 def main() -> int:

@@ -347,7 +347,7 @@ def arguments():
     parser.add_argument("--binary", default="build/cobnut")
     parser.add_argument("--reference", default="valkey", help="valkey, redis, or the path of a server")
     parser.add_argument("--types", default=",".join(generators.TYPES),
-                        help="some of %(default)s; or stream88, with Redis 8.8 as the reference")
+                        help="some of %(default)s; or stream88, string88 against Redis 8.8, hash91 against Valkey 9.1")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=20000, help="commands a protocol")
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")

@@ -10,9 +10,11 @@ many as those of the rows. Between them come looks at what the last one has made
 
 from . import (
     bitmaps,
+    digests,
     extended_streams,
     geo,
     grammar,
+    hash_conditions,
     hashes,
     hyperloglogs,
     keys,
@@ -39,7 +41,7 @@ TYPES = {
     "server": server,
 }
 # With those that take part only if they are named, because the usual reference lacks them.
-ALL_TYPES = TYPES | {"stream88": extended_streams}
+ALL_TYPES = TYPES | {"stream88": extended_streams, "string88": digests, "hash91": hash_conditions}
 # No nonsense in these: a time-out of 0 waits for ever, a count or an offset of two thousand million fills memory, and
 # so on. (Their wrong numbers of arguments are in sweeps.py.)
 DANGEROUS = [b"BLPOP", b"BRPOP", b"BLMOVE", b"BLMPOP", b"BRPOPLPUSH", b"BZPOPMIN", b"BZPOPMAX", b"BZMPOP"]
@@ -57,8 +59,9 @@ class Generator:
 
     def __init__(self, rng, types, docs=()):
         # Keys are always there: times to live, copies and deletions concern every type.
-        # The exception is stream88, since Redis 8.8 answers some of their commands otherwise than 7.2.
-        modules = [ALL_TYPES[name] for name in types] + ([] if {"key", "stream88"} & set(types) else [keys])
+        # The exception is a newer reference, which answers some of their commands otherwise than 7.2.
+        adds_keys = "key" not in types and set(types) <= TYPES.keys()
+        modules = [ALL_TYPES[name] for name in types] + ([keys] if adds_keys else [])
         self.arguments = Arguments(rng, sorted({key for module in modules for key in module.KEYS}))
         self.makers = []
         self.last_key = b""
