@@ -2,10 +2,12 @@
 
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <thread>
 
 #include "base/log.h"
 #include "command/table.h"
+#include "replication/ack_watch.h"
 #include "replication/test_loop.h"
 
 namespace cobnut::replication {
@@ -63,6 +65,7 @@ class Master final : private Replicas::Host {
   void close_all() {
     loop_.run([&] { replicas.close_all(""); });
   }
+  void run(const std::function<void()>& work) { loop_.run(work); }
   // Only the loop's thread may look at `replicas`, which changes whenever a socket closes.
   bool holds(const std::function<bool()>& condition) {
     bool result = false;
@@ -282,6 +285,75 @@ TEST_CASE("replicas: redis-cli --rdb gets the data, and no stream") {
   master.wait([&] { return master.replicas.links()[0]->state() == ReplicaLink::State::kDone; });
   master.close_all();
   CHECK(tool.read(1).empty());
+}
+
+// A master with one replica, and a client's loop that has sent enough changes to watch it.
+struct WatchedMaster {
+  WatchedMaster() {
+    master.adopt(replica, {"PSYNC", master.id, "6"},
+                 {"capa", "psync2", "capa", "cobnut", "capa", kStreamsCapability});
+    CHECK(replica.read_line() == "+CONTINUE " + master.id);
+    loop.run([&] {
+      watch.open(loop.loop);
+      for (int i = 0; i < AckWatch::kSendsLeast; i++) acks.note_send();
+    });
+    master.run([&] { acks.begin_if_due(); });
+  }
+  ~WatchedMaster() {
+    master.run([&] { acks.end(); });
+    loop.run([&] { watch.close(); });
+  }
+
+  // On the client's loop, once its watch has reported the socket.
+  bool try_read() {
+    while (!is_readable.load()) std::this_thread::yield();
+    bool goes_on = false;
+    loop.run([&] {
+      goes_on = acks.try_read();
+      is_readable.store(false);
+    });
+    return goes_on;
+  }
+  std::function<bool()> has(uint64_t offset) {
+    return [this, offset] { return master.replicas.links()[0]->acknowledged() == offset; };
+  }
+
+  Master master;
+  Sockets replica;
+  AckWatch acks{master.replicas};
+  std::atomic<bool> is_readable{false};
+  SocketWatch watch{[this] { is_readable.store(true); }};
+  TestLoop loop;
+};
+
+TEST_CASE_FIXTURE(WatchedMaster, "replicas: a loop reads the ACKs for one sleep of the thread") {
+  replica.write("REPLCONF ACK 3\r\nREPLCONF A");
+  CHECK(!master.holds(has(3)));
+  CHECK(try_read());
+  CHECK(master.holds(has(3)));
+  master.run([&] {
+    acks.end();
+    acks.begin_if_due();
+  });
+  replica.write("CK 4\r\n");
+  master.wait(has(4));
+}
+
+TEST_CASE_FIXTURE(WatchedMaster, "replicas: a watch has to end when another thread sends") {
+  loop.run([&] { CHECK(acks.note_send()); });
+  CHECK(!acks.note_send());
+}
+
+TEST_CASE_FIXTURE(WatchedMaster, "replicas: a loop that watches leaves the closing to the thread") {
+  SUBCASE("a command") { replica.write("SET k v\r\nREPLCONF ACK 3\r\n"); }
+  SUBCASE("a protocol error") { replica.write("*x\r\n"); }
+  SUBCASE("a long request") { replica.write(std::string(5000, 'x')); }
+  SUBCASE("the end") { shutdown(replica.mine, SHUT_WR); }
+  CHECK(!try_read());
+  CHECK(master.holds([&] { return !master.replicas.links()[0]->is_closing(); }));
+  CHECK(!master.holds(has(3)));
+  master.run([&] { acks.end(); });
+  master.wait([&] { return master.replicas.is_empty(); });
 }
 
 }  // namespace

@@ -1,6 +1,9 @@
 """Single small writes, which take the short way on both sides, where they have to leave it."""
+import select
+
 from tests.harness import until
 
+from .link_cluster import CLUSTER, form_group
 from .link_scene import LinkScene, Linked
 
 
@@ -48,3 +51,37 @@ def test_single_write_serves_reader(scene: LinkScene) -> None:
     until("the client is blocked", lambda: replica.number("blocked_clients") == 1)
     assert master.ask("XADD", "stream", "1-1", "field", "value") == b"1-1"
     assert reader.read() == [[b"stream", [[b"1-1", [b"field", b"value"]]]]]
+
+
+def test_single_backed_writes(scene: LinkScene) -> None:
+    """One client's loop reads the acknowledgements, while the backup pauses, loses its link, and takes over."""
+    master, replica = (scene.start(name, *CLUSTER, "--backup-count", "1", "--threads", "2")
+                       for name in ("master", "replica"))
+    form_group(master, replica)
+    until("the replica is a backup", lambda: master.number("cluster_backups_missing") == 0
+          and master.number("cluster_roster_settled") == 1)
+    client, other, reader = scene.connect(master), scene.connect(master), scene.connect(replica)
+    assert reader.call("READONLY") == b"OK"
+
+    def write(writer=client) -> None:
+        for _ in range(30):
+            assert writer.call("INCR", "count") == int(reader.call("GET", "count"))
+
+    write()
+    write(other)
+    write()
+    replica.pause()
+    client.send_requests([("SET", "k", "held")])
+    assert not select.select([client.socket], [], [], 0.15)[0], "the reply has left without the backup"
+    replica.resume()
+    assert client.read() == b"OK"
+    for node, peer in ((replica, "master"), (master, "replica")):
+        write()
+        resyncs = master.number("sync_partial_ok")
+        assert node.ask("CLIENT", "KILL", "TYPE", peer) == 1
+        while master.number("sync_partial_ok") == resyncs:
+            write()
+    write()
+    count = client.call("GET", "count")
+    replica.order("CLUSTER", "FAILOVER")
+    until("the replica has taken over", lambda: replica.ask("GET", "count") == count)
