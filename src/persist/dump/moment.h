@@ -25,6 +25,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/hash.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/table/scan_progress.h"
 #include "process/saver.h"
@@ -47,7 +48,8 @@ class MomentOfShard final : private MutationListener {
   bool walk(int64_t budget_us, int* db, rdb::KeyRecords* records);
 
   struct Names {
-    std::unordered_set<std::string> all;
+    // With std::hash, libstdc++ would compare a name with all others in a small set.
+    std::unordered_set<std::string, KeyedHash> all;
     uint64_t bytes = 0;
   };
   struct Database {
