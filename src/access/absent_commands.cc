@@ -10,8 +10,7 @@ constexpr Bytes kAbsentNames =
     " @array @cms @cuckoo @tdigest @timeseries @topk"
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget"
     " armset arnext arop arring arscan arseek arset"
-    " cluster|migration digest"
-    " module|load module|loadex module|unload sflush trimslots"
+    " cluster|migration module|load module|loadex module|unload sflush trimslots"
     " vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim ";
 
 // The commands of a module begin alike.
