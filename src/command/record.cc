@@ -42,8 +42,8 @@ uint64_t record_header(const Record& record) {
   return kind << 32 | key_word << 40 | database << 48;
 }
 
-// Grows the string once for all words. False: the record is so long that zeroing its room would cost
-// more than that saves, and nothing was appended.
+// Grows the string once for all words. False: the record is so long that zeroing its room would
+// cost more than that saves, and nothing was appended.
 bool append_short_words(std::string& to, const Record& record) {
   constexpr size_t kShortBytesMax = 1024;
   size_t bytes = kHeaderBytes + bytes_of_length(record.words.size());

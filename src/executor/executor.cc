@@ -213,8 +213,8 @@ template <bool kHasModes>
   return outcome;
 }
 
-// CLIENT REPLY, NO-TOUCH, IMPORT-SOURCE and CACHING, ASKING, MULTI, RESP2 clients that have subscribed to
-// something, and those that came while the data was loaded or a script was slow.
+// CLIENT REPLY, NO-TOUCH, IMPORT-SOURCE and CACHING, ASKING, MULTI, RESP2 clients that have
+// subscribed to something, and those that came while the data was loaded or a script was slow.
 void Executor::run_with_modes(const Request& request, Bytes refused) {
   using Replies = Session::Replies;
   Session& session = *request.session;

@@ -46,7 +46,8 @@ Result<std::unique_ptr<FileBytes>> FileBytes::read(const std::string& path) {
   auto opened = open(path);
   if (!opened.ok()) return opened;
   FileBytes& file = **opened;
-  // Faulting in small pages takes several times as long as the copy. A kernel may refuse the advice.
+  // Faulting in small pages takes several times as long as the copy. A kernel may refuse the
+  // advice.
   madvise(file.at_, file.size_, MADV_HUGEPAGE);
   file.bring(file.at_ + file.size_);
   close(std::exchange(file.file_, -1));

@@ -7,7 +7,8 @@
 namespace cobnut::cluster {
 namespace {
 
-// `redis-cli --cluster` sends REPLICATE a few seconds after MEET. An operator gets the same time after REPLICATE NO ONE.
+// `redis-cli --cluster` sends REPLICATE a few seconds after MEET. An operator gets the same time
+// after REPLICATE NO ONE.
 constexpr int64_t kOperatorsTurnMs = 10'000;
 
 }  // namespace

@@ -34,7 +34,8 @@ void cmd_time(Context& cx, Args) {
   cx.reply.bulk_integer(now_us % 1'000'000);
 }
 
-// `all` leaves keysizes out: exporters ask for `all` at each scrape, and the section reads all keys.
+// `all` leaves keysizes out: exporters ask for `all` at each scrape, and the section reads all
+// keys.
 void cmd_info(Context& cx, Args args) {
   const std::span<const Bytes> sections = args.words().subspan(1);
   std::string text = info_text(gather_metric_facts(cx.server), sections);

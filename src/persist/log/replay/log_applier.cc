@@ -22,8 +22,8 @@ LogPlace::Area area_of(const CheckedFile& file) {
   return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
 }
 
-// Reads a record, and prefetches as many bytes further on in the file. Each record says where the next
-// one begins, so their cache misses would not overlap otherwise.
+// Reads a record, and prefetches as many bytes further on in the file. Each record says where the
+// next one begins, so their cache misses would not overlap otherwise.
 bool read_ahead(const CheckedFile& file, Bytes* records, std::vector<Bytes>* words,
                 Record* record) {
   constexpr size_t kAheadBytes = 4096, kFetchedBytesMax = 512, kCacheLineBytes = 64;
