@@ -31,6 +31,14 @@ _cobnut_flags="
   --threads
   --shards
   --busy-poll-us
+  --server-cpulist
+  --server_cpulist
+  --bio-cpulist
+  --bio_cpulist
+  --bgsave-cpulist
+  --bgsave_cpulist
+  --aof-rewrite-cpulist
+  --aof_rewrite_cpulist
   --search-threads
   --search-timeout
   --search-default-dialect
@@ -53,6 +61,8 @@ _cobnut_flags="
   --list-compress-depth
   --stream-node-max-bytes
   --stream-node-max-entries
+  --stream-idmp-duration
+  --stream-idmp-maxsize
   --hll-sparse-max-bytes
   --json-shared-names
   --bf-error-rate
@@ -101,6 +111,9 @@ _cobnut_flags="
   --http-console
   --http-hosts
   --loglevel
+  --log-format
+  --log-timestamp-format
+  --crash-log-enabled
   --hide-user-data-from-log
   --logfile
   --syslog-enabled
@@ -138,6 +151,9 @@ _cobnut_flags="
   --repl-backlog-disk-limit
   --repl-backlog-ttl
   --shutdown-timeout
+  --shutdown-on-sigint
+  --shutdown-on-sigterm
+  --import-mode
   --repl-disable-tcp-nodelay
   --min-replicas-to-write
   --min-slaves-to-write
@@ -156,6 +172,7 @@ _cobnut_flags="
   --slave-announce-port
   --availability-zone
   --repl-field-ttl-replicas
+  --repl-xnack-replicas
   --propagation-error-behavior
   --cluster-enabled
   --cluster-config-file
@@ -209,17 +226,12 @@ _cobnut_flags="
   --aof-rewrite-incremental-fsync
   --aof-timestamp-enabled
   --aof-use-rdb-preamble
-  --aof_rewrite_cpulist
-  --aof-rewrite-cpulist
-  --bgsave_cpulist
-  --bgsave-cpulist
   --no-appendfsync-on-rewrite
   --rdb-del-sync-files
   --rdb-version-check
   --rdb-save-incremental-fsync
   --sanitize-dump-payload
   --dual-channel-replication-enabled
-  --import-mode
   --repl-diskless-load
   --repl-diskless-sync
   --repl-diskless-sync-delay
@@ -248,8 +260,6 @@ _cobnut_flags="
   --array-sparse-kmax
   --array-sparse-kmin
   --vset-force-single-threaded-execution
-  --stream-idmp-duration
-  --stream-idmp-maxsize
   --hash-seed
   --key-memory-histograms
   --maxmemory-samples
@@ -265,14 +275,9 @@ _cobnut_flags="
   --hz
   --disable-thp
   --jemalloc-bg-thread
-  --log-format
-  --log-timestamp-format
   --slowlog-entry-max-argc
   --slowlog-entry-max-string-len
   --always-show-logo
-  --bio_cpulist
-  --bio-cpulist
-  --crash-log-enabled
   --crash-memcheck-enabled
   --extended-redis-compatibility
   --ignore-warnings
@@ -290,11 +295,7 @@ _cobnut_flags="
   --rdma-completion-vector
   --rdma-port
   --rdma-rx-size
-  --server_cpulist
-  --server-cpulist
   --set-proc-title
-  --shutdown-on-sigint
-  --shutdown-on-sigterm
   --socket-mark-id
   --map
 "
@@ -345,6 +346,8 @@ _cobnut() {
     --list-compress-depth) words="0" ;;
     --stream-node-max-bytes) words="4kb" ;;
     --stream-node-max-entries) words="100" ;;
+    --stream-idmp-duration) words="100" ;;
+    --stream-idmp-maxsize) words="100" ;;
     --hll-sparse-max-bytes) words="3000" ;;
     --json-shared-names) words="yes no" ;;
     --bf-error-rate) words="0.01" ;;
@@ -387,6 +390,9 @@ _cobnut() {
     --http-port) words="0" ;;
     --http-console) words="no local yes" ;;
     --loglevel) words="debug verbose notice warning nothing" ;;
+    --log-format) words="legacy logfmt json" ;;
+    --log-timestamp-format) words="legacy iso8601 milliseconds" ;;
+    --crash-log-enabled) words="yes no" ;;
     --hide-user-data-from-log) words="yes no" ;;
     --syslog-enabled) words="yes no" ;;
     --syslog-facility) words="user local0 local1 local2 local3 local4 local5 local6 local7" ;;
@@ -411,6 +417,7 @@ _cobnut() {
     --repl-backlog-disk-limit) words="1gb" ;;
     --repl-backlog-ttl) words="3600" ;;
     --shutdown-timeout) words="10" ;;
+    --import-mode) words="yes no" ;;
     --repl-disable-tcp-nodelay) words="yes no" ;;
     --min-replicas-to-write) words="0" ;;
     --min-slaves-to-write) words="0" ;;
@@ -468,7 +475,6 @@ _cobnut() {
     --rdb-save-incremental-fsync) words="yes no" ;;
     --sanitize-dump-payload) words="no yes clients" ;;
     --dual-channel-replication-enabled) words="yes no" ;;
-    --import-mode) words="yes no" ;;
     --repl-diskless-load) words="disabled on-empty-db swapdb flush-before-load" ;;
     --repl-diskless-sync) words="yes no" ;;
     --repl-diskless-sync-delay) words="5" ;;
@@ -493,8 +499,6 @@ _cobnut() {
     --array-sparse-kmax) words="10" ;;
     --array-sparse-kmin) words="5" ;;
     --vset-force-single-threaded-execution) words="yes no" ;;
-    --stream-idmp-duration) words="100" ;;
-    --stream-idmp-maxsize) words="100" ;;
     --key-memory-histograms) words="yes no" ;;
     --maxmemory-samples) words="5" ;;
     --active-defrag-max-scan-fields) words="1000" ;;
@@ -509,12 +513,9 @@ _cobnut() {
     --hz) words="10" ;;
     --disable-thp) words="yes no" ;;
     --jemalloc-bg-thread) words="yes no" ;;
-    --log-format) words="legacy logfmt json" ;;
-    --log-timestamp-format) words="legacy iso8601 milliseconds" ;;
     --slowlog-entry-max-argc) words="32" ;;
     --slowlog-entry-max-string-len) words="128" ;;
     --always-show-logo) words="yes no" ;;
-    --crash-log-enabled) words="yes no" ;;
     --crash-memcheck-enabled) words="yes no" ;;
     --extended-redis-compatibility) words="yes no" ;;
     --io-threads) words="1" ;;
