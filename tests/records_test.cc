@@ -25,6 +25,11 @@ bool sets_member_deadline(const std::string& command) {
                         command.find("persist") != std::string::npos);
 }
 
+bool extends_stream(const Words& request) {
+  return request[0] == "xcfgset" || request[0] == "xidmprecord" || request[0] == "xnack" ||
+         (request[0] == "xadd" && request[2].starts_with("idmp"));
+}
+
 // A value as a replica gets it.
 Words restore_request(const Record& record) {
   rdb::Writer payload;
@@ -109,6 +114,7 @@ TEST_CASE("records: redis-server understands them") {
     if (sets_member_deadline(request[0]) || request[0] == "bless" || request[0] == "stick")
       continue;
     if (request[0].starts_with("json.") || request[0].starts_with("bf.")) continue;  // nor modules
+    if (extends_stream(request)) continue;
     server.client.db = static_cast<int>(asker.below(3));
     if (asker.one_in(20)) server.now_ms += asker.between(1, 1500);
     server.run(request);

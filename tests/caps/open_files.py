@@ -92,7 +92,7 @@ def test_maxclients_leaves_room_for_other_connections(scene: Scene) -> None:
     flags = ["--cluster-enabled", "yes", "--cluster-port", str(scene.free_port())]
     with Capped(scene, flags, files=FILES) as server:
         allowed = int(server.field("maxclients"))
-        room = FILES - 64 - 2 * descriptors_per_loop()
+        room = FILES - 64 - 2 * (descriptors_per_loop() + 1)  # in a cluster, each loop has a watch for backups
         assert allowed == room - room // 4
         assert server.admin.call("CONFIG", "SET", "maxclients", allowed + 1).endswith(f"try with {allowed}")
         server.ok("CONFIG", "SET", "maxclients", 10)

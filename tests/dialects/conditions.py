@@ -7,14 +7,14 @@ from .bench import Bench, assert_equal, assert_failures, catch_up, do, flags_of,
 
 OF_V, OF_123 = "f7042be43fb80714", "404a763b3f4c8c9a"
 # Requests with their replies. Each condition holds once and fails once.
-DIGESTS = [
+DIGESTS: list[tuple[str, object]] = [
     ("MSET a v b v c v d v e v f v g v h v", b"OK"),
     (f"SET a new IFDEQ {OF_V} EX 5000", b"OK"), (f"SET b new IFDEQ {OF_123}", None),
     (f"SET c new IFDNE {OF_123} GET", b"v"), (f"SET d new IFDNE {OF_V}", None),
     (f"DELEX e IFDEQ {OF_V}", 1), (f"DELEX f IFDEQ {OF_123}", 0),
     (f"DELEX g IFDNE {OF_123}", 1), (f"DELEX h IFDNE {OF_V}", 0),
 ]
-HASHES = [
+HASHES: list[tuple[str, object]] = [
     ("HSETEX hash NX EX 5000 FIELDS 1 a 1", 1), ("HSETEX hash NX FIELDS 1 b 2", 0),
     ("HSETEX hash XX KEEPTTL FIELDS 2 a 3 c 4", 1), ("HSETEX absent XX FIELDS 1 a 1", 0),
 ]
@@ -30,8 +30,8 @@ def expect(server: Server, steps: list[tuple[str, object]]) -> None:
 def comparisons_of_a_master(bench: Bench) -> None:
     """A replica does not compare again, and takes no operand for an option."""
     replica, send = bench.replica_of_script()
-    send([line.split() for line in ("MSET a 0 b 0 c 0", "SET a 1 IFEQ 0 XX", "SET b 2 IFNE ifdeq KEEPTTL",
-                                    f"SET c 3 IFDEQ {OF_V} IFDEQ {OF_123}")])
+    send([[*line.split()] for line in ("MSET a 0 b 0 c 0", "SET a 1 IFEQ 0 XX", "SET b 2 IFNE ifdeq KEEPTTL",
+                                       f"SET c 3 IFDEQ {OF_V} IFDEQ {OF_123}")])
     assert replica.ask("MGET", "a", "b", "c") == [b"1", b"2", b"3"]
     assert_failures(replica, 0)
 
@@ -51,7 +51,7 @@ def one_limit_for_all(bench: Bench) -> None:
                 client.call("EVAL", "return redis.call(unpack(ARGV))", 0, *words))]
 
     with ThreadPoolExecutor(4) as pool:
-        replies = sum(pool.map(take, range(4)), [])
+        replies = [reply for taken in pool.map(take, range(4)) for reply in taken]
     assert sorted(left for is_limited, _, left, *_ in replies if not is_limited) == list(range(100))
 
 

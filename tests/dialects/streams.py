@@ -79,7 +79,7 @@ def assert_same_after_promotion(master: Server, *replicas: Server) -> None:
 
 
 def log_formats(server: Server) -> set[int]:
-    formats = set()
+    formats: set[int] = set()
     for entry in os.scandir(os.path.join(server.folder, "log")):
         if entry.name.endswith(".log"):
             with open(entry.path, "rb") as file:

@@ -144,7 +144,7 @@ def comparable(client: Client, line: str) -> Any:
 def test_hotkeys_as_redis(stage: Stage) -> None:
     """random requests get the replies of Redis, in RESP2 and RESP3, alone and in a cluster"""
     choose = random.Random(1)
-    for flags in ([], CLUSTER):
+    for flags in (list[str](), CLUSTER):
         clients = stage.both(*flags)
         for client in clients if flags else []:
             serve_slots(client)

@@ -215,7 +215,7 @@ class InstallTest(Scene, unittest.TestCase):
         for value in filters:
             allowed = allowed - calls_of(value[1:]) if value.startswith("~") else allowed | calls_of(value)
         functions = set(re.findall(r" U (\w+)", output("nm", "-D", *self.programs())))
-        functions -= {"syscall", "syslog"}  # these are no system calls, but have names of such
+        functions -= {"syscall", "syslog", "getpagesize"}  # these are no system calls, but have names of such
         self.assertIn("chown", functions)
         self.assertEqual(functions & calls_of("@known") - allowed, set())
 

@@ -1,7 +1,7 @@
 """Single small writes, which take the short way on both sides, where they have to leave it."""
 import select
 
-from tests.harness import until
+from tests.harness import Client, until
 
 from .link_cluster import CLUSTER, form_group
 from .link_scene import LinkScene, Linked
@@ -63,7 +63,7 @@ def test_single_backed_writes(scene: LinkScene) -> None:
     client, other, reader = scene.connect(master), scene.connect(master), scene.connect(replica)
     assert reader.call("READONLY") == b"OK"
 
-    def write(writer=client) -> None:
+    def write(writer: Client = client) -> None:
         for _ in range(30):
             assert writer.call("INCR", "count") == int(reader.call("GET", "count"))
 

@@ -97,6 +97,8 @@ constexpr const char* kKnown[] = {
     "hpersist",
 };
 
+bool migrates(uint64_t seed) { return seed % 2 == 0; }
+
 class Copy {
  public:
   void run(Bytes stream, int64_t now_ms) {
@@ -117,7 +119,9 @@ class Copy {
       db_ = std::stoi(words[1]);
     } else if (words[0] == "ECHO") {
       Bytes word = words[1];
-      REQUIRE(word.starts_with(Converter::kHiddenMark));
+      if (word.starts_with(Converter::kFallbackMark) || word == Converter::kStreamMark) return;
+      REQUIRE(
+          (word.starts_with(Converter::kHiddenMark) || word.starts_with(Converter::kStreamMark)));
       word.remove_prefix(Converter::kHiddenMark.size());
       execute(take_command(&word));
       CHECK(word.empty());
@@ -146,7 +150,7 @@ class StreamTest {
       return Ok{};
     };
     REQUIRE(server_.server.options.update(change).ok());
-    converter_.set_migrates(seed % 2 == 0);
+    converter_.set_migrates(migrates(seed));
   }
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {
@@ -219,7 +223,11 @@ TEST_CASE("replica stream: random commands make the same keys elsewhere") {
   for (uint64_t seed = first; seed < first + seeds; seed++) {
     StreamTest test(seed);
     test.run(6000);
-    unknown.insert(test.names().begin(), test.names().end());
+    std::set<std::string> names = test.names();
+    if (migrates(seed)) {  // then the target is Cobnut, which gets these as they are
+      for (const char* name : {"xcfgset", "xidmprecord", "xnack"}) names.erase(name);
+    }
+    unknown.merge(names);
     if (one != nullptr) MESSAGE("DEBUG DIGEST says " << test.digest());
   }
   for (const char* name : kKnown) unknown.erase(name);

@@ -146,9 +146,9 @@ TEST_CASE("INFO chooses sections") {
     const std::string text = server.run(request);
     return std::ranges::count(text, '#');
   };
-  CHECK_EQ(headings("info default"), 13);
-  CHECK_EQ(headings("info all nosuch"), 15);
-  CHECK_EQ(headings("info cpu everything"), 15);
+  CHECK_EQ(headings("info default"), 14);
+  CHECK_EQ(headings("info all nosuch"), 16);
+  CHECK_EQ(headings("info cpu everything"), 16);
   CHECK_EQ(headings("info SERVER server"), 1);
   CHECK(server.run("info keyspace CLUSTER").starts_with("\"# Cluster\\x0d\\x0acluster_enabled:0"));
 }

@@ -318,7 +318,7 @@ constexpr Step kLargestId[] = {
     {"xtrim s maxlen 0 acked", ":1"},
 };
 
-// Counters at their ends wrap, as on Redis.
+// Counters at their ends wrap, as on Redis. That of deliveries stays there, as on Redis 8.8.
 constexpr Step kWrapping[] = {
     {"xadd s 1 f v", "\"1-0\""},
     {"xadd s 2 f v", "\"2-0\""},
@@ -329,7 +329,7 @@ constexpr Step kWrapping[] = {
      "\"entries-read\", :1, \"lag\", :1]]"},
     {"xclaim s g a 0 1 retrycount 9223372036854775807 justid", "[\"1-0\"]"},
     {"xclaim s g a 0 1", "[[\"1-0\", [\"f\", \"v\"]]]"},
-    {"xpending s g - + 1", "[[\"1-0\", \"a\", :0, :-9223372036854775808]]"},
+    {"xpending s g - + 1", "[[\"1-0\", \"a\", :0, :9223372036854775807]]"},
     {"xsetid s 2 entriesadded 9223372036854775807", "+OK"},
     {"xadd s 3 f v", "\"3-0\""},
     {"xgroup create s h 0", "+OK"},

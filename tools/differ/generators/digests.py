@@ -6,7 +6,7 @@ from .extended_streams import Rows, Unspoiled, Words
 KEYS = [b"d1", b"d2", b"d3"]
 DIGESTS = {b"": b"2d06800538d394c2", b"v": b"f7042be43fb80714", b"123": b"404a763b3f4c8c9a"}
 WRONG_LENGTHS = [b"", b"f7042be43fb8071", b"0f7042be43fb80714"]
-RULES = {}
+RULES: dict[bytes, object] = {}
 
 
 def rows(a: Arguments) -> Rows:
