@@ -473,6 +473,12 @@ constexpr Bytes kLogLacksMap =
 
 // stores
 constexpr Bytes kNoSuchStore = "ERR no map of this name has a store";
+constexpr Bytes kTierDamaged =
+    "TIER a cold value cannot be read from the disk: set or delete its key";
+constexpr Bytes kTierNoMemory = "TIER there is no memory to read a cold value";
+constexpr Bytes kTierTimeout = "TIER timeout";
+constexpr Bytes kTierTooMuch =
+    "OOM the cold values of this request take more than a tenth of maxmemory: ask for fewer keys";
 constexpr Bytes kStoreOnReplica = "STORE only the master can ask the store of this map: ask it";
 constexpr Bytes kStoreUndeclaredKey =
     "STORE this key is not in memory, and only the KEYS of a script are loaded from the store";

@@ -20,7 +20,7 @@ enum class Hold : uint8_t {
   kSaverBehind,        // too many old values wait for the disk during BGSAVE or a full sync
   kFailover,           // a replica catches up before FAILOVER ends, or before this server stops
   kClusterFailover,    // a replica catches up before CLUSTER FAILOVER ends
-  kEvictionBehind,     // clients write faster than eviction frees memory
+  kEvictionBehind,     // clients write faster than eviction or the tier frees memory
   kIndexBehind,        // too many changes wait in the queue of a search index
   kClosedSlots,        // MIGRATE or a slot migration has closed slots
   kLeaseLapsed,        // the lease of this master has run out (I24)

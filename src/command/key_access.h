@@ -52,6 +52,8 @@ struct KeyAccess {
   // The outcome depends on the value, or on whether the key exists. Only the count that DEL
   // replies is an exception.
   bool needs_old() const { return flags().has(KeyFlags::kNeedsOld); }
+  // The command reads the old value, so a cold one is loaded first.
+  bool needs_value() const { return needs_old() && !flags().has(KeyFlags::kIgnoresValue); }
 };
 
 // Whether the command's changes are a client's, and so reach a store (rule O1). A row that only the

@@ -25,6 +25,8 @@ struct KeyFlags {
   static constexpr uint32_t kIfAbsent = 1 << 15;  // or to an existing one; implied by "OW insert"
   // It replaces or deletes the row in a store, even if nothing changes in memory.
   static constexpr uint32_t kReplacesRow = 1 << 16;
+  // Of the old key it needs at most what a stub has: the type, the TTL and the size.
+  static constexpr uint32_t kIgnoresValue = 1 << 17;
 
   constexpr KeyFlags(uint32_t ours = 0) : bits(ours) {}
   // An unknown word does not compile.

@@ -44,7 +44,7 @@ enum class Outcome : uint8_t {
   kRan,       // its function was called, which may have replied an error
   kRejected,  // it may not run as it stands, or not now
   kUnknown,   // there is no such command
-  kWaits,     // for a store. It has not run, and has no reply (executor/stores/store_gate.h)
+  kWaits,     // for a store or the tier. It has not run, and has no reply (waits/fetch.h)
   // A reader has met what it may not do. The request has left no trace, and is to run again with
   // its shards held alone (keyspace/reading.h).
   kRunsAlone,

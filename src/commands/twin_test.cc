@@ -6,7 +6,8 @@
 //
 // The test runs once more with maps on the server, which change meanwhile. Some twins have other
 // maps, and a fourth one gets only what the log gets. After every step, each map weighs as much as
-// its entries. In a third run the server compresses every string, and its twins compress none.
+// its entries. In a third run the server compresses every string, and its twins compress none. In
+// a fourth one every value is cold, on the server and on two of its twins.
 //
 // COBNUT_SEED=7 runs that seed, COBNUT_TWIN_STEPS=1000000 a longer test.
 #include <doctest/doctest.h>
@@ -27,6 +28,7 @@
 #include "keyspace/compression/compressor.h"
 #include "keyspace/maps/test_maps.h"
 #include "keyspace/scopes.h"
+#include "tier/test_disk.h"
 
 namespace cobnut::testing {
 namespace {
@@ -157,6 +159,11 @@ class TwinTest {
     Compressor::set_compresses_all(true);
     ask({"set", "sample", "x"});
     REQUIRE(found_in(server_, "sample")->is_compressed());
+  }
+  void keep_values_cold(const tier::FakeTier& fake) {
+    fake.tier->settings.forced.store(tier::Forced::kAlways);
+    for (TestServer* each : {&server_, &twins_[0].server, &twins_[1].server})
+      each->server.use_tier(fake.tier);
   }
   ~TwinTest() { Compressor::set_compresses_all(false); }
 
@@ -381,6 +388,15 @@ TEST_CASE("twin: the same with maps, whose weights stay exact") {
     test.define_maps(seed % 2 == 0);
     test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));
   }
+}
+
+TEST_CASE("twin: the same with every value cold") {
+  const tier::FakeTier fake(1024);
+  TwinTest test(number_from_environment("COBNUT_SEED", 1));
+  test.keep_values_cold(fake);
+  test.define_maps(true);
+  test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));
+  CHECK(fake.tier->stats.reads > 100);
 }
 
 TEST_CASE("twin: the same with every string compressed") {

@@ -45,7 +45,8 @@ bool may_lend(const Entry& entry, Bytes text) {
 }
 
 void reply_decoded(Context& cx, const Entry& entry) {
-  if (!entry.is_compressed()) return cx.reply.bulk_integer(entry.integer());
+  if (!entry.is_cold_or_compressed()) return cx.reply.bulk_integer(entry.integer());
+  ASSERT(!entry.is_cold());
   cx.reply.bulk_filled(entry.plain_size(),
                        [&](char* to) { compression::decompress(entry.stored(), to); });
 }

@@ -69,6 +69,7 @@ struct MapDefinition {
   MapSize max_size;
   std::optional<MapEviction> eviction;
   bool compression = false;
+  bool tier = false;
   bool persistence = true;
   std::optional<AppendFsync> appendfsync;
   std::optional<int64_t> backup_count;

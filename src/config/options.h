@@ -136,6 +136,10 @@ struct Options {
   double metadata_space_percentage = 12.5;  // of maxmemory; 0: no limit
   bool compression = false;                 // of keys outside of maps
   int64_t compression_sample = 2000;        // values
+  std::string tier_dir;                     // empty: there is no tier
+  uint64_t tier_size = 0;                   // bytes
+  uint64_t tier_segment_size = 16 << 20;    // bytes; smaller only for tests
+  std::string tier_debug = "no";  // what DEBUG TIER has at the start: no, always or in-place
   bool activedefrag = true;
   uint64_t active_defrag_ignore_bytes = 4 << 20;
   int64_t active_defrag_threshold_lower = 10;   // percent of waste

@@ -4,6 +4,7 @@
 #include "base/ticks.h"
 #include "command/effects.h"
 #include "executor/admission/request_keys.h"
+#include "executor/cold/tier_gate.h"
 #include "executor/command_clock.h"
 #include "executor/import_scope.h"
 #include "executor/map_writes.h"
@@ -65,27 +66,50 @@ Outcome Call::perform_command() {
   });
 }
 
-[[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, StoreWait* wait) {
+// `tier`: nullptr if no value is cold.
+Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
+  if (tier == nullptr || tier->bring_up()) return perform_command();
+  return refuse(script != nullptr ? Way::kScript : Way::kRun, tier->error());
+}
+
+[[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, StoreWait* wait,
+                                                    TierGate* tier) {
   const AdmissionRequest question{request_, client_, server_, &keys, 0, script};
   StoreGate gate(question, wait);
   const StoreGate::Verdict verdict = gate.open();
   if (verdict == StoreGate::Verdict::kWaits) return Outcome::kWaits;
   if (verdict == StoreGate::Verdict::kRefused)
     return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
-  const Outcome outcome = perform_command();
+  const Outcome outcome = perform_whole(script, tier);
   gate.close();
   return outcome;
 }
 
+[[gnu::always_inline]] inline bool Call::needs_stores() {
+  return server_.write_guards.has(WriteGuard::kStores) && !client_.replays &&
+         !needs_no_store(request_, keys, server_);
+}
+
+// The tier comes first, since a store can load a key that was evicted for its damage.
+[[gnu::noinline]] Outcome Call::perform_with_tier(const ScriptRights* script, StoreWait* wait) {
+  const AdmissionRequest question{request_, client_, server_, &keys, 0, script};
+  TierGate gate(question, wait);
+  const TierGate::Verdict verdict = gate.open();
+  if (verdict == TierGate::Verdict::kWaits) return Outcome::kWaits;
+  if (verdict == TierGate::Verdict::kRefused)
+    return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
+  return needs_stores() ? perform_with_stores(script, wait, &gate) : perform_whole(script, &gate);
+}
+
 [[gnu::noinline]] Outcome Call::perform_watched(const ScriptRights* script, StoreWait* wait) {
-  if (server_.write_guards.has(WriteGuard::kStores) && !client_.replays &&
-      keys.reading() == nullptr && !needs_no_store(request_, keys, server_))
-    return perform_with_stores(script, wait);
-  return perform_command();
+  if (!server_.write_guards.has_gates() || keys.reading() != nullptr) return perform_command();
+  if (server_.tier != nullptr && !needs_no_tier(request_, keys, server_))
+    return perform_with_tier(script, wait);
+  return needs_stores() ? perform_with_stores(script, wait, nullptr) : perform_command();
 }
 
 [[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, StoreWait* wait) {
-  if (keys.effects() != nullptr || server_.write_guards.has(WriteGuard::kStores)) [[unlikely]]
+  if (keys.effects() != nullptr || server_.write_guards.has_gates()) [[unlikely]]
     return perform_watched(script, wait);
   Context cx = context();
   cx.spec.run(cx, request_.args);
@@ -98,13 +122,22 @@ Outcome Call::perform_command() {
   return perform(script, wait);
 }
 
+[[gnu::noinline]] bool Call::read_needs_gate(const Key& key, bool is_there) const {
+  const Reading& reading = *keys.reading();
+  if (is_there && !request_.spec->key_flags.has(KeyFlags::kIgnoresValue) &&
+      reading.has_met_stub(server_.shards.of(key.position).keyspace, keys.db(), key))
+    return true;
+  return server_.write_guards.has(WriteGuard::kStores) &&
+         read_needs_store(server_, keys.db(), key, is_there, reading);
+}
+
 // False: the request needs its shards alone. All that decides this is asked before it runs, so
 // there is nothing to take back.
 [[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
   DEBUG_ASSERT(request_.spec->flags & kShares);
   Reading& reading = *keys.reading();
   reading.begin_command(!client_.no_touch || (request_.spec->flags & kTouches));
-  const bool has_stores = server_.write_guards.has(WriteGuard::kStores);
+  const bool has_gates = server_.write_guards.has_gates();
   for (size_t i = 0; i < request_.args.key_count(); i++) {
     const Key key = request_.args.key(i);
     const Reading::Met met =
@@ -112,7 +145,7 @@ Outcome Call::perform_command() {
     if (met == Reading::Met::kDue) return false;
     const bool is_there = met == Reading::Met::kThere;
     if (!is_there && server_.notifications.tells_misses()) return false;
-    if (has_stores && read_needs_store(server_, keys.db(), key, is_there, reading)) return false;
+    if (has_gates && read_needs_gate(key, is_there)) return false;
   }
   return true;
 }

@@ -14,6 +14,7 @@ namespace cobnut {
 class ModeScope;
 class Reading;
 class CommandClock;
+class TierGate;
 struct KeyTaker;
 struct StoreWait;
 
@@ -67,7 +68,11 @@ class Call {
   template <typename Function>
   Outcome perform_recorded(Function function);
   Outcome perform_watched(const ScriptRights* script, StoreWait* wait);
-  Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_with_tier(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait, TierGate* tier);
+  Outcome perform_whole(const ScriptRights* script, TierGate* tier);
+  bool needs_stores();
+  bool read_needs_gate(const Key& key, bool is_there) const;
   Outcome perform_importing(const ScriptRights* script, StoreWait* wait);
   Outcome perform_command();
   Awaits awaits_of_keys(const Effects& effects) const;

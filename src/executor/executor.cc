@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "command/table.h"
 #include "executor/admission/client_memory.h"
+#include "executor/cold/loop_reads.h"
+#include "executor/cold/tier_gate.h"
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
@@ -302,22 +304,32 @@ void Executor::run_again_alone(const Request& request) {
   home_.sessions.ready(session);
 }
 
-// The request has to wait for a store, so it travels. The loads of the requests after it begin now,
-// so that the misses of a pipeline make one question.
+// The request has to wait for a store or the tier, so it travels. The loads of the requests after it
+// begin now, so that the misses of a pipeline make one question, and its reads overlap.
 void Executor::send_to_wait(const Request& request) {
   Session& session = *request.session;
   const std::span<Request> later = requests_after(request);
   const Call::Held alone = held(request);
+  Keys keys(server_.shards, session.client.db, alone.now_ms, alone.shards, alone.effects);
+  StoreWait wait;
+  if (home_.cold != nullptr)
+    add_cold_values({request, session.client, server_, &keys}, SIZE_MAX, wait.cold);
+  const bool is_cold = !wait.cold.empty();
+  // The session would stall before it has used more.
+  const size_t ahead_bytes = is_cold ? std::min(kOutputStall, load_bytes_max(server_) / 2) : 0;
   for (const Request& each : later) {
     if (each.spec == nullptr || each.spec->route != Route::kKeys) break;  // SELECT, AUTH
-    Keys keys(server_.shards, session.client.db, alone.now_ms, alone.shards, alone.effects);
     const AdmissionRequest question{each, session.client, server_, &keys};
-    if (each.args.key_count() > 0 && is_surely_admitted(question))
-      StoreGate(question, nullptr).look_ahead();
+    if (each.args.key_count() == 0 || !is_surely_admitted(question)) continue;
+    if (server_.write_guards.has(WriteGuard::kStores)) StoreGate(question, nullptr).look_ahead();
+    if (is_cold) add_cold_values(question, ahead_bytes, wait.cold);
   }
   take_back(later);
   home_.sessions.take_out(session);
-  travelling_.send(request);
+  if (!is_cold) return travelling_.send(request);
+  await_cold_values(wait);
+  home_.cold->begin(wait.cold);
+  travelling_.park(request, std::move(wait));
 }
 
 [[gnu::cold]] void Executor::gate_replies() {

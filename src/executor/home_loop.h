@@ -3,7 +3,7 @@
 //
 //   held      before a command: the request stays in the input (waits/wait_reason.h)
 //   blocked   inside a command: for a key, for replicas or for the disk
-//   signals   before or after a command: for a store (waits/fetch.h)
+//   signals   before or after a command: for a store or a cold value (waits/fetch.h)
 //   gate      after a command: the reply stays in the output
 //
 // None of these runs a command; executor.h does. Owner: the loop's thread.
@@ -27,6 +27,7 @@
 namespace cobnut {
 
 class CommandShards;
+class LoopReads;
 
 struct HomeLoop {
   HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher);
@@ -60,6 +61,7 @@ struct HomeLoop {
   CommandShards* token_shards = nullptr;  // of the script that has the token (script_line.h)
   HeldRequests held;
   SignalWaits signals{port};
+  LoopReads* cold = nullptr;  // only with a tier
   ReplyGate gate;
   BlockedClients blocked;
 };

@@ -9,6 +9,7 @@
 #include "command/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/call.h"
+#include "executor/cold/loop_reads.h"
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
@@ -66,6 +67,14 @@ void TravellingCommands::send(const Request& request, StoreWait wait) {
 void TravellingCommands::line_up(const Request& request, StoreWait wait) {
   await_reply(request);
   scripts_.add(new SequencedCommand(*this, request, wanted_.of(request), std::move(wait)));
+}
+
+void TravellingCommands::park(const Request& request, StoreWait wait) {
+  await_reply(request);
+  Signal& signal = *wait.signals.back();
+  const int64_t until_ms = wait.until_ms;
+  auto* const parked = new Completion(*this, request, std::move(wait));
+  home_.signals.hold(signal, until_ms, [parked] { parked->try_again(); });
 }
 
 void TravellingCommands::refuse_queued() {
@@ -170,9 +179,14 @@ void Completion::try_again() {
     Output nothing;
     home_.complete(session_, nothing);
   } else if (is_wanted) {
-    if (const auto reason = wait_reason(wait_way_, request(), home_.server, monotonic_clock_ms()))
+    // It has no place in a queue any more, so a pause or a failover may have overtaken it.
+    const int64_t now_ms = monotonic_clock_ms();
+    if (const auto reason = wait_reason(WaitWay::kSlice, request(), home_.server, now_ms)) {
+      // Other holds may last, and other requests need that memory.
+      if (*reason != Hold::kEvictionBehind) store_wait_.forget_cold();
       return home_.held.hold([this] { try_again(); }, *reason);
-    if (awaits_store()) return;
+    }
+    if (awaits_values()) return;
     session_.letter_came();
     owner_.send(request(), std::move(store_wait_));
   }
@@ -180,7 +194,7 @@ void Completion::try_again() {
   delete this;
 }
 
-bool Completion::awaits_store() {
+bool Completion::awaits_values() {
   Signal* const signal = store_wait_.next_signal(monotonic_clock_ms());
   if (signal == nullptr) return false;
   session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
@@ -219,6 +233,8 @@ void Completion::deliver() {
 void Completion::reply() {
   owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
+  if (!store_wait_.cold.empty() && !session_.input.unread().empty())
+    home_.cold->keep_for_pipeline(std::move(store_wait_.cold));
   const Request request = this->request();
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();

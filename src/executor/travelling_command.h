@@ -2,7 +2,7 @@
 // client, so that any loop can run it. Only the reply goes back: it is posted to the loop of the
 // connection before the shards are left (I16).
 //
-// A command that waits for a store travels too: it is parked on its loop, and sent anew.
+// A command that waits for a store or the tier travels too: it is parked, and then sent anew.
 //
 // When a script is slow, the loop of the connection answers -BUSY to what still waits
 // (refuse_queued). At the end of the process it drops what still waits (drop_queued).
@@ -41,6 +41,8 @@ class TravellingCommands {
   void send(const Request& request, StoreWait wait = {});  // `wait`: of an earlier try
   // The same for a request that may rest. It starts with the next ScriptLine::run().
   void line_up(const Request& request, StoreWait wait = {});
+  // The same for a request that is sent only when the signals of `wait` have fired.
+  void park(const Request& request, StoreWait wait);
   ScriptLine& scripts() { return scripts_; }
   // A script is slow, or all keys are being replaced. Those that still wait get an error.
   void refuse_queued();
@@ -83,7 +85,7 @@ class Completion final : public Message {
  private:
   void post() { replies_ != nullptr ? replies_->push_back(this) : home_.port.post(this); }
   void reply();
-  bool awaits_store();
+  bool awaits_values();
   bool awaits_write_through();
 
   TravellingCommands& owner_;

@@ -423,7 +423,7 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
 
 Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
                       Event event) {
-  DEBUG_ASSERT(value.encoding != Encoding::kCompressed);
+  DEBUG_ASSERT(value.encoding > Encoding::kCompressed);
   if (!is_put_plain_) [[unlikely]]
     return put_by_policy(db, key, found, value, expiry_ms, event);
   return store(db, key, found, content_to_put(key, found, value, expiry_ms), event);
@@ -438,7 +438,10 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
   content.has_map_ttl |= final_ms != expiry_ms;
   TextBuffer compressed;
   if (compresses_) compress_content(db, found.entry, content, compressed);
+  const Handle old = found && tier() != nullptr ? *found.slot : kNoHandle;
+  const bool was_tierable = old != kNoHandle && parts_->entries.is_tierable(*found.entry);
   const Written written = store(db, key, found, content, event);
+  if (old != kNoHandle && *found.slot == old) reweigh_in_place(db, found, was_tierable);
   map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
   sets_expiry_ = false;
   return written;
@@ -527,16 +530,6 @@ Written Keyspace::arm_members(int db, const Key& key, Found found) {
   parts_->entries.note_members_expire(t.handle_of(found));
   t.note_expiry(found, found->has_expiry());
   return Written::kOk;
-}
-
-char* Keyspace::new_block(size_t bytes) { return parts_->entries.allocate_block(bytes); }
-
-bool Keyspace::takes_blocks_of(const LargeAllocator& allocator) const {
-  return parts_->entries.allocates_by(allocator);
-}
-
-void Keyspace::discard_block(char* block, size_t bytes) {
-  parts_->entries.discard_block(block, bytes);
 }
 
 void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, Event event) {

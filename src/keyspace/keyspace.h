@@ -5,7 +5,7 @@
 //   KeyReader    looks at keys without any effect     Upkeep     expires, frees and defragments
 //   SlicedWalk   visits all keys in steps             Evictor    chooses and removes victims
 //   MapSorter    follows a change of the maps         Repacker   follows one of the dictionaries
-//   Reading      reads keys beside other threads
+//   Reading      reads keys beside other threads      ColdValues demotes and promotes values
 //
 // Owner: the thread that holds the shard (I1). Nothing here waits, and the only system calls are
 // for memory (I2). An Entry* and every view into it are void after the next change of the same
@@ -37,6 +37,7 @@
 
 namespace cobnut {
 
+class ColdValues;
 class Collection;
 class CollectionHeap;
 class CompressedValues;
@@ -47,9 +48,13 @@ class MapTable;
 class PagePool;
 class ShardMaps;
 class Upkeep;
+struct ColdCounts;
 struct EntryContent;
 struct KeyspaceParts;
 struct MapWeight;
+namespace tier {
+class Tier;
+}
 
 // A value that put() is to store. put() copies the bytes; they may be a view into this keyspace.
 struct Value {
@@ -299,8 +304,14 @@ class Keyspace {
   const CompressedValues& compressed_values() const;
   bool compresses() const { return compresses_; }  // some map does, or the keys outside of maps
   Compressor& compressor();
-  // For Repacker: stores the same string in another form (Z5). False: no memory, nothing changed.
+  // Stores the same value in another form (Z5, T3). False: no memory, nothing changed.
   bool change_form(int db, Found found, const EntryContent& content);
+
+  // -- cold values (tier/README.md)
+  void use_tier(tier::Tier& tier);  // REQUIRES: there is no key yet
+  tier::Tier* tier() const;         // nullptr: there is none
+  ColdValues& cold_values() const;
+  const ColdCounts& cold_counts() const;
 
   // -- places in the log (log_place.h). While they are kept, new entries have room for one, and
   // each change of a key marks its place as changed.
@@ -380,6 +391,7 @@ class Keyspace {
   void add_weight(Table& table, MapNumber map, const MapWeight& difference);
   void begin_reweighing(const Found& found);
   void end_reweighing(Table& table, const Found& found);
+  void reweigh_in_place(int db, const Found& found, bool was_tierable);
   void count_removal(Table& table, const Found& found, Event event);
   void subtract_weights(const Table& table);
   void begin_sorting();

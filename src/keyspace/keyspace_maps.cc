@@ -119,11 +119,27 @@ MapWeight Keyspace::weight_of(const Found& found) const {
   Collection* const collection = found->collection();
   if (collection != nullptr && collection->counted_bytes() == 0) collection->count_bytes();
   const bool is_evictable = !found->stays();
-  return {.keys = 1,
-          .bytes = kPlaceBytes + parts_->entries.own_bytes_of(*found.slot) +
-                   (collection == nullptr ? 0 : collection->counted_bytes()),
-          .evictable = is_evictable,
-          .expiring = is_evictable && found->has_expiry()};
+  MapWeight weight{.keys = 1,
+                   .bytes = kPlaceBytes + parts_->entries.own_bytes_of(*found.slot) +
+                            (collection == nullptr ? 0 : collection->counted_bytes()),
+                   .evictable = is_evictable,
+                   .expiring = is_evictable && found->has_expiry()};
+  if (tier() == nullptr) return weight;
+  if (found->is_cold()) {
+    weight.cold = 1;
+    weight.cold_bytes = found->plain_size();
+  } else if (parts_->entries.is_tierable(*found.entry)) {
+    weight.tierable = 1;
+    weight.tierable_bytes = weight.bytes;
+  }
+  return weight;
+}
+
+// After a value was overwritten in its block, which keeps its weight but may not stay tierable.
+void Keyspace::reweigh_in_place(int db, const Found& found, bool was_tierable) {
+  if (parts_->entries.is_tierable(*found.entry) == was_tierable) return;
+  const MapWeight share{.tierable = 1, .tierable_bytes = weight_of(found).bytes};
+  add_weight(*table(db), found->map(), was_tierable ? MapWeight{} - share : share);
 }
 
 void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) {
@@ -138,6 +154,11 @@ void Keyspace::begin_reweighing(const Found& found) { parts_->weight_before = we
 void Keyspace::end_reweighing(Table& t, const Found& found) {
   const MapWeight weight = weight_of(found);
   add_weight(t, found->map(), weight - parts_->weight_before);
+  if (weight.cold != parts_->weight_before.cold &&
+      (map_table().sets().tiered & map_bit(found->map()))) {
+    const Spot spot = Spot::of(found.slot);
+    found->is_cold() ? MapHand::mark_stub(spot) : parts_->hands[found->map()].note_use(spot);
+  }
   parts_->evictor.note_weight(t.db(), *found.entry, weight.bytes);
 }
 

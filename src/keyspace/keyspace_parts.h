@@ -1,6 +1,7 @@
-// What Keyspace is made of. Only keyspace*.cc, Reading, Upkeep and Evictor include this.
+// What Keyspace is made of. Only keyspace*.cc and the classes that keyspace.h names include this.
 #pragma once
 
+#include "keyspace/cold/cold_values.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/defrag/value_defrag.h"
@@ -32,13 +33,15 @@ struct KeyspaceParts {
   RetiredTables retired{entries.heap().freed_in_slices()};
   Upkeep upkeep;
   Evictor evictor;
+  ColdValues cold_values;
 
   KeyspaceParts(Keyspace& keyspace, PagePool& pages, LargeAllocator& large, int64_t origin_ms)
       : entries(pages, large),
         segments(pages),
         wheel(origin_ms),
         upkeep(keyspace, *this),
-        evictor(keyspace, *this) {}
+        evictor(keyspace, *this),
+        cold_values(keyspace, *this) {}
 };
 
 // Keeps the weight of a key's map right (M2) while its scope changes or replaces the entry.

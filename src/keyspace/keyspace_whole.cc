@@ -112,7 +112,28 @@ void Keyspace::hold_expiry(bool holds) {
 
 Upkeep& Keyspace::upkeep() const { return parts_->upkeep; }
 Evictor& Keyspace::evictor() const { return parts_->evictor; }
+ColdValues& Keyspace::cold_values() const { return parts_->cold_values; }
+
+const ColdCounts& Keyspace::cold_counts() const { return parts_->entries.cold_counts(); }
+
+tier::Tier* Keyspace::tier() const { return parts_->entries.tier(); }
+
+void Keyspace::use_tier(tier::Tier& tier) {
+  ASSERT_EQ(stats_.keys.get(), uint64_t{0});
+  parts_->entries.use_tier(tier);
+}
+
 const Pool& Keyspace::pool() const { return parts_->entries.pool(); }
+
+char* Keyspace::new_block(size_t bytes) { return parts_->entries.allocate_block(bytes); }
+
+bool Keyspace::takes_blocks_of(const LargeAllocator& allocator) const {
+  return parts_->entries.allocates_by(allocator);
+}
+
+void Keyspace::discard_block(char* block, size_t bytes) {
+  parts_->entries.discard_block(block, bytes);
+}
 
 // -- account
 

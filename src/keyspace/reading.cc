@@ -23,6 +23,12 @@ static_assert(ReaderCounters::kMaps == kMapNumbers);
   return found->may_be_due() && is_due(keyspace, db, *found.entry) ? Met::kDue : Met::kThere;
 }
 
+bool Reading::has_met_stub(const Keyspace& keyspace, int db, const Key& key) const {
+  const bool is_kept = prepared_count_ < kPreparedMax;
+  return (is_kept ? prepared_[prepared_count_ - 1].found : keyspace.table(db)->peek(key))
+      ->is_cold();
+}
+
 // A reader whose clock is ahead may have used the key. Its idle time then counts by that clock. If
 // that use comes between the two loads, the key seems idle for long, and the command runs alone.
 bool Reading::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {

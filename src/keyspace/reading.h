@@ -53,6 +53,8 @@ class Reading {
     kDue,  // the key, or perhaps one of its members. Only a holder of the shard may act on that
   };
   Met prepare(const Keyspace& keyspace, int db, const Key& key);
+  // REQUIRES: prepare() has just met the key, and it was there.
+  bool has_met_stub(const Keyspace& keyspace, int db, const Key& key) const;
 
   // -- for Keys, in place of Keyspace::find() and peek(). nullptr: there is no such key.
   // REQUIRES: prepare() has met the key for this command, and it was not due.

@@ -2,7 +2,6 @@
 
 #include <sys/epoll.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/assert.h"
 
@@ -19,21 +18,14 @@ SocketWatch::~SocketWatch() {
 
 void SocketWatch::open(Loop& loop) {
   ASSERT(open_watch == nullptr && epoll_ < 0);
-  auto* const handle = reinterpret_cast<uv_poll_t*>(handle_.bytes);
   epoll_ = epoll_create1(EPOLL_CLOEXEC);
-  if (epoll_ < 0 || uv_poll_init(loop.uv(), handle, epoll_) != 0) return;
-  handle->data = this;
-  const auto polled = [](uv_poll_t* poll, int, int) {
-    static_cast<SocketWatch*>(poll->data)->on_readable_();
-  };
-  ASSERT_EQ(uv_poll_start(handle, UV_READABLE, polled), 0);
-  open_watch = this;
+  if (epoll_ >= 0 && watch_.open(loop, epoll_)) open_watch = this;
 }
 
 void SocketWatch::close() {
   if (open_watch != this) return;
   open_watch = nullptr;
-  uv_close(reinterpret_cast<uv_handle_t*>(handle_.bytes), nullptr);
+  watch_.close();
 }
 
 SocketWatch* SocketWatch::of_this_thread() { return open_watch; }

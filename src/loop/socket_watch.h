@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "loop/loop.h"
-#include "loop/stream.h"
+#include "loop/readable_watch.h"
 
 namespace cobnut {
 
@@ -18,7 +17,7 @@ class SocketWatch {
  public:
   // The loop calls `on_readable` in each poll while a socket has bytes or has ended. A last call
   // may come after end().
-  explicit SocketWatch(std::function<void()> on_readable) : on_readable_(std::move(on_readable)) {}
+  explicit SocketWatch(std::function<void()> on_readable) : watch_(std::move(on_readable)) {}
   ~SocketWatch();  // REQUIRES: it is not open, and the loop has run since close()
   SocketWatch(const SocketWatch&) = delete;
   SocketWatch& operator=(const SocketWatch&) = delete;
@@ -34,8 +33,7 @@ class SocketWatch {
   void end();  // removes all sockets
 
  private:
-  const std::function<void()> on_readable_;
-  PollHandle handle_;
+  ReadableWatch watch_;
   int epoll_ = -1;  // fixed after open()
   Mutex mutex_;     // a leaf
   std::vector<int> sockets_ GUARDED_BY(mutex_);

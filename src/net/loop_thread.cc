@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "memory/discarded.h"
+#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -23,9 +24,18 @@ LoopThread::LoopThread(Server& server, size_t index)
   set_timer(NextSlice::kIdle);
 }
 
-LoopThread::~LoopThread() { discard_all(); }  // posted after the loop had ended
+LoopThread::~LoopThread() {
+  cold_.reset();
+  discard_all();  // posted after the loop had ended
+}
 
 Status LoopThread::start() {
+  if (server_.tier != nullptr) {
+    auto reader = server_.tier->open_reader(true);
+    if (!reader.ok()) return Error{reader.error()};
+    if (!cold_answers_.open(loop_, (*reader)->descriptor())) return Error{"cannot poll the tier"};
+    home().cold = &cold_.emplace(server_, std::move(*reader));
+  }
   char name[16];
   snprintf(name, sizeof name, "loop-%zu", index_);
   Result<Thread> started = start_thread(name, [this] { run(); });
@@ -63,7 +73,8 @@ void LoopThread::kick() {
 
 bool LoopThread::before_poll() {
   if (ends_) finish_stop();
-  loop_.set_alarm(executor_.home().next_wake_ms());
+  const int64_t wake_ms = home().next_wake_ms();
+  loop_.set_alarm(cold_ ? std::min(wake_ms, submit_reads()) : wake_ms);
   if (executor_.has_work()) return false;
   const int64_t busy_poll_us = server_.options.current().busy_poll_us;
   if (busy_poll_us > 0 && monotonic_clock_us() - last_work_us_ < busy_poll_us) return false;
@@ -84,6 +95,17 @@ void LoopThread::after_poll() {
 void LoopThread::read_acks() {
   awake();  // so that the message for its own reply gate costs no system call
   server_.replication.replication->read_acks();
+}
+
+// Returns when it is due again.
+int64_t LoopThread::submit_reads() {
+  cold_->end_turn(!home().sessions.empty());
+  return cold_->reader().next_submit_ms();
+}
+
+void LoopThread::reap_reads() {
+  awake();
+  cold_->reader().reap();
 }
 
 void LoopThread::run_early_turn() {
@@ -168,6 +190,7 @@ void LoopThread::finish_stop() {
   if (first_ == nullptr && connections() == 0 && executor_.travelling().empty() &&
       !executor_.has_work()) {
     backups_.close();
+    cold_answers_.close();
     loop_.stop();
   }
 }

@@ -4,8 +4,8 @@
 // A turn of the loop (loop/loop.h):
 //
 //   on_timer      background work; closes connections that are idle for too long
-//   before_poll   sets the alarm for clients that wait, and lets the loop sleep if nothing is left
-//                 to do
+//   before_poll   submits the reads of cold values, sets the alarm for clients that wait, and lets
+//                 the loop sleep if nothing is left to do
 //   poll          connections read their sockets, and tell the executor that they have input
 //   after_poll    Executor::run_turn(): messages of other threads, then commands in batches, then
 //                 one write for each connection. Evicts keys if a command took far too much memory,
@@ -15,12 +15,15 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/thread.h"
 #include "executor/background/background_work.h"
+#include "executor/cold/loop_reads.h"
 #include "executor/executor.h"
 #include "loop/loop.h"
+#include "loop/readable_watch.h"
 #include "loop/socket_watch.h"
 #include "net/connection.h"
 #include "net/metadata_watch.h"
@@ -72,6 +75,8 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void run();
   void add(std::shared_ptr<ClientInfo> client, Bytes refusal);
   void read_acks();
+  int64_t submit_reads();
+  void reap_reads();
   void stop_now();
   void finish_stop();
   void set_timer(NextSlice next) { loop_.set_timer(static_cast<int64_t>(next)); }
@@ -91,6 +96,8 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   BackgroundWork background_;
   MetadataWatch metadata_;
   SocketWatch backups_{[this] { read_acks(); }};  // open only in a cluster
+  std::optional<LoopReads> cold_;                 // only with a tier
+  ReadableWatch cold_answers_{[this] { reap_reads(); }};
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
   int64_t last_work_us_ = 0;  // monotonic: for busy-poll-us

@@ -51,6 +51,7 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
       .order = map.eviction ? kOrders[static_cast<size_t>(*map.eviction)] : of_server.order,
       .only_expiring = map.eviction ? map.eviction == MapEviction::kTtl : of_server.only_expiring,
       .is_logged = map.persistence,
+      .is_tiered = map.tier,
       .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
                                     (map.backup_count == 0 ? 0 : kAwaitsBackups))};
 }
@@ -171,6 +172,7 @@ void Maps::install(const MapTablePointer& after) {
     if ((*before)[map].name == (*after)[map].name) continue;
     for (LoopCounters& loop : server_.counters) loop.readers.of_maps[map].clear();
   }
+  tiered_.store(sets.tiered);
   any_limit_.store(sets.limited != 0);
   any_evicts_.store((sets.evicted_first | sets.evicted_last) != 0);
   server_.write_guards.set(WriteGuard::kMaps, sets.limited != 0);

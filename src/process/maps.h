@@ -51,6 +51,7 @@ class Maps {
   bool any_limit() const { return any_limit_.load(std::memory_order_relaxed); }
   // Whether some map evicts at maxmemory, whatever the server's policy is.
   bool any_evicts() const { return any_evicts_.load(std::memory_order_relaxed); }
+  MapSet tiered() const { return tiered_.load(std::memory_order_relaxed); }
   std::vector<MapFacts> facts() const;  // in the order of the definitions
   std::string digest() const;           // empty: there is no map
   bool differ_from_master() const;      // false on a master
@@ -67,7 +68,7 @@ class Maps {
   std::atomic<bool> any_limit_{false}, any_evicts_{false}, only_expiring_{false};
   std::atomic<EvictionOrder> order_of_server_{EvictionOrder::kNone};
   std::array<std::atomic<uint64_t>, kMapNumbers> refusals_{};
-  std::atomic<MapSet> warned_of_ttl_{0};
+  std::atomic<MapSet> warned_of_ttl_{0}, tiered_{0};
   mutable Mutex mutex_;
   MapTablePointer table_ GUARDED_BY(mutex_) = in_force_;
   std::vector<MapNumber> order_ GUARDED_BY(mutex_);  // of the definitions

@@ -48,6 +48,12 @@ void Server::kill(ClientInfo& client) {
   if (kick) kick(client);
 }
 
+void Server::use_tier(std::shared_ptr<tier::Tier> opened) {
+  tier = std::move(opened);
+  for (Shard* shard : shards) shard->keyspace.use_tier(*tier);
+  write_guards.set(WriteGuard::kTier, true);
+}
+
 uint64_t Server::used_memory() const {
   uint64_t bytes = budget.used();
   for (const Shard* shard : shards) bytes += shard->unpublished_bytes.get();

@@ -50,6 +50,8 @@
 
 namespace cobnut {
 
+class TierCollector;
+
 struct Server {
   Server(Options initial, size_t loop_count)
       : pages(initial.memory_page_size),
@@ -65,8 +67,10 @@ struct Server {
   std::string executable;
   bool supervised = false;  // systemd is told of the start
   ConfigSource config_source;
-  int64_t started_ms = 0;        // monotonic
-  uint64_t memory_at_start = 0;  // used memory of shards without a key, bytes
+  int64_t started_ms = 0;            // monotonic
+  uint64_t memory_at_start = 0;      // used memory of shards without a key, bytes
+  std::shared_ptr<tier::Tier> tier;  // nullptr: no tier-dir. It outlives the stubs of the shards
+  TierCollector* tier_collector = nullptr;
   ShardMap shards;
   std::vector<LoopPort*> loops;
   std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
@@ -130,6 +134,7 @@ struct Server {
   bool has_slots() const;  // or imports one. REQUIRES: a cluster
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
+  void use_tier(std::shared_ptr<tier::Tier> opened);  // REQUIRES: the shards have no key yet
   // budget.used(), and what the shards have not published yet. It reads a counter of each shard.
   uint64_t used_memory() const;
   // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.

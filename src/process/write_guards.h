@@ -14,11 +14,16 @@ enum class WriteGuard : uint8_t {
   kBackups,      // the backups have not answered for too long
   kMaps,         // some map has a limit
   kStores,       // some map has a store
+  kTier,         // values may be cold. It refuses no write, but shares the test for stores
 };
 
 class WriteGuards {
  public:
   bool any() const { return word_.load(std::memory_order_relaxed) != 0; }
+  // Whether a request may have to wait for a value.
+  bool has_gates() const {
+    return (word_.load() & (bit_of(WriteGuard::kStores) | bit_of(WriteGuard::kTier))) != 0;
+  }
   bool has(WriteGuard guard) const { return (word_.load() & bit_of(guard)) != 0; }
   void set(WriteGuard guard, bool on) {
     on ? word_.fetch_or(bit_of(guard)) : word_.fetch_and(~bit_of(guard));

@@ -34,9 +34,10 @@ rlim_t raise_descriptor_limit(rlim_t needed) {
 }  // namespace
 
 int64_t room_for_clients(const Options& options, size_t threads) {
-  const rlim_t watches = options.cluster_enabled ? threads : 0;  // loop/socket_watch.h
-  const rlim_t own =
-      kDescriptorsOfProcess + kDescriptorsForFiles + descriptors_per_loop() * threads + watches;
+  const rlim_t watches = options.cluster_enabled ? threads : 0;       // loop/socket_watch.h
+  const rlim_t of_tier = options.tier_dir.empty() ? 0 : 1 + threads;  // its file, and eventfds
+  const rlim_t own = of_tier + kDescriptorsOfProcess + kDescriptorsForFiles +
+                     descriptors_per_loop() * threads + watches;
   const auto wanted = static_cast<rlim_t>(options.maxclients);
   const rlim_t others = other_connections(options);
   const rlim_t limit = raise_descriptor_limit(own + others + wanted);

@@ -42,6 +42,7 @@
 #include "config/option_checks.h"
 #include "config/seeds.h"
 #include "config/shard_count.h"
+#include "executor/cold/tier_collector.h"
 #include "executor/held_shards.h"
 #include "http/http_port.h"
 #include "indexing/install.h"
@@ -70,6 +71,7 @@
 #include "server/signals.h"
 #include "server/threads.h"
 #include "store/map_store.h"
+#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -83,8 +85,11 @@ struct Services {
         keeper(server, feed),
         replicator(server, feed, saver),
         migrator(server),
-        http(server) {}
+        http(server) {
+    if (server.tier != nullptr) tier_collector.emplace(server);
+  }
 
+  std::optional<TierCollector> tier_collector;
   TlsKeeper tls;
   DumpSaver saver;
   data_log::ChangeFeed feed;
@@ -168,6 +173,21 @@ void add_side_data(Server& server) {
   server.saving.libraries = library_codes;
 }
 
+Status open_tier(Server& server, const Options& options) {
+  if (options.tier_dir.empty()) return Ok{};
+  const tier::Geometry geometry{options.tier_segment_size,
+                                options.tier_size / options.tier_segment_size};
+  auto file = tier::open_direct_file(options.tier_dir, geometry.file_bytes());
+  auto opened = file.ok() ? tier::Tier::open(std::move(*file), geometry) : Error{file.error()};
+  if (!opened.ok()) return Error{"tier-dir " + options.tier_dir + ": " + opened.error()};
+  if (options.tier_debug != "no") {
+    (*opened)->settings.forced.store(options.tier_debug == "always" ? tier::Forced::kAlways
+                                                                    : tier::Forced::kInPlace);
+  }
+  server.use_tier(std::move(*opened));
+  return Ok{};
+}
+
 Status build_shards(Server& server, const Options& options, size_t count) {
   server.run_id = random_hex(40);
   server.started_ms = monotonic_clock_ms();
@@ -181,6 +201,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   static_assert(kShardsMax <= ShardMap::kCountMax);
   server.shards.build(count, setup);
+  if (Status opened = open_tier(server, options); !opened.ok()) return opened;
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
   indexing::install(server);
@@ -338,6 +359,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
   server.stores.stop();
   ending.finish();
   server.stores.await_stop();
+  if (services.tier_collector) services.tier_collector->stop();
   if (services.bus != nullptr) services.bus->end_moves();
   if (services.bus != nullptr) services.bus->await_jobs();
   services.migrator.end();
@@ -365,13 +387,14 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
 }
 
 Status load(const sigset_t& signals, const Background& background, const Options& options,
-            data_log::LogKeeper& keeper, DumpSaver& saver) {
+            Services& services) {
   const StopsWhileLoading stops(signals, [&] {
     background.stopping();
     background.remove_pidfile();
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   });
-  return keeper.load_at_start(saver);
+  const Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
+  return started.ok() ? services.keeper.load_at_start(services.saver) : started;
 }
 
 // Replication and the bus begin when the data are loaded.
@@ -498,7 +521,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   start_loops(loops, options, background);
   services.http.start(options);
   Ending::Outcome outcome = Ending::Outcome::kEnds;
-  Status loaded = load(signals, background, options, services.keeper, services.saver);
+  Status loaded = load(signals, background, options, services);
   if (loaded.ok()) loaded = start_with_data(services);
   if (!loaded.ok()) {
     server.lifecycle.enter(Phase::kUnreadable);

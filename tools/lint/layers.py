@@ -12,7 +12,7 @@ import files
 LAYERS = [
     ["base"],
     ["memory"],
-    ["loop", "resp", "config", "metrics", "access", "compression"],
+    ["loop", "resp", "config", "metrics", "access", "compression", "tier"],
     ["keyspace", "store_program"],
     ["types"],
     ["rdb", "search"],

@@ -189,12 +189,14 @@ uint32_t bits_of_options(const Args& args, size_t first) {
 KeyFlags set_key_flags(const Args& args) {
   if (args.size() == 3) return {"OW update", KeyFlags::kReplacesRow};
   const bool gets = has_option(args.words().subspan(3), {"get"});
+  const bool compares = has_option(args.words().subspan(3), {"ifeq", "ifne", "ifdeq", "ifdne"});
   return (gets ? KeyFlags("RW access update") : KeyFlags("OW update")).bits |
-         bits_of_options(args, 3);
+         (gets || compares ? 0 : KeyFlags::kIgnoresValue) | bits_of_options(args, 3);
 }
 
 KeyFlags msetex_key_flags(const Args& args) {  // only called for a key, so the count is valid
-  return bits_of_options(args, std::min(2 + 2 * parse_uint(args[1]).value_or(0), args.size()));
+  return KeyFlags::kIgnoresValue |
+         bits_of_options(args, std::min(2 + 2 * parse_uint(args[1]).value_or(0), args.size()));
 }
 
 void set_with_expiry(Context& cx, Args args, int64_t scale) {
@@ -384,7 +386,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .arity = -3,
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 2},
-     .key_flags = "OW insert",
+     .key_flags = {"OW insert", KeyFlags::kIgnoresValue},
      .route = Route::kKeys,
      .record = record_string,
      .acl = "@string",
@@ -450,7 +452,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
      .keys = {1, 1, 1},
-     .key_flags = "OW insert",
+     .key_flags = {"OW insert", KeyFlags::kIgnoresValue},
      .route = Route::kKeys,
      .record = record_string,
      .acl = "@string",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction_round.h"
 #include "executor/admission/request_shards.h"
 #include "keyspace/upkeep.h"
@@ -20,7 +21,7 @@ int64_t eviction_budget_us(const Options& options) {
 namespace {
 
 // False: no key may go.
-bool make_room(const Request& request, const ShardsOfRequest& held, Server& server) {
+bool evict_for(const Request& request, const ShardsOfRequest& held, Server& server) {
   const EvictionSpike spike(server);
   const Options& options = server.options.current();
   const NamedKeys named(request);
@@ -41,10 +42,21 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Server& serv
     });
   }
   // Other threads may have taken at once what was given.
-  if (!round.done() && !round.may_free_more()) return false;
-  if (growth_above_limit(server) > growth_tolerated(server))
-    server.holds.begin(Hold::kEvictionBehind);
-  return true;
+  return round.done() || round.may_free_more();
+}
+
+// False: nothing can be freed.
+bool make_room(const Request& request, const ShardsOfRequest& held, Shard* written,
+               Server& server) {
+  const auto evict = [&] {
+    return evicts_at_maxmemory(server) && evict_for(request, held, server);
+  };
+  if (server.maps.tiered() == 0) return evict();
+  const auto enter = [&](Shard& shard, const auto& work) {
+    return evict_in_shard(shard, held, server, work);
+  };
+  return DemotionRound(server, eviction_budget_us(server.options.current()))
+      .run(written, enter, std::cref(evict));
 }
 
 // Frees at least as much of what was flushed or deleted as the request may bring.
@@ -72,8 +84,12 @@ bool memory_admits(const Request& request, Keys* keys, Server& server) {
   const ShardsOfRequest held(request, keys, server);
   held.each([](Shard& shard) { shard.publish_memory(); });
   if (server.budget.used() <= limit) return true;
-  if (evicts_at_maxmemory(server) && make_room(request, held, server)) return true;
-  return server.budget.used() <= options.maxmemory;  // refuses nothing for what is withheld
+  Shard* const written = key_count > 0 ? &server.shards.of(request.args.key().position) : nullptr;
+  if (!make_room(request, held, written, server))
+    return server.budget.used() <= options.maxmemory;  // refuses nothing for what is withheld
+  if (growth_above_limit(server) > growth_tolerated(server))
+    server.holds.begin(Hold::kEvictionBehind);
+  return true;
 }
 
 }  // namespace cobnut

@@ -8,7 +8,8 @@
 // nothing to give, or much less than the others, free shards are entered. One command spends about
 // 500 us at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
 //
-// Maps with a limit give their keys last, when no shard has another key that may go.
+// Maps with a limit give their keys last, when no shard has another key that may go. Values of
+// tiered maps go down before any key is evicted (demotion_round.h).
 //
 // A command is refused only if no key may go, or if its own words are larger than maxmemory. It is
 // admitted although more than the limit is used if its time is up, or if other threads hold the

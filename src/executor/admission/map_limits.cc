@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction.h"
 #include "executor/admission/map_round.h"
 #include "executor/admission/request_keys.h"
@@ -97,7 +98,7 @@ class AbsentKeys {
 };
 
 // False: no key may go.
-bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
+bool evict_for(const AdmissionRequest& q, const MapTable& table, MapNumber map,
                const MapDemand& demand, Shard* written) {
   const EvictionSpike spike(q.server);
   const NamedKeys named(q.request);
@@ -110,6 +111,25 @@ bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
   return round.done() || round.run([&](Shard& shard, const auto& work) {
     return evict_in_shard(shard, held, q.server, work);
   });
+}
+
+// False: nothing can be freed. Inside a script, keys are evicted only later.
+bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
+               const MapDemand& demand, Shard* written) {
+  const auto evict = [&] {
+    if (!table[map].evicts()) return false;
+    return q.script != nullptr ? has_candidates(q.server, map)
+                               : evict_for(q, table, map, demand, written);
+  };
+  if (!table[map].is_tiered) return evict();
+  const ShardsOfRequest held(q.request, q.keys, q.server);
+  const auto enter = [&](Shard& shard, const auto& work) {
+    return evict_in_shard(shard, held, q.server, work);
+  };
+  // No hold bounds the growth of a map, so a request gets time to free as much as it brings.
+  const int64_t budget_us =
+      eviction_budget_us(q.server.options.current()) + static_cast<int64_t>(demand.bytes / 16);
+  return DemotionRound(q.server, table, map, budget_us).run(written, enter, std::cref(evict));
 }
 
 // False: the map refuses the request.
@@ -127,10 +147,7 @@ bool make_room(const AdmissionRequest& q, const MapTable& table, MapNumber map,
   if (written == nullptr) return true;
   if (policy.max_bytes > 0 ? demand.bytes > policy.max_bytes : demand.keys > policy.max_keys)
     return false;
-  if (has_room(table, map, demand)) return true;
-  if (!policy.evicts()) return false;
-  return q.script != nullptr ? has_candidates(q.server, map)
-                             : make_room(q, table, map, demand, written);
+  return has_room(table, map, demand) || make_room(q, table, map, demand, written);
 }
 
 }  // namespace

@@ -10,6 +10,12 @@ Signal* FetchWait::next_signal(int64_t now_ms) {
   return signals.empty() || now_ms >= until_ms ? nullptr : signals.back().get();
 }
 
+void FetchWait::forget_cold() {
+  if (!cold.empty()) std::erase(signals, cold.signal());
+  cold.clear();
+  cold_waits = 0;
+}
+
 FetchGate::FetchGate(FetchWait* wait, uint64_t role) : wait_(wait), role_(role) {
   if (!has_waited()) return;
   for (const FetchPointer& fetch : wait->fetches) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "executor/cold/read_ahead.h"
 #include "shard/fetches.h"
 
 namespace cobnut {
@@ -31,9 +32,12 @@ struct FetchWait {
   int64_t until_ms = 0;                // when it is tried again at the latest
   std::vector<FetchPointer> fetches;   // it keeps their answers
   std::vector<SignalPointer> signals;  // it is tried again when all have fired
+  ReadAhead cold;                      // it keeps these loads from the tier
+  int cold_waits = 0;                  // how often it has waited for some
 
   // nullptr: the wait is over.
   Signal* next_signal(int64_t now_ms);
+  void forget_cold();
 };
 
 // For one try of one request.

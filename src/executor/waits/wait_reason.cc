@@ -36,6 +36,9 @@ bool needs_master(const WaitRequest& w) {
 
 bool may_need_memory(const WaitRequest& w) {
   constexpr uint64_t kWritingScript = kRests | kMayReplicate;
+  const bool may_promote = (w.flags & kWrite) && w.server.maps.tiered() != 0 &&
+                           !w.request.spec->key_flags.has(KeyFlags::kRm | KeyFlags::kIgnoresValue);
+  if (may_promote) return true;
   return (w.flags & kDenyOom) != 0 || (w.flags & kWritingScript) == kWritingScript ||
          (w.request.spec->prefix != nullptr && (w.flags & kMayReplicate));
 }

@@ -25,6 +25,7 @@ enum class WaitWay : uint8_t {
   kAlone = 1 << 2,    // to run by itself: a script, EXEC, a command that may block, and the like
   kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
   // To run on its own loop, which has its shards now: a slice (sliced_command.h), or a script.
+  // Also back to its shards, after it was parked.
   kSlice = 1 << 4,
 };
 

@@ -184,6 +184,20 @@ Evicted Evictor::end_search() {
   return Evicted::kNone;
 }
 
+bool Evictor::evict_if_allowed(int db, const Key& key) {
+  const Found found = keyspace_.stored(db, key);
+  if (!found) return true;
+  const MapNumber map = parts_.maps.of(db, *found.entry);
+  const MapPolicy& policy = parts_.maps.table()[map];
+  const EvictionSettings rule =
+      map == kNoMap ? settings() : EvictionSettings{policy.order, policy.only_expiring};
+  if (keyspace_.expiry_paused() || !rule.evicts() || found->stays() ||
+      (rule.only_expiring && !found->has_expiry()))
+    return false;
+  take_out(*keyspace_.table(db), key, found);
+  return true;
+}
+
 void Evictor::take_out(Table& t, const Key& key, const Found& found) {
   const bool is_due = keyspace_.reader(t.db()).is_due(*found.entry);
   keyspace_.drop(t, key, found, is_due ? Event::kExpired : Event::kEvicted);

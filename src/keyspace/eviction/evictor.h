@@ -38,6 +38,10 @@ class Evictor {
   // At most so many keys may go by evict(). Any thread.
   uint64_t candidates(const EvictionSettings& of_server) const;
 
+  // Evicts this key, whose cold value is damaged or has to make room in the tier. False: its policy
+  // keeps it, or expiry is paused, as on a replica. REQUIRES: changes are recorded (I19).
+  bool evict_if_allowed(int db, const Key& key);
+
   // -- for Keyspace
   void note_weight(int db, const Entry& entry, uint64_t bytes);
   void note_new_policies() { none_to_evict_at_.clear(); }

@@ -10,21 +10,33 @@ namespace {
 
 constexpr uint32_t kLinesAhead = 3;  // whose entries are on their way into the cache
 
-void prefetch_entries(const EntryStore& entries, Segment* segment, uint32_t index) {
+constexpr uint8_t kStubMark = Ages::kMost;  // all lower values are rounds
+constexpr uint8_t kRoundsPerCheck = 32;
+
+uint32_t slots_to_read(const Line& line, bool skips_marked) {
+  if (!skips_marked) return line.present();
+  return line.present() & ~(simd::matches(line.eviction, kStubMark) |
+                            simd::matches(line.eviction, kStubMark | kTtlBit));
+}
+
+void prefetch_entries(const EntryStore& entries, Segment* segment, uint32_t index,
+                      bool skips_marked) {
   if (index >= segment->line_count()) return;
   const Line& line = segment->lines()[index];
-  for_bits(line.present(), [&](uint32_t i) { prefetch(entries.at(line.handles[i])); });
+  for_bits(slots_to_read(line, skips_marked),
+           [&](uint32_t i) { prefetch(entries.at(line.handles[i])); });
 }
 
 bool may_hold(const Segment& segment, const MapHand::Search& search) {
   const bool is_flushed = static_cast<const Table*>(segment.owner)->db() < 0;
   return !is_flushed && (segment.lacks_maps & map_bit(search.map)) == 0 &&
-         (!search.policy.only_expiring || segment.armed != kNoHandle);
+         (search.demotes || !search.policy.only_expiring || segment.armed != kNoHandle);
 }
 
 bool is_candidate(const Entry& entry, const MapHand::Search& search) {
-  return entry.map() == search.map && !entry.stays() &&
-         (!search.policy.only_expiring || entry.has_expiry());
+  if (entry.map() != search.map) return false;
+  if (search.demotes) return search.entries.is_tierable(entry);
+  return !entry.stays() && (!search.policy.only_expiring || entry.has_expiry());
 }
 
 }  // namespace
@@ -34,6 +46,8 @@ void MapHand::note_use(Spot spot) const {
       [this](uint8_t byte) { return static_cast<uint8_t>((byte & kTtlBit) | round_); });
 }
 
+void MapHand::mark_stub(Spot spot) { spot.line->eviction[spot.index] |= kStubMark; }
+
 // REQUIRES: there are segments.
 Segment* MapHand::segment_at_hand(SegmentStore& segments) {
   for (;; segment_ = line_ = 0) {
@@ -41,14 +55,18 @@ Segment* MapHand::segment_at_hand(SegmentStore& segments) {
     if (segment_ < segments.count(segment_class)) return segments.at(segment_class, segment_);
     if (++class_ < kSegmentClasses) continue;
     class_ = 0;
-    round_ = (round_ + 1) & Ages::kMost;
+    round_ = static_cast<uint8_t>((round_ + 1) % kStubMark);
   }
 }
 
 int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t byte) const {
   constexpr int64_t kRounds = Ages::kMost + 1;
-  const int64_t rounds = (round_ - byte) & Ages::kMost;
-  switch (search.policy.order) {
+  const int used_in = byte & Ages::kMost;
+  const int64_t rounds =
+      used_in == kStubMark ? kStubMark : (round_ + kStubMark - used_in) % kStubMark;
+  // Under LFU an entry knows its last use only to the minute.
+  const bool goes_by_idling = search.demotes && search.policy.order != EvictionOrder::kLfu;
+  switch (goes_by_idling ? EvictionOrder::kLru : search.policy.order) {
     case EvictionOrder::kLru:
       return search.entries.idle_seconds(entry) * kRounds + rounds;
     case EvictionOrder::kLfu:
@@ -62,15 +80,19 @@ int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t b
   }
 }
 
-// The search stops when it has met every candidate, so it meets none twice.
+// The search stops when it has met every candidate, so it meets none twice, unless a wrong mark
+// hides one.
 std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& sample) {
   size_t found = 0;
   uint64_t lines = 0;
   const auto goes_on = [&] { return found < std::min<uint64_t>(kSampleKeys, search.candidates); };
-  const auto look_at = [&](Segment* segment, Line& line, MapSet& seen) {
-    for_bits(line.present(), [&](uint32_t i) {
+  const auto look_at = [&](Segment* segment, Line& line, MapSet& seen, bool skips_marked) {
+    const uint32_t slots = slots_to_read(line, skips_marked);
+    if (slots != line.present()) seen = ~MapSet{0};
+    for_bits(slots, [&](uint32_t i) {
       const Entry& entry = *search.entries.at(line.handles[i]);
       seen |= map_bit(entry.map());
+      if (search.demotes && entry.is_cold() && entry.map() == search.map) mark_stub({&line, i});
       if (is_candidate(entry, search))
         sample[found++] = {segment, {&line, i}, coldness_of(search, entry, line.eviction[i])};
     });
@@ -79,12 +101,13 @@ std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& samp
     Segment* const segment = segment_at_hand(search.segments);
     if (may_hold(*segment, search)) {
       const bool sees_all = line_ == 0;
+      const bool skips_marked = search.demotes && round_ % kRoundsPerCheck != 0;
       MapSet seen = 0;
       for (uint32_t ahead = 0; ahead < kLinesAhead; ahead++)
-        prefetch_entries(search.entries, segment, line_ + ahead);
+        prefetch_entries(search.entries, segment, line_ + ahead, skips_marked);
       for (; line_ < segment->line_count() && goes_on(); line_++, lines++) {
-        prefetch_entries(search.entries, segment, line_ + kLinesAhead);
-        look_at(segment, segment->lines()[line_], seen);
+        prefetch_entries(search.entries, segment, line_ + kLinesAhead, skips_marked);
+        look_at(segment, segment->lines()[line_], seen, skips_marked);
       }
       if (line_ < segment->line_count()) break;
       if (sees_all) segment->lacks_maps = ~seen;

@@ -8,6 +8,10 @@
 // An entry knows its last use in seconds. The eviction byte of its slot tells apart the keys of one
 // second: it holds the round of this hand in which the key was last used.
 //
+// In a tiered map the hand also chooses the values that go down. Most keys are stubs then, so one
+// value of that byte marks them, and such a search skips them unread. The mark is only a hint: a
+// use removes it, and a key may bring it from the server's hand. Each 32nd round reads all entries.
+//
 // Owner: the thread that holds the shard.
 #pragma once
 
@@ -38,13 +42,15 @@ class MapHand {
     const EntryStore& entries;
     MapNumber map;
     const MapPolicy& policy;
-    uint64_t candidates;  // of the map in this shard
+    uint64_t candidates;   // of the map in this shard
+    bool demotes = false;  // the candidates are tierable values, under any policy
   };
   // The candidates that it has put into `sample`, the coldest first. A long search ends with fewer
   // than ten, or with none, and the next one goes on from there.
   std::span<Candidate> search(const Search& search, Sample& sample);
 
   void note_use(Spot spot) const;
+  static void mark_stub(Spot spot);
 
  private:
   static constexpr uint32_t kLinesPerSearch = 2048;  // about 100 us
@@ -53,7 +59,7 @@ class MapHand {
   int64_t coldness_of(const Search& search, const Entry& entry, uint8_t byte) const;
 
   uint32_t class_ = 0, segment_ = 0, line_ = 0;  // the line to look at next
-  uint8_t round_ = 0;                            // modulo 128
+  uint8_t round_ = 0;                            // modulo 127
 };
 
 }  // namespace cobnut

@@ -24,8 +24,10 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
     note(sets_.ttl_on_write, policy.ttl_ms > 0 && policy.ttl_on_write);
     note(sets_.unlogged, !policy.is_logged);
     note(sets_.weaker, policy.awaits != kAwaitsBoth);
-    note(sets_.own_hand, policy.is_limited() || policy.names_eviction);
-    note(sets_.evicted_first, policy.evicts() && policy.names_eviction && !policy.is_limited());
+    note(sets_.tiered, policy.is_tiered);
+    const bool has_hand = policy.is_limited() || policy.names_eviction || policy.is_tiered;
+    note(sets_.own_hand, has_hand);
+    note(sets_.evicted_first, policy.evicts() && has_hand && !policy.is_limited());
     note(sets_.evicted_last, policy.evicts() && policy.is_limited());
     if (const std::optional<int> db = database_of_map(policy.name)) {
       databases_.emplace_back(*db, map);

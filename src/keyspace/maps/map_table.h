@@ -33,6 +33,7 @@ struct MapPolicy {
   EvictionOrder order = EvictionOrder::kNone;
   bool only_expiring = false;
   bool is_logged = true;
+  bool is_tiered = false;
   Awaits awaits = kAwaitsBoth;
   // It goes from one table to the next while the map is compressed. nullptr: the map is not.
   std::shared_ptr<compression::Learner> learner;
@@ -72,11 +73,13 @@ class MapTable {
     MapSet idling = 0;        // with max-idle
     MapSet ttl_on_write = 0;  // with a TTL that every write restarts
     MapSet unlogged = 0;
+    MapSet tiered = 0;
     MapSet compressed = 0;    // only this set may have kNoMap
     MapSet weaker = 0;        // their replies wait for less than those about other keys
     MapSet by_frequency = 0;  // their entries count uses
-    // A limit or an eviction of its own takes a map away from the server's hand (eviction.h). At
-    // maxmemory, such a map gives keys together with those outside of maps, after them, or never.
+    // A limit, the tier or an eviction of its own takes a map away from the server's hand
+    // (eviction.h). At maxmemory, such a map gives keys together with those outside of maps, after
+    // them, or never.
     MapSet own_hand = 0;
     MapSet evicted_first = 0;
     MapSet evicted_last = 0;

@@ -9,7 +9,8 @@ namespace cobnut {
 
 void ShardMaps::set_table(MapTablePointer table) {
   const MapTablePointer old = std::exchange(table_, std::move(table));
-  for (Counter* sum : {&keys_with_own_hand, &expiring_with_own_hand, &evicted_first, &evicted_last})
+  for (Counter* sum : {&keys_with_own_hand, &expiring_with_own_hand, &evicted_first, &evicted_last,
+                       &tierable_keys, &tierable_bytes})
     sum->clear();
   logged_whole.clear();
   for (MapNumber map = 1; map < kMapNumbers; map++) {
@@ -27,6 +28,9 @@ void ShardMaps::add(MapNumber map, const MapWeight& difference) {
   weights_[map] = weights_[map] + difference;
   stats_[map].keys.set(weights_[map].keys);
   stats_[map].bytes.set(weights_[map].bytes);
+  stats_[map].tierable_bytes.set(weights_[map].tierable_bytes);
+  stats_[map].cold_keys.set(weights_[map].cold);
+  stats_[map].cold_bytes.set(weights_[map].cold_bytes);
   publish(map, difference);
 }
 
@@ -37,6 +41,10 @@ void ShardMaps::publish(MapNumber map, const MapWeight& difference) {
   keys_with_own_hand.add(difference.keys);
   expiring_with_own_hand.add(difference.expiring);
   const MapPolicy& policy = (*table_)[map];
+  if (policy.is_tiered) {
+    tierable_keys.add(difference.tierable);
+    tierable_bytes.add(difference.tierable_bytes);
+  }
   const uint64_t evictable = policy.only_expiring ? difference.expiring : difference.evictable;
   const uint64_t candidates = policy.evicts() ? evictable : 0;
   (policy.is_limited() ? evicted_last : evicted_first).add(candidates);

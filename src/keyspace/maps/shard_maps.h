@@ -27,7 +27,8 @@ namespace cobnut {
 
 struct MapStats {
   Counter keys, bytes;
-  Counter candidates;  // keys that the map's policy may evict
+  Counter candidates;                             // keys that the map's policy may evict
+  Counter tierable_bytes, cold_keys, cold_bytes;  // as in MapWeight
   Counter hits, misses, evicted, expired;
 
   void reset() {
@@ -56,6 +57,7 @@ class ShardMaps {
   // Sums over the MapTable::Sets of these names: the keys of own_hand, those of them with a TTL,
   // and the candidates of the other two.
   Counter keys_with_own_hand, expiring_with_own_hand, evicted_first, evicted_last;
+  Counter tierable_keys, tierable_bytes;  // sums over the tiered maps
 
   // The large values among MapTable::refilled() that the log has got whole since the last change of
   // the maps, by database.

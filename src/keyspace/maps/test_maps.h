@@ -14,6 +14,7 @@
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
+#include "tier/tier.h"
 
 namespace cobnut::testing {
 
@@ -23,6 +24,14 @@ inline MapTablePointer map_table_of(const std::vector<MapPolicy>& maps,
   MapPolicies policies;
   std::ranges::copy(maps, policies.begin() + 1);
   return std::make_shared<const MapTable>(policies, std::move(refilled));
+}
+
+inline bool could_go_down(const Keyspace& keyspace, const Entry& entry) {
+  const Type type = entry.type();
+  return keyspace.tier() != nullptr && !entry.is_cold() &&
+         (type == Type::kString || type == Type::kHash || type == Type::kJson) &&
+         entry.key().size() <= tier::kKeyBytesMax && entry.plain_size() >= tier::kValueBytesMin &&
+         entry.plain_size() <= keyspace.tier()->geometry.value_bytes_max();
 }
 
 // What breaks the rules M1 and M2 of shard_maps.h; empty: nothing.
@@ -35,8 +44,12 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
     keyspace.reader(db).with_expired().for_each([&](Bytes key, const Entry& entry) {
       const size_t bytes = keyspace.memory_of(db, keyspace.stored(db, Key(key)));
       const bool may_go = !entry.stays();
-      sums[entry.map()] =
-          sums[entry.map()] + MapWeight{1, bytes, may_go, may_go && entry.has_expiry()};
+      const bool is_tierable = could_go_down(keyspace, entry), is_cold = entry.is_cold();
+      const MapWeight weight{1,           bytes,
+                             may_go,      may_go && entry.has_expiry(),
+                             is_tierable, is_tierable ? bytes : 0,
+                             is_cold,     is_cold ? entry.plain_size() : 0};
+      sums[entry.map()] = sums[entry.map()] + weight;
       if (maps.of(db, entry) != maps.table().match(db, key))
         fault = std::string(key) + " is in the wrong map";
     });
@@ -44,7 +57,8 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
   const auto text = [](const MapWeight& weight) {
     return std::to_string(weight.keys) + " keys, " + std::to_string(weight.bytes) + " bytes, " +
            std::to_string(weight.evictable) + " evictable, " + std::to_string(weight.expiring) +
-           " expiring";
+           " expiring, " + std::to_string(weight.tierable) + " tierable, " +
+           std::to_string(weight.cold) + " cold";
   };
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     if (maps.weight(map) == sums[map]) continue;

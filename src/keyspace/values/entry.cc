@@ -59,7 +59,19 @@ int64_t Entry::integer() const {
   return value;
 }
 
+tier::Stub Entry::stub() const {
+  ASSERT(is_cold());
+  return tier::Stub::unpack(raw() + value_offset(), key_stored_bytes());
+}
+
+Encoding Entry::hot_encoding() const {
+  if (!is_cold()) return encoding();
+  if (type() == Type::kString) return stub().is_embstr ? Encoding::kEmbstr : Encoding::kRaw;
+  return type() == Type::kHash ? Encoding::kListpack : Encoding::kModule;
+}
+
 size_t Entry::plain_size() const {
+  if (is_cold()) return stub().value_bytes;
   return is_compressed() ? compression::plain_size(stored()) : value_length();
 }
 
@@ -69,6 +81,7 @@ Bytes Entry::text(TextBuffer& buffer) const {
     char* const digits = buffer.room_for(kIntTextMax);
     return {digits, format_int(integer(), digits)};
   }
+  ASSERT(!is_cold());
   const size_t size = plain_size();
   char* const text = buffer.room_for(size);
   compression::decompress(stored(), text);

@@ -15,7 +15,8 @@
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
 // while the log was on have a place (log_place.h). A string may be compressed, and all lengths are
-// then those of that form (compression/dictionary.h). Owner: the thread that holds the shard.
+// then those of that form (compression/dictionary.h). A cold entry has a stub of 13 bytes in place
+// of its value (tier/stub.h). Owner: the thread that holds the shard.
 //
 // Readers that share the shard note their use in the header, while others read it (reading.h). That
 // changes only the access and kCountsUses. Code that needs these two as a pair takes header().
@@ -33,6 +34,7 @@
 #include "keyspace/values/text_buffer.h"
 #include "keyspace/values/value_types.h"
 #include "memory/pool.h"
+#include "tier/stub.h"
 
 namespace cobnut {
 
@@ -105,16 +107,21 @@ class alignas(8) Entry {
   int64_t integer() const;           // REQUIRES: Encoding::kInt
   // Type::kString is 0, so these tests need not take the byte apart.
   bool is_compressed() const { return type_encoding() == static_cast<int>(Encoding::kCompressed); }
-  // Whether a string is neither an integer nor compressed, so that stored() is its text.
-  bool stores_text() const { return type_encoding() > static_cast<int>(Encoding::kCompressed); }
-  Bytes stored() const;  // the value as it lies in memory
+  // Whether a string is no integer, not compressed and not cold, so that stored() is its text.
+  bool stores_text() const { return type_encoding() > static_cast<int>(Encoding::kInt); }
+  // A stub has its sizes, but no bytes and no text (T5). cold/whole_entry.h gives those.
+  bool is_cold() const { return encoding() == Encoding::kCold; }
+  bool is_cold_or_compressed() const { return (type_encoding() & 14) == 0; }
+  tier::Stub stub() const;        // REQUIRES: is_cold()
+  Encoding hot_encoding() const;  // encoding(), or what it was before the value went down
+  Bytes stored() const;           // the value as it lies in memory
   // The bytes of a plain string, the blob of a small collection. REQUIRES: neither Encoding::kInt
-  // nor compressed nor a Collection.
+  // nor compressed nor cold nor a Collection.
   Bytes bytes() const {
-    ASSERT(!is_compressed());
+    ASSERT(!is_cold_or_compressed());
     return stored();
   }
-  size_t plain_size() const;  // of stored(), if the value were not compressed
+  size_t plain_size() const;  // of stored(), if the value were neither compressed nor cold
   // The size of the block outside of the entry that has stored(). 0: the entry has it.
   size_t block_bytes() const;
   bool has_block() const { return (flags() & kLargeValue) != 0; }
@@ -204,7 +211,7 @@ class alignas(8) Entry {
   uint8_t value_length_;  // lowest byte
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) == 8);  // access_ begins at byte 3
-static_assert(Type::kString == Type{0} && Encoding::kInt < Encoding::kCompressed);
+static_assert(Type::kString == Type{0} && Encoding::kInt == Encoding{2});
 
 // The result of a lookup: an entry, or nothing. Void after the next change of the keyspace. It has
 // two words because these are returned in registers; a third would go through memory.
@@ -280,6 +287,7 @@ inline size_t Entry::block_bytes() const {
   return flags() & kLargeValue ? outside_at(value_offset()).bytes : 0;
 }
 inline Bytes Entry::stored() const {
+  DEBUG_ASSERT(!is_cold());
   const size_t offset = value_offset();
   if (flags() & kLargeValue) [[unlikely]]
     return {outside_at(offset).block, value_length()};

@@ -245,8 +245,8 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
     copy_value(value.block, content.value, content.value_bytes, large_.zero_behind(0, capacity));
   }
   write(pool_.at(handle), shape, content, key, value);
-  if (content.encoding == Encoding::kCompressed) [[unlikely]]
-    compressed_values_.add(content.value);
+  if (content.encoding <= Encoding::kCompressed) [[unlikely]]
+    count_form(*at(handle));
   return handle;
 }
 
@@ -278,8 +278,8 @@ Handle EntryStore::create_twin(Handle old, const EntryContent& content) {
 
 [[gnu::noinline]] void EntryStore::destroy(Handle handle) {
   const Entry* entry = at(handle);
-  if (entry->is_compressed()) [[unlikely]]
-    compressed_values_.remove(entry->stored());
+  if (entry->is_cold_or_compressed()) [[unlikely]]
+    uncount_form(*entry);
   if (entry->flags() & (kLargeKey | kLargeValue | kCollection)) [[unlikely]] {
     if (Collection* collection = entry->collection()) heap_.discard(collection);
     if (entry->flags() & kLargeKey) {
@@ -315,7 +315,7 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   } else if (!Pool::same_class(value_at + content.value_bytes, value_at + entry->value_length())) {
     return false;
   }
-  if (entry->is_compressed() || content.encoding == Encoding::kCompressed) [[unlikely]]
+  if (entry->is_cold_or_compressed() || content.encoding <= Encoding::kCompressed) [[unlikely]]
     return false;
   copy_value(to, content.value, content.value_bytes);
   entry->type_encoding_ = type_and_encoding(content.type, content.encoding);
@@ -420,7 +420,7 @@ Entry* EntryStore::resize_inline(Handle* handle, size_t bytes) {
 char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) {
   if (bytes > kValueBytesMax) return nullptr;
   Entry* entry = at(*handle);
-  DEBUG_ASSERT(entry->stores_text() && !(entry->flags() & kCollection));
+  DEBUG_ASSERT(entry->encoding() > Encoding::kInt && !(entry->flags() & kCollection));
   constexpr uint16_t kOfLength = kValueLength2 | kLargeValue;
   if (bytes <= kInlineValueMax && (entry->flags() & kOfLength) == EntryShape::value_flags(bytes))
       [[likely]] {
@@ -507,6 +507,33 @@ bool EntryStore::move_long_value(Handle handle) {
   outside.block = moved;
   memcpy(pool_.at(handle) + value_at, &outside, sizeof(outside));
   return true;
+}
+
+// The value gets the largest capacity, so that no reply tries to borrow its block (may_lend()).
+std::unique_ptr<Entry[]> EntryStore::detach(const Entry& stub, Bytes value) {
+  const Entry header = stub.header();
+  const Bytes key = stub.key();
+  const tier::Stub::Packed packed = stub.stub().pack();
+  const size_t length = value.empty() ? packed.size() : value.size();
+  const EntryShape shape =
+      EntryShape::of(key.size(), value.empty() ? length : kValueBytesMax, header.flags());
+  auto copy = std::make_unique<Entry[]>(shape.bytes() / sizeof(Entry) + 1);
+  copy[0] = header;
+  char* const block = copy[0].raw();
+  set_flags(block, shape.flags);
+  set_key_length(block, shape.flags, key.size());
+  set_value_length(block, shape.flags, length);
+  copy[0].set_place(stub.place());
+  set_expiry(block, shape.flags, shape.key_at, stub.expiry_ms());
+  char* const value_at = std::copy(key.begin(), key.end(), block + shape.key_at);
+  if (value.empty()) {
+    std::ranges::copy(packed, value_at);
+  } else {
+    const EntryOutside outside{const_cast<char*>(value.data()), UINT32_MAX};
+    memcpy(value_at, &outside, sizeof outside);
+    copy[0].type_encoding_ = type_and_encoding(stub.type(), stub.hot_encoding());
+  }
+  return copy;
 }
 
 size_t EntryStore::bytes_for(const EntryContent& content) const {

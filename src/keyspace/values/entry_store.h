@@ -4,17 +4,24 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/hash.h"
+#include "keyspace/cold/cold_counts.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/frequency.h"
 #include "keyspace/values/collection.h"
 #include "keyspace/values/entry.h"
 #include "memory/large.h"
 #include "memory/pool.h"
+#include "tier/geometry.h"
 
 namespace cobnut {
+
+namespace tier {
+class Tier;
+}
 
 // What an entry is to hold. `key` and `value` may be views into entries of the same store, since
 // they are copied before anything is freed.
@@ -65,7 +72,7 @@ class EntryStore {
   void destroy(Handle handle);  // a Collection is discarded
 
   // Writes other content for the same key into the block of the entry. False: it needs another
-  // block, and nothing changed. A compressed value always comes and goes with its entry.
+  // block, and nothing changed. A stub or a compressed value always comes and goes with its entry.
   bool overwrite(Handle handle, const EntryContent& content);
   // Gives the entry another expiry. Returns its handle, which changes if the entry needs another
   // block. kNoHandle: no memory, nothing changed.
@@ -137,6 +144,16 @@ class EntryStore {
     access_seen_ = each_use_is_new_ ? kNeverSeen : access_now_;
   }
 
+  // -- cold values. The store counts each stub in its segment, from create() to destroy() (T2).
+  void use_tier(tier::Tier& tier);
+  tier::Tier* tier() const { return tier_; }
+  const ColdCounts& cold_counts() const { return cold_counts_; }
+  // Whether the value is in memory, and the tier could take it. False without a tier.
+  bool is_tierable(const Entry& entry, size_t least_bytes = tier::kValueBytesMin) const;
+  void readdress(Entry* entry, uint64_t address);  // REQUIRES: its new segment is pinned
+  // A copy of a stub outside of the pool. With a `value`, it points to that in place of the stub.
+  static std::unique_ptr<Entry[]> detach(const Entry& stub, Bytes value = {});
+
   CollectionHeap& heap() { return heap_; }
   const CollectionHeap& heap() const { return heap_; }
 
@@ -161,6 +178,8 @@ class EntryStore {
 
  private:
   Handle create(const EntryContent& content, uint16_t flags);
+  void count_form(const Entry& entry);
+  void uncount_form(const Entry& entry);
   void inherit(Entry* entry, const Entry& before, bool with_use) const;
   Handle reshape(Handle handle, uint16_t flags, int64_t expiry_ms);
   char* allocate_large(size_t bytes);
@@ -197,6 +216,9 @@ class EntryStore {
   FrequencyRule frequency_rule_;
   Position (*position_of_)(Bytes key) = nullptr;  // key_position()
   CompressedValues compressed_values_;
+  tier::Tier* tier_ = nullptr;
+  size_t tierable_bytes_max_ = 0;
+  ColdCounts cold_counts_;
 };
 
 }  // namespace cobnut

@@ -36,8 +36,10 @@ inline constexpr TypeRow kTypeRows[] = {
 // The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND
 // makes a short string `raw` on Redis. Only a large list knows its own (types/list/list.h).
 enum class Encoding : uint8_t {
+  // One test of an entry finds the first two, and one all three.
+  kCold,        // a stub, whose value is in the tier. OBJECT shows Entry::hot_encoding()
+  kCompressed,  // of a raw string
   kInt,
-  kCompressed,  // of a raw string. It follows kInt, so that one test of an entry finds both
   kEmbstr,
   kRaw,
   kListpack,
@@ -55,11 +57,17 @@ struct EncodingRow {
   Bytes name;
 };
 inline constexpr EncodingRow kEncodingRows[] = {
-    {Encoding::kInt, "int"},           {Encoding::kCompressed, "raw"},
-    {Encoding::kEmbstr, "embstr"},     {Encoding::kRaw, "raw"},
-    {Encoding::kListpack, "listpack"}, {Encoding::kHashtable, "hashtable"},
-    {Encoding::kIntset, "intset"},     {Encoding::kQuicklist, "quicklist"},
-    {Encoding::kSkiplist, "skiplist"}, {Encoding::kStream, "stream"},
+    {Encoding::kCold, "cold"},
+    {Encoding::kCompressed, "raw"},
+    {Encoding::kInt, "int"},
+    {Encoding::kEmbstr, "embstr"},
+    {Encoding::kRaw, "raw"},
+    {Encoding::kListpack, "listpack"},
+    {Encoding::kHashtable, "hashtable"},
+    {Encoding::kIntset, "intset"},
+    {Encoding::kQuicklist, "quicklist"},
+    {Encoding::kSkiplist, "skiplist"},
+    {Encoding::kStream, "stream"},
     {Encoding::kModule, "raw"},
 };
 

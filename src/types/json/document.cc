@@ -24,7 +24,7 @@ char* block_of(T* items) {
 
 Node root_of(const Entry& entry) {
   const auto* const document = static_cast<const Document*>(entry.collection());
-  return document == nullptr ? Node(entry.stored().begin()) : document->root();
+  return document == nullptr ? Node(entry.bytes().begin()) : document->root();
 }
 
 Value value_of(Bytes packed, CollectionHeap& heap) {

@@ -1,0 +1,23 @@
+#include "executor/cold/loop_reads.h"
+
+#include <algorithm>
+
+#include "tier/tier.h"
+
+namespace cobnut {
+
+size_t load_bytes_max(const Server& server) {
+  constexpr size_t kWithoutLimit = 1 << 30;
+  const size_t limit = server.options.current().maxmemory;
+  if (limit == 0 || server.tier->forced() != tier::Forced::kNo) return kWithoutLimit;
+  return std::max(limit / 10, 2 * server.tier->geometry.value_bytes_max());
+}
+
+// A pipeline has one more turn if this one was cut short.
+void LoopReads::end_turn(bool has_ready_sessions) {
+  kept_before_.clear();
+  has_ready_sessions ? kept_.swap(kept_before_) : kept_.clear();
+  reader_->submit();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,139 @@
+#include "keyspace/cold/cold_values.h"
+
+#include <algorithm>
+
+#include "keyspace/keyspace_parts.h"
+#include "tier/tier.h"
+
+namespace cobnut {
+namespace {
+
+EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value) {
+  return {.type = entry.type(),
+          .encoding = encoding,
+          .key = entry.key(),
+          .value = value,
+          .value_bytes = value.size(),
+          .expiry_ms = entry.expiry_ms(),
+          .has_map_ttl = entry.has_map_ttl()};
+}
+
+}  // namespace
+
+// ---- down
+
+// Three values share the cost of one search, as in eviction.
+Demoted ColdValues::demote_coldest(MapSet maps) {
+  const ShardMaps& known = parts_.maps;
+  MapNumber map = kNoMap;
+  for_maps(maps & known.table().sets().tiered, [&](MapNumber each) {
+    if (known.weight(each).tierable_bytes > known.weight(map).tierable_bytes) map = each;
+  });
+  if (map == kNoMap) return Demoted::kNone;
+
+  const uint64_t candidates = known.weight(map).tierable;
+  MapHand::Sample sample;
+  const std::span<MapHand::Candidate> coldest_first = parts_.hands[map].search(
+      {parts_.segments, parts_.entries, map, known.table()[map], candidates, true}, sample);
+  const size_t wanted = std::min<size_t>(candidates >= 256 ? 3 : 1, coldest_first.size());
+  for (const MapHand::Candidate& candidate : coldest_first.first(wanted)) {
+    const Table& table = *static_cast<Table*>(candidate.segment->owner);
+    const Found found = table.found_at(candidate.spot);
+    if (found->is_cold()) continue;                   // the sample has it twice
+    if (known.of(table.db(), *found.entry) != map) {  // M1
+      keyspace_.sort_into_map(table.db(), found);
+    } else if (const Demoted demoted = demote(table.db(), found); demoted != Demoted::kYes) {
+      return demoted;
+    }
+  }
+  return wanted == 0 ? Demoted::kNotYet : Demoted::kYes;
+}
+
+Demoted ColdValues::demote_anyway(int db, const Key& key) {
+  const Found found = keyspace_.stored(db, key);
+  return found && parts_.entries.is_tierable(*found.entry, 1) ? demote(db, found) : Demoted::kNone;
+}
+
+// A compressed value goes down as plain text (Z1).
+Demoted ColdValues::demote(int db, Found found) {
+  TextBuffer buffer;
+  const Bytes value = found->is_compressed() ? found->text(buffer) : found->bytes();
+  const std::optional<tier::Writer::Appended> appended =
+      keyspace_.tier()->writer.append(tier::Lane::kDemoted, found->key(), value);
+  if (!appended) return Demoted::kNoRoom;
+  const auto long_ago = static_cast<uint8_t>(round_ - 2);
+  return make_stub(db, found, appended->stub, long_ago) ? Demoted::kYes : Demoted::kNone;
+}
+
+bool ColdValues::make_stub(int db, Found found, tier::Stub stub, uint8_t round) {
+  stub.round = round;
+  stub.is_embstr = found->encoding() == Encoding::kEmbstr ||
+                   (found->is_compressed() && stub.value_bytes <= kEmbstrMax);
+  const tier::Stub::Packed packed = stub.pack();
+  return keyspace_.change_form(
+      db, found, content_in_form(*found.entry, Encoding::kCold, {packed.data(), packed.size()}));
+}
+
+// ---- up
+
+bool ColdValues::bring_up(int db, Found stub, const tier::Load& load) {
+  ASSERT_EQ(stub->stub().address, load.stub().address);
+  return keyspace_.change_form(db, stub,
+                               content_in_form(*stub.entry, stub->hot_encoding(), load.value()));
+}
+
+tier::Fault ColdValues::promote_in_place(int db, const Key& key) {
+  const Found found = keyspace_.stored(db, key);
+  if (!found || !found->is_cold()) return tier::Fault::kNone;
+  const tier::LoadPointer load = keyspace_.tier()->read_in_place(found->stub());
+  if (!load->has_value()) return load->fault();
+  return bring_up(db, found, *load) ? tier::Fault::kNone : tier::Fault::kNoMemory;
+}
+
+// It compares the bytes, so that it need not trust what a command says of itself.
+Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::Load& load) {
+  const Found found = keyspace_.stored(db, key);
+  const bool is_same = found && found->type() == type && found->encoding() > Encoding::kInt &&
+                       found->collection() == nullptr && found->stored() == load.value();
+  return is_same ? found : Found();
+}
+
+// Without memory for the stub, the value stays.
+void ColdValues::put_back(int db, Found found, const tier::Load& load) {
+  make_stub(db, found, load.stub(), round_);
+}
+
+void ColdValues::keep(int db, Found found) {
+  if (!keyspace_.compresses() || found->type() != Type::kString) return;
+  const MapNumber map = parts_.maps.of(db, *found.entry);
+  if (!parts_.compressor.may_shrink(map, *found.entry)) return;
+  TextBuffer compressed;
+  EntryContent content = content_in_form(*found.entry, found->encoding(), found->bytes());
+  parts_.compressor.compress_old(map, content, compressed);
+  if (content.encoding == Encoding::kCompressed) keyspace_.change_form(db, found, content);
+}
+
+bool ColdValues::note_read(const tier::Stub& stub) {
+  const bool is_recent = static_cast<uint8_t>(round_ - stub.round) <= 1;
+  if (++reads_in_round_ > parts_.maps.tierable_keys.get() / 2) {
+    reads_in_round_ = 0;
+    round_++;
+  }
+  return is_recent;
+}
+
+// ---- for the collector
+
+ColdValues::Named ColdValues::find_stub(const Key& key, uint64_t address) {
+  for (int db = 0; db < keyspace_.databases(); db++) {
+    const Found found = keyspace_.stored(db, key);
+    if (found && found->is_cold() && found->stub().address == address) return {db, found};
+  }
+  return {};
+}
+
+void ColdValues::readdress(Found stub, uint64_t address) {
+  parts_.entries.readdress(stub.entry, address);
+}
+
+}  // namespace cobnut

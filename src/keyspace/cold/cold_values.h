@@ -1,0 +1,65 @@
+// Moves the values of one shard between memory and the tier. A move is no change: it makes a new
+// entry with the same TTL, map, last use and place in the log, and no listener hears of it (T3).
+// It voids each Found of its key.
+//
+// A stub notes the round in which it was last read. A round lasts for half as many cold reads as
+// the shard has tierable values in memory. So a second read in the same round or the next one shows
+// a value that is read more often than the coldest of those.
+//
+// Owner: the thread that holds the shard. REQUIRES (all): the keyspace has a tier.
+#pragma once
+
+#include <cstdint>
+
+#include "keyspace/keyspace.h"
+#include "tier/stub.h"
+
+namespace cobnut {
+
+namespace tier {
+class Load;
+}
+
+// kNotYet: the search takes longer, call again. kNone: there is no such value.
+enum class Demoted : uint8_t { kYes, kNotYet, kNone, kNoRoom };
+
+class ColdValues {
+ public:
+  ColdValues(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+
+  // -- down
+  // A few of the values that have idled longest, from the one of these tiered maps that has most.
+  Demoted demote_coldest(MapSet maps);
+  Demoted demote_anyway(int db, const Key& key);  // for DEBUG TIER
+
+  // -- up. REQUIRES: the load is that of the key's stub, and has its value.
+  bool bring_up(int db, Found stub, const tier::Load& load);  // False: no memory
+  tier::Fault promote_in_place(int db, const Key& key);       // the key may be hot or absent
+  // The key, if it still has the value that bring_up() gave it.
+  Found find_unchanged(int db, const Key& key, Type type, const tier::Load& load);
+  // One of these two follows for such a key.
+  void put_back(int db, Found found, const tier::Load& load);
+  void keep(int db, Found found);
+
+  // Counts a read of a cold value. True: its last read was recent.
+  bool note_read(const tier::Stub& stub);
+
+  // -- for the collector
+  struct Named {
+    int db = 0;
+    Found stub;  // nothing: the record is dead
+  };
+  Named find_stub(const Key& key, uint64_t address);  // in all databases
+  void readdress(Found stub, uint64_t address);       // of a copy of its record
+
+ private:
+  Demoted demote(int db, Found found);
+  bool make_stub(int db, Found found, tier::Stub stub, uint8_t round);
+
+  Keyspace& keyspace_;
+  KeyspaceParts& parts_;
+  uint8_t round_ = 0;
+  uint64_t reads_in_round_ = 0;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,60 @@
+// What the tier needs of a disk. direct_file.cc is the real one, and test_disk.h a fake that delays,
+// reorders and fails.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut::tier {
+
+struct FreeBlocks {
+  void operator()(char* blocks) const { std::free(blocks); }
+};
+using Blocks = std::unique_ptr<char, FreeBlocks>;  // aligned memory; nullptr: there was none
+inline Blocks allocate_blocks(size_t alignment, size_t bytes) {
+  return Blocks(static_cast<char*>(std::aligned_alloc(alignment, bytes)));
+}
+
+// The buffer, the offset and the size are multiples of Disk::block_bytes().
+struct DiskRead {
+  char* buffer = nullptr;
+  uint64_t offset = 0;
+  size_t bytes = 0;
+  int error = 0;  // when it has ended: an errno. EAGAIN: the device's queue was full
+};
+
+// Reads that are under way. Its destructor waits for them. Owner: one thread at a time.
+class ReadQueue {
+ public:
+  static constexpr size_t kDepth = 128;
+
+  virtual ~ReadQueue() = default;
+  // Begins the reads in order, and returns how many. If those are not all, the next one has its
+  // `error`. `may_block`: the call may wait for room in the device's queue.
+  virtual size_t submit(std::span<DiskRead* const> reads, bool may_block) = 0;
+  // Fills `ended` with reads that have ended, and returns how many. It waits up to `wait_ms` until
+  // there are `least`.
+  virtual size_t reap(std::span<DiskRead*> ended, size_t least, int64_t wait_ms) = 0;
+  virtual int descriptor() const = 0;  // readable while there is something to reap; -1: none
+};
+
+// Any thread.
+class Disk {
+ public:
+  virtual ~Disk() = default;
+  virtual size_t block_bytes() const = 0;
+  virtual int write(uint64_t offset, Bytes blocks) = 0;  // returns an errno, or 0
+  virtual Result<std::unique_ptr<ReadQueue>> open_queue(bool with_descriptor) = 0;
+};
+
+// One unnamed file in `directory`, preallocated, with O_DIRECT and Linux's native AIO.
+Result<std::unique_ptr<Disk>> open_direct_file(const std::string& directory, uint64_t bytes);
+
+}  // namespace cobnut::tier

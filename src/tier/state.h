@@ -1,0 +1,44 @@
+// What the parts of a tier tell each other and the operator. Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace cobnut::tier {
+
+// Whether values can go down.
+enum class Room : uint8_t {
+  kYes,
+  kSoon,  // the disk or the collector is behind. Writers wait, and nothing is evicted
+  kNo,    // the tier is full, or its writes fail
+};
+
+// DEBUG TIER: each command demotes its keys, whatever their map and their size.
+enum class Forced : uint8_t {
+  kNo,
+  kAlways,
+  kInPlace,  // and no request waits at the gate
+};
+
+struct Settings {
+  std::atomic<int64_t> timeout_ms{5000};  // of a read, of a write, and of the wait for a segment
+  std::atomic<Forced> forced{Forced::kNo};
+};
+
+struct alignas(64) Stats {
+  // Of values from the disk. The time runs from the submission until the answer is taken.
+  std::atomic<uint64_t> reads{0}, read_bytes{0}, read_us{0};
+  std::atomic<uint64_t> reads_in_place{0};
+  std::atomic<uint64_t> written_bytes{0};  // with padding, and with the collector's copies
+  std::atomic<uint64_t> copied_bytes{0};
+  std::atomic<uint64_t> read_errors{0}, read_timeouts{0}, write_errors{0};
+
+  void reset() {
+    for (std::atomic<uint64_t>* each :
+         {&reads, &read_bytes, &read_us, &reads_in_place, &written_bytes, &copied_bytes,
+          &read_errors, &read_timeouts, &write_errors})
+      each->store(0);
+  }
+};
+
+}  // namespace cobnut::tier

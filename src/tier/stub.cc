@@ -1,0 +1,14 @@
+#include "tier/stub.h"
+
+#include "base/assert.h"
+#include "base/errors.h"
+
+namespace cobnut::tier {
+
+Bytes error_of(Fault fault) {
+  ASSERT(fault != Fault::kNone);
+  if (fault == Fault::kNoMemory) return err::kTierNoMemory;
+  return fault == Fault::kDamaged ? err::kTierDamaged : err::kTierTimeout;
+}
+
+}  // namespace cobnut::tier

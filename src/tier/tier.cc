@@ -1,0 +1,108 @@
+#include "tier/tier.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cinttypes>
+#include <cstring>
+#include <thread>
+
+#include "base/clock.h"
+#include "base/log.h"
+
+namespace cobnut::tier {
+
+Result<std::unique_ptr<Tier>> Tier::open(std::unique_ptr<Disk> disk, const Geometry& geometry) {
+  std::unique_ptr<Tier> tier(new Tier(std::move(disk), geometry));
+  Result<std::unique_ptr<Reader>> reader = tier->open_reader(false);
+  if (!reader.ok()) return Error{reader.error()};
+  tier->give_back(std::move(*reader));
+  if (Status started = tier->writer.start(); !started.ok()) return Error{started.error()};
+  return {std::move(tier)};
+}
+
+Result<std::unique_ptr<Reader>> Tier::open_reader(bool with_descriptor) {
+  Result<std::unique_ptr<ReadQueue>> queue = disk_->open_queue(with_descriptor);
+  if (!queue.ok()) return Error{queue.error()};
+  return std::make_unique<Reader>(*this, std::move(*queue));
+}
+
+// If the system allows no further queue, the thread waits for the one of the start.
+std::unique_ptr<Reader> Tier::take_reader() {
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(1))) {
+    MutexLock lock(mutex_);
+    if (!idle_readers_.empty()) {
+      std::unique_ptr<Reader> reader = std::move(idle_readers_.back());
+      idle_readers_.pop_back();
+      return reader;
+    }
+    lock.unlock();
+    if (auto opened = open_reader(false); opened.ok()) return std::move(*opened);
+  }
+}
+
+void Tier::give_back(std::unique_ptr<Reader> reader) {
+  const MutexLock lock(mutex_);
+  idle_readers_.push_back(std::move(reader));
+}
+
+void Tier::read(std::span<const LoadPointer> wanted) {
+  std::unique_ptr<Reader> reader = take_reader();
+  reader->read(wanted);
+  give_back(std::move(reader));
+}
+
+// It does not wait for a read that a loop has begun, since this thread may be that loop.
+LoadPointer Tier::read_in_place(const Stub& stub) {
+  LoadPointer load = loads.join(stub);
+  if (load->has_ended()) return load;
+  stats.reads_in_place++;
+  for (read({&load, 1}); !load->has_ended(); read({&load, 1})) load = loads.replace(stub);
+  return load;
+}
+
+LoadPointer Tier::read_bytes(uint64_t address, size_t bytes) {
+  const Stub range{.address = address, .value_bytes = static_cast<uint32_t>(bytes)};
+  LoadPointer load = std::make_shared<Load>(loads, range, Pin(), false);
+  read({&load, 1});
+  return load;
+}
+
+// In pieces, so that the reads of clients get in between.
+Fault Tier::read_segment(const Pin& segment, std::string& bytes) {
+  bytes.clear();
+  bytes.reserve(geometry.segment_bytes);
+  for (const size_t end = segments.end_of(segment); bytes.size() < end;) {
+    if (reads_time_out()) return Fault::kTimeout;
+    const LoadPointer piece = read_bytes(segment.address() + bytes.size(),
+                                         std::min(end - bytes.size(), geometry.buffer_bytes()));
+    if (!piece->has_value()) return piece->fault();
+    bytes += piece->value();
+  }
+  return Fault::kNone;
+}
+
+// ---- faults
+
+void Tier::note_timeout(uint64_t address) {
+  stats.read_timeouts++;
+  if (timed_out_at_.exchange(address) != kNoTimeout) return;
+  log::warning("tier", "a read has timed out: cold values get -TIER until the disk answers again");
+}
+
+void Tier::probe() {
+  const uint64_t address = timed_out_at_.load();
+  if (address == kNoTimeout || read_bytes(address, 1)->fault() == Fault::kTimeout) return;
+  timed_out_at_.store(kNoTimeout);
+  log::warning("tier", "the disk answers again");
+}
+
+void Tier::note_damage(uint64_t address, int error) {
+  constexpr int64_t kWarningPeriodMs = 10'000;
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms < next_warning_ms_.load()) return;
+  next_warning_ms_.store(now_ms + kWarningPeriodMs);
+  log::warning("tier", "a read has failed twice: %s. INFO tier counts such errors offset=%" PRIu64,
+               error == 0 ? "wrong checksum" : strerror(error), address);
+}
+
+}  // namespace cobnut::tier

@@ -1,0 +1,74 @@
+// A file that extends memory: values are appended to it, and read by their address. It knows no
+// keyspace. README.md describes the whole.
+//
+// Any thread. It outlives all stubs, pins, loads and readers.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/result.h"
+#include "tier/load.h"
+#include "tier/reader.h"
+#include "tier/state.h"
+#include "tier/writer.h"
+
+namespace cobnut::tier {
+
+class Tier {
+  // First, since the others use it.
+  const std::unique_ptr<Disk> disk_;
+
+ public:
+  static Result<std::unique_ptr<Tier>> open(std::unique_ptr<Disk> disk, const Geometry& geometry);
+
+  const Geometry geometry;
+  Settings settings;
+  Stats stats;
+  Segments segments{geometry};
+  LoadTable loads{segments};
+  Writer writer{*disk_, geometry, segments, settings, stats};
+
+  Result<std::unique_ptr<Reader>> open_reader(bool with_descriptor);
+
+  // -- these wait for the disk, up to the timeout
+  // A load that has ended. It costs no read if somebody keeps the value from reading ahead.
+  // REQUIRES: as for LoadTable::join().
+  LoadPointer read_in_place(const Stub& stub);
+  void read(std::span<const LoadPointer> wanted);              // as Reader::read()
+  Fault read_segment(const Pin& segment, std::string& bytes);  // REQUIRES: it is sealed
+  void probe();  // if reads time out: tries one, and lets all go on if it ends
+
+  bool reads_time_out() const { return timed_out_at_.load() != kNoTimeout; }
+  Forced forced() const { return settings.forced.load(std::memory_order_relaxed); }
+  // Of write buffers, loads and the collector. maxmemory does not count it.
+  size_t memory_bytes() const {
+    return writer.memory_bytes() + loads.memory_bytes() + collector_bytes.load();
+  }
+  std::atomic<size_t> collector_bytes{0};
+
+ private:
+  friend class Reader;
+  static constexpr uint64_t kNoTimeout = UINT64_MAX;
+
+  Tier(std::unique_ptr<Disk> disk, const Geometry& its_geometry)
+      : disk_(std::move(disk)), geometry(its_geometry) {}
+  LoadPointer read_bytes(uint64_t address, size_t bytes);
+  std::unique_ptr<Reader> take_reader();
+  void give_back(std::unique_ptr<Reader> reader);
+  void note_timeout(uint64_t address);
+  void note_damage(uint64_t address, int error);
+
+  std::atomic<uint64_t> timed_out_at_{kNoTimeout};  // an address
+  std::atomic<int64_t> next_warning_ms_{0};         // monotonic
+  Mutex mutex_;                                     // a leaf
+  // For threads that wait. There are as many as have ever waited at once.
+  std::vector<std::unique_ptr<Reader>> idle_readers_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut::tier

@@ -1,0 +1,253 @@
+#include "tier/writer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstring>
+#include <thread>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "tier/record.h"
+
+namespace cobnut::tier {
+namespace {
+
+constexpr int64_t kRetryMs = 1000;
+constexpr std::chrono::seconds kSpareKept{1};
+
+size_t spared_by(Lane lane) { return lane == Lane::kDemoted ? kCollectorSegments : 0; }
+
+}  // namespace
+
+Writer::Writer(Disk& disk, const Geometry& geometry, Segments& segments, const Settings& settings,
+               Stats& stats)
+    : disk_(disk),
+      geometry_(geometry),
+      segments_(segments),
+      settings_(settings),
+      stats_(stats),
+      buffers_in_segments_(geometry.segments) {
+  ASSERT_OP(disk.block_bytes(), <=, geometry.page_bytes());
+}
+
+Writer::~Writer() {
+  {
+    const MutexLock lock(mutex_);
+    stops_ = true;
+  }
+  has_work_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+Status Writer::start() {
+  Result<Thread> started = start_thread(
+      "tier-writer", [this] { run(); }, ThreadKind::kBackground);
+  if (!started.ok()) return Error{started.error()};
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+// ---- appending
+
+// The record is copied outside of the mutex. Nobody reads it before this call has returned.
+std::optional<Writer::Appended> Writer::append(Lane lane, Bytes key, Bytes value) {
+  ASSERT(!value.empty() && value.size() <= geometry_.value_bytes_max());
+  ASSERT_OP(key.size(), <=, kKeyBytesMax);
+  Stub stub{.value_bytes = static_cast<uint32_t>(value.size()),
+            .key_bytes = static_cast<uint16_t>(key.size())};
+  const size_t bytes = stub.record_bytes();
+
+  MutexLock lock(mutex_, MutexLock::Spinning{});
+  Tail& tail = tails_[static_cast<size_t>(lane)];
+  const bool fits = tail.buffer != nullptr && tail.buffer->used + bytes <= tail.buffer->capacity;
+  if (!fits && !begin_buffer(lane, bytes)) return std::nullopt;
+  Buffer& buffer = *tail.buffer;
+  const size_t at = std::exchange(buffer.used, buffer.used + bytes);
+  tail.record_bytes += bytes;
+  buffer.fillers++;
+  lock.unlock();
+
+  if (!fits) has_work_.notify_one();
+  stub.address = buffer.address + at;
+  Pin pin = segments_.pin(stub.address);
+  write_record(buffer.blocks.get() + at, key, value);
+  buffer.fillers--;
+  stub.checksum = checksum_of(value);
+  return Appended{stub, std::move(pin)};
+}
+
+size_t Writer::rest_of_segment(const Tail& tail) const {
+  if (tail.buffer == nullptr) return 0;
+  const uint64_t end =
+      round_up_to(geometry_.page_bytes(), tail.buffer->address + tail.buffer->used);
+  return tail.buffer->pin.address() + geometry_.segment_bytes - end;
+}
+
+bool Writer::begin_buffer(Lane lane, size_t record_bytes) {
+  if (room_locked(lane) != Room::kYes) return false;
+  Tail& tail = tails_[static_cast<size_t>(lane)];
+  const bool begins_segment = rest_of_segment(tail) < record_bytes;
+  const size_t rest = begins_segment ? geometry_.segment_bytes : rest_of_segment(tail);
+  auto next = std::make_unique<Buffer>();
+  next->capacity = std::clamp<size_t>(geometry_.buffer_bytes(),
+                                      round_up_to(geometry_.page_bytes(), record_bytes), rest);
+  next->blocks = take_blocks(next->capacity);
+  if (next->blocks == nullptr) return false;
+  next->pin =
+      begins_segment ? segments_.open(spared_by(lane)) : segments_.pin(tail.buffer->address);
+  ASSERT(next->pin);  // only this function takes free segments
+  next->address = next->pin.address() + geometry_.segment_bytes - rest;
+  buffered_bytes_ += next->capacity;
+  buffers_in_segment(next->address)++;
+
+  BufferPointer last = std::exchange(tail.buffer, std::move(next));
+  if (last == nullptr) return true;
+  if (begins_segment) last->segment_record_bytes = std::exchange(tail.record_bytes, 0);
+  if (begins_segment && lane == Lane::kDemoted) demoted_segments_++;
+  full_.push_back(std::move(last));
+  return true;
+}
+
+// A buffer that is used again needs no page faults.
+Blocks Writer::take_blocks(size_t bytes) {
+  if (bytes == geometry_.buffer_bytes() && !spare_.empty()) {
+    Blocks blocks = std::move(spare_.back());
+    spare_.pop_back();
+    return blocks;
+  }
+  if (memory_bytes() + bytes > geometry_.buffered_bytes_max()) drop_spare();
+  Blocks blocks = allocate_blocks(geometry_.page_bytes(), bytes);
+  if (blocks != nullptr) memory_bytes_ += bytes;
+  return blocks;
+}
+
+void Writer::drop_spare() {
+  memory_bytes_ -= spare_.size() * geometry_.buffer_bytes();
+  spare_.clear();
+}
+
+// ---- room
+
+Room Writer::room(Lane lane) {
+  const MutexLock lock(mutex_, MutexLock::Spinning{});
+  return room_locked(lane);
+}
+
+Room Writer::room_locked(Lane lane) {
+  if (is_failing() || segments_.live_bytes() * 100 > geometry_.file_bytes() * kFullPercent)
+    return Room::kNo;
+  const size_t largest = round_up_to(
+      geometry_.page_bytes(), kRecordHeaderBytes + geometry_.value_bytes_max() + kKeyBytesMax);
+  if (buffered_bytes_ + largest > geometry_.buffered_bytes_max()) return Room::kSoon;
+  if (rest_of_segment(tails_[static_cast<size_t>(lane)]) >= largest ||
+      segments_.free_count() > spared_by(lane))
+    return Room::kYes;
+  return has_starved() ? Room::kNo : Room::kSoon;
+}
+
+// No segment has become free for the timeout. Snapshots or damaged records may keep them all.
+bool Writer::has_starved() {
+  const uint64_t freed = segments_.freed_count();
+  if (std::exchange(freed_when_starved_, freed) != freed) starves_since_ms_ = monotonic_clock_ms();
+  return monotonic_clock_ms() - starves_since_ms_ >= settings_.timeout_ms.load();
+}
+
+bool Writer::is_failing() const {
+  const int64_t since_ms = writing_since_ms_.load();
+  return has_failed_.load() ||
+         (since_ms != 0 && monotonic_clock_ms() - since_ms >= settings_.timeout_ms.load());
+}
+
+// It looks each millisecond, since a free segment or a timeout wakes nobody.
+bool Writer::await_room(Lane lane) {
+  Room now;
+  while ((now = room(lane)) == Room::kSoon) await_write(1);
+  return now == Room::kYes;
+}
+
+void Writer::await_write(int64_t most_ms) {
+  const MutexLock lock(mutex_);
+  has_written_.wait_for(mutex_, std::chrono::milliseconds(most_ms));
+}
+
+bool Writer::is_idle() {
+  const MutexLock lock(mutex_);
+  return full_.empty();
+}
+
+// ---- reading
+
+std::atomic<uint16_t>& Writer::buffers_in_segment(uint64_t address) {
+  return buffers_in_segments_[address / geometry_.segment_bytes];
+}
+
+bool Writer::copy_if_buffered(const Stub& stub, char* to) {
+  if (buffers_in_segment(stub.address).load() == 0) return false;
+  const auto copy_from = [&](const BufferPointer& buffer) {
+    if (buffer == nullptr || stub.address - buffer->address >= buffer->used) return false;
+    const char* const record = buffer->blocks.get() + (stub.address - buffer->address);
+    memcpy(to, record + kRecordHeaderBytes, stub.value_bytes);
+    return true;
+  };
+  const MutexLock lock(mutex_, MutexLock::Spinning{});
+  return std::ranges::any_of(tails_, copy_from, &Tail::buffer) ||
+         std::ranges::any_of(full_, copy_from);
+}
+
+// ---- the thread
+
+void Writer::run() {
+  MutexLock lock(mutex_);
+  while (!stops_) {
+    if (full_.empty()) {
+      if (has_work_.wait_for(mutex_, kSpareKept) == std::cv_status::timeout) drop_spare();
+      continue;
+    }
+    Buffer& buffer = *full_.front();
+    lock.unlock();
+    const bool is_written = write(buffer);
+    lock.lock();
+    if (is_written) retire_front();
+    has_written_.notify_all();
+    if (is_written || stops_) continue;
+    const int64_t pause_ms = std::min(kRetryMs, settings_.timeout_ms.load());
+    has_work_.wait_for(mutex_, std::chrono::milliseconds(pause_ms));
+  }
+}
+
+bool Writer::write(Buffer& buffer) {
+  while (buffer.fillers.load() > 0) std::this_thread::yield();
+  const size_t bytes = round_up_to(geometry_.page_bytes(), buffer.used);
+  memset(buffer.blocks.get() + buffer.used, 0, bytes - buffer.used);
+  writing_since_ms_.store(monotonic_clock_ms());
+  const int error = disk_.write(buffer.address, {buffer.blocks.get(), bytes});
+  const bool was_failing = is_failing();
+  error == 0 ? stats_.written_bytes += bytes : stats_.write_errors += 1;
+  const bool had_failed = has_failed_.exchange(error != 0);
+  writing_since_ms_.store(0);
+  if (error == 0 && was_failing)
+    log::warning("tier", "writes work again, after a failure or timeout");
+  if (error != 0 && !had_failed) {
+    log::warning("tier", "a write has failed: %s. No value goes down until a retry succeeds",
+                 strerror(error));
+  }
+  return error == 0;
+}
+
+void Writer::retire_front() {
+  Buffer& buffer = *full_.front();
+  if (buffer.segment_record_bytes != 0) {
+    segments_.seal(buffer.pin, buffer.address + buffer.used - buffer.pin.address(),
+                   buffer.segment_record_bytes);
+  }
+  buffers_in_segment(buffer.address)--;
+  buffered_bytes_ -= buffer.capacity;
+  if (buffer.capacity == geometry_.buffer_bytes()) {
+    spare_.push_back(std::move(buffer.blocks));
+  } else {
+    memory_bytes_ -= buffer.capacity;
+  }
+  full_.pop_front();
+}
+
+}  // namespace cobnut::tier

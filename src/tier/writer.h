@@ -1,0 +1,106 @@
+// Appends records to segments. A record is copied into a write buffer, and has its address at once.
+// One thread writes the full buffers in order. Until then they serve reads. A buffer whose write
+// fails stays, and is tried again each second.
+//
+// Any thread. Only await_room() and await_write() wait.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <condition_variable>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "tier/disk.h"
+#include "tier/segments.h"
+#include "tier/state.h"
+
+namespace cobnut::tier {
+
+// Each has segments of its own, since values that have outlived one segment tend to stay.
+enum class Lane : uint8_t { kDemoted, kCopied };
+
+constexpr size_t kCollectorSegments = 2;  // the last free ones, which only Lane::kCopied gets
+constexpr uint64_t kFullPercent = 90;     // of live bytes
+
+class Writer {
+ public:
+  Writer(Disk& disk, const Geometry& geometry, Segments& segments, const Settings& settings,
+         Stats& stats);
+  ~Writer();
+  Status start();
+
+  struct Appended {
+    Stub stub;
+    Pin pin;  // keeps the record until an entry has the stub
+  };
+  // Nothing: there is no room() now. REQUIRES: the value is not empty, and both fit the geometry.
+  std::optional<Appended> append(Lane lane, Bytes key, Bytes value);
+  Room room(Lane lane = Lane::kDemoted);        // for a value of any size
+  bool await_room(Lane lane = Lane::kDemoted);  // while it is kSoon. False: it is kNo
+  void await_write(int64_t most_ms);            // until the next write has ended
+  bool is_idle();                               // all full buffers are on the disk
+
+  // False: the value is on the disk.
+  bool copy_if_buffered(const Stub& stub, char* to);
+
+  bool is_failing() const;  // the last write has failed, or this one has timed out
+  size_t memory_bytes() const { return memory_bytes_.load(); }            // of all buffers
+  uint64_t demoted_segments() const { return demoted_segments_.load(); }  // since the start
+
+ private:
+  struct Buffer {
+    Blocks blocks;
+    size_t capacity = 0, used = 0;
+    uint64_t address = 0;
+    Pin pin;
+    std::atomic<int> fillers{0};      // threads that are copying a record into it
+    size_t segment_record_bytes = 0;  // not 0: it is the last buffer of its segment
+  };
+  using BufferPointer = std::unique_ptr<Buffer>;
+  // Where a lane appends. It has a buffer whenever it has a segment.
+  struct Tail {
+    BufferPointer buffer;
+    size_t record_bytes = 0;  // in the segment
+  };
+
+  Room room_locked(Lane lane) NEEDS(mutex_);
+  bool has_starved() NEEDS(mutex_);
+  bool begin_buffer(Lane lane, size_t record_bytes) NEEDS(mutex_);
+  size_t rest_of_segment(const Tail& tail) const;
+  void drop_spare() NEEDS(mutex_);
+  Blocks take_blocks(size_t bytes) NEEDS(mutex_);
+  std::atomic<uint16_t>& buffers_in_segment(uint64_t address);
+  void run();
+  bool write(Buffer& buffer);
+  void retire_front() NEEDS(mutex_);
+
+  Disk& disk_;
+  const Geometry geometry_;
+  Segments& segments_;
+  const Settings& settings_;
+  Stats& stats_;
+  Thread thread_;
+
+  std::vector<std::atomic<uint16_t>> buffers_in_segments_;  // so that most reads take no mutex
+  std::atomic<int64_t> writing_since_ms_{0};                // monotonic; 0: no write runs
+  std::atomic<bool> has_failed_{false};
+  std::atomic<size_t> memory_bytes_{0};
+  std::atomic<uint64_t> demoted_segments_{0};
+
+  Mutex mutex_;
+  std::condition_variable_any has_work_, has_written_;
+  std::array<Tail, 2> tails_ GUARDED_BY(mutex_);       // by Lane
+  std::deque<BufferPointer> full_ GUARDED_BY(mutex_);  // the first one may be being written
+  std::vector<Blocks> spare_ GUARDED_BY(mutex_);
+  size_t buffered_bytes_ GUARDED_BY(mutex_) = 0;
+  int64_t starves_since_ms_ GUARDED_BY(mutex_) = 0;
+  uint64_t freed_when_starved_ GUARDED_BY(mutex_) = UINT64_MAX;
+  bool stops_ GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace cobnut::tier
