@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 from tests.harness import HOST, Client, Scene, Server, programs, until
 from tests.harness.compression import figure, record, turn_on, turn_on_for_all
+from tests.harness.values import check_values, digest, fields_of, send, write
 
-from .stage import (ON, await_all_plain, await_compressed, check_values, digest, fields_of, is_compressed, records,
-                    send, start, write)
+from .stage import ON, await_all_plain, await_compressed, is_compressed, records, start
 
 # Each runs on fresh values in `a` and `b`, and a list `ids`.
 REQUESTS = """GET a; MGET a b none; STRLEN a; GETRANGE a 5 -7; GETDEL a; GETEX a EXAT 33000000000; GETSET a new

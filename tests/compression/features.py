@@ -10,9 +10,9 @@ from tests.harness.slots import tag_of
 from tests.http.exporter import parse
 from tests.http.maps import maps_in_info
 from tests.http.observed import Observed
+from tests.harness.values import check_values, digest, fields_of, send, write
 
-from .stage import (BASE, ON, await_all_plain, await_compressed, check_values, digest, fields_of, records, send, start,
-                    write)
+from .stage import BASE, ON, await_all_plain, await_compressed, records, start
 
 
 def is_idle(server: Server, *fields: str) -> bool:

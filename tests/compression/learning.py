@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import Scene, Server, until
 from tests.harness.compression import figure, record, vocabulary
+from tests.harness.values import check_values, digest, fields_of, send, used_memory, write
 
-from .stage import (ON, SAMPLE, await_all_plain, await_compressed, check_values, digest, fields_of, is_compressed,
-                    records, send, start, used_memory, write)
+from .stage import ON, SAMPLE, await_all_plain, await_compressed, is_compressed, records, start
 
 GOOD_RATIO = 350  # percent. With a dictionary of another shape, records get less than 200
 

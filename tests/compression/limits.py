@@ -1,9 +1,9 @@
 """Full caches: restarts, replicas, and values that become plain again."""
 from tests.harness import HOST, Scene, Server, until
 from tests.harness.compression import figure
+from tests.harness.values import await_sync, check_values, digest, fields_of, used_memory, write
 
-from .stage import (ON, await_all_plain, await_compressed, await_sync, check_values, digest, fields_of, records, start,
-                    used_memory, write)
+from .stage import ON, await_all_plain, await_compressed, records, start
 
 LIMIT = 4 << 20  # bytes; 20,000 plain records take four times as much
 FULL = [*ON, "--maxmemory", LIMIT, "--maxmemory-policy", "allkeys-lru"]
