@@ -4,10 +4,8 @@
 // may change it while the server runs. So is the DiskWatch, if there is one.
 // NOLINTNEXTLINE(clang-diagnostic-reserved-macro-identifier): the name is that of libc
 #undef _FORTIFY_SOURCE  // it would define open() in <fcntl.h>
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -17,39 +15,26 @@
 #include <cstdarg>
 #include <cstdint>
 #include <cstdio>
-#include <cstdlib>
 #include <mutex>
 #include <string>
 
 #include "tests/disk_fault.h"
+#include "tests/preload.h"
 
 namespace {
 
 using cobnut::test::DiskFault;
 using cobnut::test::DiskWatch;
+using cobnut::test::fail_with;
+using cobnut::test::hidden;
+using cobnut::test::map_file_named_by;
 
 const std::atomic<int64_t>* fault = nullptr;
 DiskWatch* watch = nullptr;
 
-template <typename Content>
-Content* map_file_named_by(const char* variable) {
-  const char* path = getenv(variable);
-  const int fd = path != nullptr ? open(path, O_RDWR | O_CLOEXEC) : -1;
-  if (fd < 0) return nullptr;
-  void* mapped = mmap(nullptr, sizeof(Content), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-  close(fd);
-  return mapped != MAP_FAILED ? static_cast<Content*>(mapped) : nullptr;
-}
-
 [[gnu::constructor]] void map_files() {
   fault = map_file_named_by<std::atomic<int64_t>>("COBNUT_DISK_FAULT");
   watch = map_file_named_by<DiskWatch>("COBNUT_DISK_WATCH");
-}
-
-// The function of this name that the library hides.
-template <typename Function>
-Function* hidden(const char* name) {
-  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
 }
 
 // What a call changes: an open file, or else the file of this name.
@@ -84,11 +69,6 @@ bool hits_kept(DiskFault which, Target target) {
   if (!is(which) || !target.path().ends_with(".kept")) return false;
   if (watch != nullptr) watch->kept_faults++;
   return true;
-}
-
-int fail_with(int error) {
-  errno = error;
-  return -1;
 }
 
 void wait_while_it_hangs(int fd) {

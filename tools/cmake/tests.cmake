@@ -121,7 +121,7 @@ target_compile_options(world_test PRIVATE -O2 ${UNITY_WARNINGS})
 # ---- Tests over sockets
 
 # Preloaded into a server, to set its clock and to break its disk. That one may be built with a sanitizer, these are not.
-foreach(library clock_shift disk_faults)
+foreach(library clock_shift disk_faults tier_faults)
   add_library(${library} MODULE tests/${library}.cc)
   target_include_directories(${library} PRIVATE ${CMAKE_SOURCE_DIR})
   target_compile_options(${library} PRIVATE -fno-sanitize=all)
@@ -135,7 +135,7 @@ target_link_libraries(note_server PRIVATE server)
 # tests/*_test.cc run the built server over sockets (hiredis): one program, one ctest entry per file.
 file(GLOB integration_sources CONFIGURE_DEPENDS tests/*.cc)
 list(FILTER integration_sources EXCLUDE REGEX
-     "/(doctest_main|fuzz_driver|linearizability|linearizability_test|clock_shift|disk_faults)\\.cc$")
+     "/(doctest_main|fuzz_driver|linearizability|linearizability_test|clock_shift|disk_faults|tier_faults)\\.cc$")
 add_executable(integration_test ${integration_sources})
 target_compile_definitions(integration_test PRIVATE COBNUT_BINARY="$<TARGET_FILE:cobnut>"
                            COBNUT_CLOCK_LIBRARY="$<TARGET_FILE:clock_shift>"
@@ -144,7 +144,7 @@ target_compile_definitions(integration_test PRIVATE COBNUT_BINARY="$<TARGET_FILE
 target_include_directories(integration_test PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(integration_test PRIVATE commands_testing persist linearizability doctest_main PkgConfig::HIREDIS)
 target_precompile_headers(integration_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS})  # hiredis brings macros
-add_dependencies(integration_test cobnut clock_shift disk_faults note_server)
+add_dependencies(integration_test cobnut clock_shift disk_faults tier_faults note_server)
 
 list(FILTER integration_sources INCLUDE REGEX "_test\\.cc$")
 foreach(file ${integration_sources})

@@ -1,0 +1,170 @@
+"""What the scenarios of the tier share. tests/harness/values.py writes and checks many values.
+
+    node = stage.server(faulty=True)
+    node.order("SET", "key", value_of("key"))
+    node.make_cold("key")
+    with node.disk.having(Fault.READS_FAIL):
+        assert is_error(node.ask("GET", "key"), "TIER")
+
+A read promotes its value while memory is free. So `make_cold()` comes before each read that must be a cold one.
+"""
+import contextlib
+import hashlib
+import os
+from collections.abc import Iterator, Sequence
+from typing import cast
+
+from tests.harness import HOST, until
+from tests.harness.cluster import Cluster, Node
+from tests.harness.programs import is_cobnut
+from tests.harness.slots import THIRDS, tag_of
+from tests.harness.values import await_sync, send, write
+
+from .disk import SEGMENT_BYTES, FaultyDisk, addresses_of, flip_bit, tier_file
+
+MAXMEMORY = 4 << 20
+TIER_BYTES = 64 << 20  # the smallest tier has half of that
+BUFFER_BYTES = SEGMENT_BYTES // 16
+VALUE_BYTES = 4000
+BASE = ["--threads", 2, "--enable-debug-command", "yes", "--save", "", "--repl-diskless-sync-delay", 0,
+        "--shutdown-timeout", 0]
+ALL_KEYS = ["* tier yes"]
+
+
+def value_of(key: str, version: int = 0, size: int = VALUE_BYTES) -> bytes:
+    """Printable text that depends only on the arguments."""
+    word = hashlib.sha256(f"{key} {version}".encode()).hexdigest().encode()[:61]
+    return (word * (size // len(word) + 1))[:size]
+
+
+def values(count: int, prefix: str = "key:", version: int = 0, size: int = VALUE_BYTES) -> dict[str, bytes]:
+    return {f"{prefix}{number}": value_of(f"{prefix}{number}", version, size) for number in range(count)}
+
+
+class TierNode(Node):
+    disk: FaultyDisk  # if it has started with `faulty`
+
+    def figure(self, name: str) -> int:
+        """A field of INFO tier, without `tier_`."""
+        return int(self.info("tier")[f"tier_{name}"])
+
+    def state(self) -> str:
+        return self.info("tier")["tier_state"]
+
+    def await_state(self, state: str) -> None:
+        until(f"the tier of {self.name} is in the state {state}", lambda: self.state() == state)
+
+    def is_cold(self, key: str, db: int = 0) -> bool:
+        [reply] = send(self, [("MAP.ENTRY", key)], db)
+        return bool(dict(zip(reply[::2], reply[1::2])).get(b"cold"))
+
+    def fill(self, times: float = 2, prefix: str = "key:", version: int = 0, size: int = VALUE_BYTES,
+             db: int = 0) -> dict[str, bytes]:
+        """Writes strings of so many times MAXMEMORY, and returns them."""
+        written = values(int(times * MAXMEMORY / size), prefix, version, size)
+        write(self, written, db)
+        return written
+
+    @contextlib.contextmanager
+    def forced(self, mode: str = "ALWAYS") -> Iterator[None]:
+        """Each command demotes its keys meanwhile."""
+        self.order("DEBUG", "TIER", mode)
+        yield
+        self.order("DEBUG", "TIER", "NO")
+
+    def demote(self, *keys: str, db: int = 0) -> None:
+        """The values may still be in a write buffer afterwards."""
+        with self.forced():
+            assert all(send(self, (("EXISTS", key) for key in keys), db)), "a key is missing"
+
+    def push_buffer(self, master: Node | None = None) -> bytes:
+        """Ends the open write buffer with two values that come and go. Returns the first of them."""
+        writer, first = master or self, os.urandom(BUFFER_BYTES)
+        is_clustered = writer.info("cluster")["cluster_enabled"] == "1"
+        key = (tag_of(int(writer.entry().slots[0].partition("-")[0])) if is_clustered else "") + "filler"
+        with self.forced():
+            for request in ("SET", key, first), ("SET", key, bytes(BUFFER_BYTES)), ("DEL", key):
+                send(writer, [request])
+                if master:
+                    await_sync(master, self)
+        return first
+
+    def flush(self, master: Node | None = None) -> None:
+        """Returns when all demoted values have left the write buffers. A replica needs its master for that."""
+        mark = self.push_buffer(master)[:32]
+        with tier_file(self.pid) as file:
+            until(f"{self.name} has written its buffers", lambda: any(addresses_of(file, mark)))
+
+    def make_cold(self, *keys: str, db: int = 0, master: Node | None = None) -> None:
+        """The next read of each value goes to the disk, whatever its size and its map."""
+        self.demote(*keys, db=db)
+        self.flush(master)
+
+    def damage(self, text: bytes) -> None:
+        """Flips a bit wherever the file has this text: a cold string, or a distinctive part of any cold value."""
+        with tier_file(self.pid) as file:
+            addresses = list(addresses_of(file, text))
+            assert addresses, f"the tier of {self.name} does not have {text[:40]!r}"
+            for address in addresses:
+                flip_bit(file, address + len(text) // 2)
+
+    @contextlib.contextmanager
+    def reading(self, count: int, in_place: int = 0) -> Iterator[None]:
+        """The block must read so many values from the disk, and so many of those in place."""
+        before = self.figure("reads"), self.figure("reads_in_place")
+        yield
+        found = self.figure("reads") - before[0], self.figure("reads_in_place") - before[1]
+        assert found == (count, in_place), f"reads, and reads in place: {found}, and not {(count, in_place)}"
+
+
+class Stage(Cluster):
+    """Single servers and clusters. Each must exit cleanly in the end, unless `kill()` was called for it."""
+
+    node_type = TierNode
+
+    def __init__(self, binary: str, folder: str, libraries: str, laps: int, seed: int) -> None:
+        super().__init__([binary], folder)
+        self.libraries, self.laps, self.seed = libraries, laps, seed
+        self.node_flags: list[object] = []  # for the nodes of a cluster that are Cobnut
+
+    def tier_flags(self, maps: Sequence[str] = ALL_KEYS) -> list[object]:
+        return ["--tier-dir", self.folder, "--tier-size", TIER_BYTES, "--tier-segment-size", SEGMENT_BYTES,
+                "--maxmemory", MAXMEMORY, "--maxmemory-policy", "noeviction",
+                *(word for text in maps for word in ("--map", text))]
+
+    def server(self, *flags: object, maps: Sequence[str] = ALL_KEYS, tier: bool = True, faulty: bool = False,
+               file: str = "") -> TierNode:
+        """It serves. `flags` override the others. Without `tier` it has neither maps nor a memory limit."""
+        node = self.adopt(TierNode(self.binary, [*BASE, *(self.tier_flags(maps) if tier else []), *flags],
+                                   name=self.next_name(), parent=self.folder, file=file))
+        if faulty:
+            self.make_faulty(node)
+        node.start()
+        node.connect().close()
+        return node
+
+    def make_faulty(self, node: TierNode) -> None:
+        """`node.disk` works from its next start."""
+        node.disk = FaultyDisk(os.path.join(self.libraries, "libtier_faults.so"), f"{node.folder}.fault")
+        node.environment.update(node.disk.environment)
+
+    def replica(self, master: Node, *flags: object, maps: Sequence[str] = ALL_KEYS, tier: bool = True,
+                faulty: bool = False) -> TierNode:
+        node = self.server("--replicaof", HOST, master.port, *flags, maps=maps, tier=tier, faulty=faulty)
+        await_sync(master, node)
+        return node
+
+    def cluster(self, *flags: object, ranges: Sequence[range] = THIRDS, followed: Sequence[int] = (),
+                maps: Sequence[str] = ALL_KEYS) -> list[TierNode]:
+        """As `form_groups()`, with a tier at each node."""
+        self.node_flags = [*BASE, *self.tier_flags(maps), *flags]
+        return cast(list[TierNode], self.form_groups(ranges, followed))
+
+    def flags_of(self, name: str, program: str, port: int) -> list[str]:
+        return super().flags_of(name, program, port) + [str(flag) for flag in self.node_flags if is_cobnut(program)]
+
+    def finish(self) -> None:
+        for server in reversed(self.servers):
+            if not server.is_killed:
+                server.stop()
+            server.check_log()

@@ -1,0 +1,25 @@
+"""Cold values on a disk: more data than memory, the collector, faults of the disk, and the other features."""
+import functools
+import importlib
+import os
+import pkgutil
+
+from tests.harness import Runner
+from tests.harness.runner import positive, tests_in
+
+from .stage import Stage
+
+MODULES = [importlib.import_module(f"{__package__}.{module.name}")
+           for module in pkgutil.iter_modules([os.path.dirname(__file__)]) if module.name != "suite"]
+SCENARIOS = tests_in(*MODULES)
+assert len(SCENARIOS) == sum(len(tests_in(module)) for module in MODULES), "two scenarios have the same name"
+
+
+def main() -> int:
+    runner = Runner(__doc__, SCENARIOS, jobs=2)
+    runner.add_argument("--laps", type=positive, default=1, help="multiplies the random load; default: %(default)s")
+    runner.add_argument("--seed", type=int, default=1, help="of the random load; default: %(default)s")
+    runner.add_argument("--libraries", metavar="FOLDER", help="has libtier_faults.so; default: that of the binary")
+    given = runner.parse()
+    libraries = os.path.abspath(given.libraries or os.path.dirname(given.binary))
+    return runner.run(runner.plays(functools.partial(Stage, libraries=libraries, laps=given.laps, seed=given.seed)))
