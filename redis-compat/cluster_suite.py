@@ -7,7 +7,7 @@ from collections.abc import Callable
 import spawn_suite
 import suite
 from tests.harness import until
-from tests.harness.programs import chosen_threads, is_cobnut
+from tests.harness.programs import chosen_flags, is_cobnut
 
 # The suite starts this script as its server. It gives out ports in a row, so the two programs take turns. With TLS
 # each server has two ports.
@@ -26,8 +26,8 @@ class ClusterSuite(spawn_suite.SpawnSuite):
     def __init__(self, sources: str, tools: str, folder: str, program: str, mixed_with: str, jobs: int) -> None:
         super().__init__(sources, tools, folder, program, jobs)
         # A unit starts up to 20 servers, so by default each of ours gets one thread.
-        threads = chosen_threads(self.program) or (["--threads", "1"] if is_cobnut(self.program) else [])
-        tested = f'{shlex.quote(self.program)} "$@" {shlex.join(threads)}'
+        flags = ["--threads", "1", *chosen_flags(self.program)] if is_cobnut(self.program) else []
+        tested = f'{shlex.quote(self.program)} "$@" {shlex.join(flags)}'
         other = f'{shlex.quote(os.path.abspath(mixed_with))} "$@"' if mixed_with else tested
         self.starter = os.path.join(folder, "starter")
         with open(self.starter, "w", encoding="utf-8") as file:

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import suite
 from tests.harness.compression import TINY_SAMPLE
-from tests.harness.programs import chosen_threads
+from tests.harness.programs import chosen_options
 
 PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
 
@@ -26,8 +26,8 @@ class SpawnSuite(suite.Suite):
 
     def spawn(self, unit: str, progress: Callable[[str], None]) -> suite.Outcome:
         options = suite.skipping(suite.SKIPPED_IN_SPAWN)
-        if threads := chosen_threads(self.program):
-            options = [*options, "--config", "threads", threads[-1]]
+        for name, value in chosen_options(self.program).items():
+            options = [*options, "--config", name, value]
         return self.run_apart(unit, self.program, options, progress)
 
     def run_apart(self, unit: str, program: str, options: list[str], progress: Callable[[str], None]) -> suite.Outcome:

@@ -8,6 +8,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 from collections.abc import Mapping, Sequence
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -93,10 +94,26 @@ def sanitizer(program: str) -> str:
     return found[1].decode() if found else ""
 
 
-def chosen_threads(program: str) -> list[str]:
-    """The flag for the threads that COBNUT_TEST_THREADS asks for. Empty without the variable, and for other servers."""
-    threads = os.environ.get("COBNUT_TEST_THREADS")
-    return ["--threads", threads] if threads and is_cobnut(program) else []
+@functools.cache
+def knows_tier(program: str) -> bool:
+    """Earlier releases of Cobnut do not."""
+    with open(program, "rb") as file:
+        return b"tier-debug" in file.read()
+
+
+def chosen_options(program: str) -> dict[str, str]:
+    """What COBNUT_TEST_THREADS and COBNUT_TEST_TIER ask for. Empty without them, and for other servers."""
+    options = {}
+    if (threads := os.environ.get("COBNUT_TEST_THREADS")) and is_cobnut(program):
+        options["threads"] = threads
+    if (mode := os.environ.get("COBNUT_TEST_TIER")) and knows_tier(program):
+        options |= {"tier-debug": mode, "tier-dir": tempfile.gettempdir(), "tier-size": "128mb",
+                    "tier-segment-size": "256kb"}
+    return options
+
+
+def chosen_flags(program: str) -> list[str]:
+    return [word for name, value in chosen_options(program).items() for word in (f"--{name}", value)]
 
 
 def real_servers() -> list[str]:

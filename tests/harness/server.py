@@ -92,7 +92,7 @@ class Server:
         """The command line."""
         return [*self.wrapper, self.program, *filter(None, [self.file]),
                 "--port", str(self.port), "--bind", HOST, "--dir", self.folder, *self.flags,
-                *programs.chosen_threads(self.program)]
+                *programs.chosen_flags(self.program)]
 
     def start(self) -> None:
         """Starts the process, and does not wait for it."""
