@@ -31,6 +31,7 @@ REPLICAS ?=
 SOAK ?=
 SEARCH ?=
 STORES ?=
+TIER ?=
 # Elements of each value of `make big`; strings have 512 MB from a million on.
 ELEMENTS ?= 1000000
 # What `make compat` runs of the suite's units and of the clients (everything when empty), and whether it writes
@@ -60,7 +61,7 @@ CONFIGURE = test -f $(1)/build.ninja -a -z "$(UNITY)" || $(CMAKE) -B $(1) $(2)
 BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
 
 .PHONY: help run build test check big bench compat crash mixed replicas soak asan ubsan tsan asan-integration tsan-integration fuzz \
-  asan-build ubsan-build tsan-build backups chart cluster compaction compression follow maps search stores tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
+  asan-build ubsan-build tsan-build backups chart cluster compaction compression follow maps search stores tier tls simulation peer-files lint format docs clean program install install-files check-paths uninstall package package-files \
   arm64 arm64-configure arm64-package arm64-package-files
 
 help:           ## this list
@@ -186,6 +187,12 @@ compression:    ## compressed values beside every other feature; COMPRESSION=--h
 	@$(call CONFIGURE,build)
 	@$(call BUILD,build,cobnut)
 	@tests/run compression $(COMPRESSION)
+
+tier:           ## cold values at ten times maxmemory, on a faulty disk and beside the other features; TIER="--laps 500 --seed 7"
+	@tools/setup run test
+	@$(call CONFIGURE,build)
+	@$(call BUILD,build,cobnut disk_faults tier_faults)
+	@tests/run tier --laps 100 $(TIER)
 
 search:         ## search indexes against a model, beside the other features and in clusters; SEARCH=--help
 	@tools/setup run test

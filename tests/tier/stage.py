@@ -11,12 +11,13 @@ A read promotes its value while memory is free. So `make_cold()` comes before ea
 import contextlib
 import hashlib
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import cast
 
 from tests.harness import HOST, until
 from tests.harness.cluster import Cluster, Node
 from tests.harness.programs import is_cobnut
+from tests.harness.resp import is_error
 from tests.harness.slots import THIRDS, tag_of
 from tests.harness.values import await_sync, send, write
 
@@ -26,6 +27,7 @@ MAXMEMORY = 4 << 20
 TIER_BYTES = 64 << 20  # the smallest tier has half of that
 BUFFER_BYTES = SEGMENT_BYTES // 16
 VALUE_BYTES = 4000
+PATIENCE_MS = 600_000  # as the timeout of the disk: no scenario lasts so long
 BASE = ["--threads", 2, "--enable-debug-command", "yes", "--save", "", "--repl-diskless-sync-delay", 0,
         "--shutdown-timeout", 0]
 ALL_KEYS = ["* tier yes"]
@@ -54,6 +56,13 @@ class TierNode(Node):
     def await_state(self, state: str) -> None:
         until(f"the tier of {self.name} is in the state {state}", lambda: self.state() == state)
 
+    def await_empty_tier(self) -> None:
+        until(f"no stub or load of {self.name} keeps a record",
+              lambda: not any(map(self.figure, ("cold_keys", "cold_bytes", "live_bytes"))))
+
+    def evicted(self) -> int:
+        return int(self.info("stats")["evicted_keys"])
+
     def is_cold(self, key: str, db: int = 0) -> bool:
         [reply] = send(self, [("MAP.ENTRY", key)], db)
         return bool(dict(zip(reply[::2], reply[1::2])).get(b"cold"))
@@ -64,6 +73,30 @@ class TierNode(Node):
         written = values(int(times * MAXMEMORY / size), prefix, version, size)
         write(self, written, db)
         return written
+
+    def fill_until_refused(self, prefix: str = "key:", size: int = VALUE_BYTES) -> dict[str, bytes]:
+        """Returns the strings that were stored before the first -OOM."""
+        stored: dict[str, bytes] = {}
+        with self.connect() as client:
+            for key in (f"{prefix}{number}" for number in range(2 * TIER_BYTES // size)):
+                if (reply := client.call("SET", key, value := value_of(key, size=size))) != b"OK":
+                    break
+                stored[key] = value
+        assert is_error(reply, "OOM"), reply
+        return stored
+
+    def press(self, *keys: str) -> None:
+        """Writes other keys until the memory limit has moved these to the disk. Memory is full afterwards."""
+        for number in range(10):
+            self.fill(1, f"pressure:{number}:")
+            if all(map(self.is_cold, keys)):
+                return self.flush()
+        raise AssertionError(f"these stay in memory: {[key for key in keys if not self.is_cold(key)]}")
+
+    def check_cached(self, written: Mapping[str, bytes]) -> None:
+        """Each key has its value, or is gone."""
+        for key, found in zip(written, send(self, (("GET", key) for key in written))):
+            assert found in (None, written[key]), f"the value of {key} differs"
 
     @contextlib.contextmanager
     def forced(self, mode: str = "ALWAYS") -> Iterator[None]:
@@ -100,6 +133,11 @@ class TierNode(Node):
         self.demote(*keys, db=db)
         self.flush(master)
 
+    def write_cold(self, *keys: str) -> dict[str, bytes]:
+        write(self, written := {key: value_of(key) for key in keys})
+        self.make_cold(*keys)
+        return written
+
     def damage(self, text: bytes) -> None:
         """Flips a bit wherever the file has this text: a cold string, or a distinctive part of any cold value."""
         with tier_file(self.pid) as file:
@@ -134,13 +172,18 @@ class Stage(Cluster):
 
     def server(self, *flags: object, maps: Sequence[str] = ALL_KEYS, tier: bool = True, faulty: bool = False,
                file: str = "") -> TierNode:
-        """It serves. `flags` override the others. Without `tier` it has neither maps nor a memory limit."""
+        """It serves. `flags` override the others. Without `tier` it has neither maps nor a memory limit.
+
+        A `faulty` one has a `disk`, which times out only after `DEBUG TIER TIMEOUT`.
+        """
         node = self.adopt(TierNode(self.binary, [*BASE, *(self.tier_flags(maps) if tier else []), *flags],
                                    name=self.next_name(), parent=self.folder, file=file))
         if faulty:
             self.make_faulty(node)
         node.start()
         node.connect().close()
+        if faulty:
+            node.order("DEBUG", "TIER", "TIMEOUT", PATIENCE_MS)
         return node
 
     def make_faulty(self, node: TierNode) -> None:

@@ -17,7 +17,7 @@ list(FILTER fuzz_smokes INCLUDE REGEX "_fuzz$")
 set(many_threads atomicity_test backup_test blocking_test ending_test hot_key_test linearizable_test master_test
     observe_test pubsub_test replicas_test script_shards_test script_test tracking_test transaction_test waiting_test
     backups clusters compressed_values crash follow http_port large_values map_races mixed store_walks stores tls types
-    searches users)
+    searches users cold_values)
 cobnut_quick(quick_tsan base shard shard_yield ${many_threads})
 cobnut_quick(quick_asan ${fuzz_smokes} access base compression memory rdb resp search types_bitmap types_bloom types_hash
              types_hyperloglog types_json types_list types_listpack types_set types_stream types_string ${many_threads}

@@ -127,6 +127,18 @@ add_test(NAME differ_with_compression COMMAND python3 -m tools.differ --binary $
 set_tests_properties(compressed_values compressed_caches differ_with_compression PROPERTIES TIMEOUT 600
                      LABELS integration)
 
+# Cold values, and the same random commands to valkey-server and to a server that demotes every value.
+# Sanitizers run the first of these; longer: `make tier`.
+set(sanitized_tier model_always_cold commands_without_value exec_and_scripts changes_during_a_read
+    disconnect_during_a_read shutdown_during_a_read damage_evicts reads_time_out writes_time_out)
+add_test(NAME cold_values COMMAND ${suite} tier ${sanitized_tier}
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:tier_faults>)
+add_test(NAME tiered_servers COMMAND ${suite} tier --except ${sanitized_tier}
+         --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:tier_faults>)
+add_test(NAME differ_with_tier COMMAND env COBNUT_TEST_TIER=always python3 -m tools.differ --binary $<TARGET_FILE:cobnut>
+         --count 20000 --resp 2 --types string,key,hash,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(cold_values tiered_servers differ_with_tier PROPERTIES TIMEOUT 600 LABELS integration)
+
 # JSON documents and Bloom filters beside the other features. The scenarios left out need servers that options name.
 set(real_types old_release_as_replica old_release_as_target old_release_starts valkey_as_master valkey_as_replica
     valkey_differs valkey_files)

@@ -1,0 +1,145 @@
+"""Which values go down and come up, and what happens when memory, a map or the tier is full."""
+from concurrent.futures import ThreadPoolExecutor
+
+from tests.harness import compression, until
+from tests.harness.resp import is_error
+from tests.harness.values import check_values, fields_of, send, used_memory, write
+
+from .disk import SEGMENT_BYTES
+from .stage import MAXMEMORY, Stage, value_of, values
+
+SMALLEST_TIER = 128 * SEGMENT_BYTES
+LARGE = 16_000  # bytes of a value, so that few of them fill the tier
+
+
+def test_what_goes_down(stage: Stage) -> None:
+    """strings, packed hashes and small documents of tiered maps do, within the limits of size"""
+    node = stage.server(maps=["* tier yes", "other:* tier no"])
+    largest, fields = SEGMENT_BYTES // 4, [word for pair in values(10, size=50).items() for word in pair]
+    cold = {"shortest": value_of("a", size=128), "longest": value_of("b", size=largest), "k" * 1024: value_of("c")}
+    hot = {"short": value_of("d", size=127), "long": value_of("e", size=largest + 1), "k" * 1025: value_of("f"),
+           "other:1": value_of("g")}
+    write(node, cold | hot)
+    document = b'{"text":"%s"}' % value_of("document")
+    send(node, [("HSET", "packed", *fields), ("JSON.SET", "document", "$", document), ("RPUSH", "list", *fields),
+                ("HSET", "table", "field", value_of("table")), ("SADD", "set", *fields)])
+    node.press(*cold, "packed", "document")
+    assert not any(map(node.is_cold, [*hot, "list", "table", "set"]))
+    check_values(node, cold | hot)
+    assert node.ask("HVALS", "packed") == fields[1::2] and node.ask("JSON.GET", "document") == document
+
+
+def test_full_cache_sweeps(stage: Stage) -> None:
+    """a cache evicts nothing while the tier has room, and then the oldest keys that may go"""
+    node = stage.server("--tier-size", SMALLEST_TIER, "--maxmemory-policy", "allkeys-lru",
+                        maps=["* tier yes", "kept:* tier yes eviction none"])
+    kept, old = node.fill(0.5, "kept:", size=LARGE), node.fill(5, "old:", size=LARGE)
+    assert node.evicted() == 0
+    new = node.fill(8, "new:", size=LARGE)
+    until("the sweep has ended", lambda: node.figure("live_bytes") <= 0.82 * SMALLEST_TIER)
+    assert node.figure("cold_bytes") > 0.6 * SMALLEST_TIER
+    assert node.ask("EXISTS", *old) < len(old) / 4
+    assert node.figure("copied_bytes") < node.figure("written_bytes") / 4
+    check_values(node, kept)
+    node.check_cached(old | new)
+    until("each missing key counts as evicted", lambda: node.ask("DBSIZE") + node.evicted() == len(kept | old | new))
+
+
+def test_full_tier_refuses(stage: Stage) -> None:
+    """under noeviction a full tier gives -OOM and loses nothing, and deletions make room again"""
+    node = stage.server("--tier-size", SMALLEST_TIER)
+    stored = node.fill_until_refused(size=LARGE)
+    assert node.state() == "full" and node.figure("cold_bytes") > 0.8 * SMALLEST_TIER
+    check_values(node, stored)
+    assert node.ask("DBSIZE") == len(stored) and used_memory(node) < 1.1 * MAXMEMORY
+
+    # No segment becomes empty by this, so the collector has to copy.
+    node.ask("DEL", *list(stored)[::2])
+    node.await_state("ok")
+    check_values(node, dict(list(stored.items())[1::2]) | node.fill(2, "new:", size=LARGE))
+    assert node.figure("copied_bytes") > 0 and node.evicted() == 0
+
+
+def test_max_size_demotes(stage: Stage) -> None:
+    """a map's limit in bytes demotes its own values, and a limit in keys still evicts"""
+    node = stage.server("--maxmemory", 0, maps=[
+        "cache:* tier yes max-size 512kb eviction lru", "kept:* tier yes max-size 512kb eviction none",
+        "few:* tier yes max-size 10 eviction lru", "free:* tier yes"])
+    free = node.fill(0.2, "free:")
+    for prefix in "cache:", "kept:":
+        check_values(node, node.fill(0.5, prefix))
+        until("the map is within its limit", lambda: fields_of(node, "MAP.STATS", f"{prefix}*")["bytes"] <= 512 << 10)
+    assert node.evicted() == 0 and not any(map(node.is_cold, list(free)[::10]))
+    write(node, few := values(30, "few:"))
+    assert node.ask("EXISTS", *few) <= 10
+
+
+def test_second_read_promotes(stage: Stage) -> None:
+    """in full memory the first read borrows and the second promotes; a write, or free memory, promotes at once"""
+    node = stage.server()
+    write(node, {key: value_of(key) for key in ("read", "written", "later")})
+    node.press("read", "written", "later")
+    for reads, stays_cold in (1, True), (1, False), (0, False):
+        with node.reading(reads):
+            assert node.ask("GET", "read") == value_of("read")
+        assert node.is_cold("read") == stays_cold
+    send(node, [("APPEND", "written", "+")])
+    assert not node.is_cold("written")
+    node.order("CONFIG", "SET", "maxmemory", 2 * MAXMEMORY)
+    assert node.ask("GET", "later") == value_of("later") and not node.is_cold("later")
+
+
+def test_tier_turned_off(stage: Stage) -> None:
+    """after `tier no` nothing more goes down, and reads bring all values back"""
+    node = stage.server()
+    stored = node.fill(1.5)
+    node.order("MAP.SET", "*", "tier", "no")
+    cold = node.figure("cold_keys")
+    stored |= node.fill_until_refused("new:")
+    assert node.figure("cold_keys") == cold > 0
+    check_values(node, stored)
+    assert used_memory(node) < 1.1 * MAXMEMORY, "reads have promoted beyond the limit"
+    node.order("CONFIG", "SET", "maxmemory", 3 * MAXMEMORY)
+    check_values(node, stored)
+    node.await_empty_tier()
+
+    node.order("MAP.SET", "*", "tier", "yes")
+    node.order("CONFIG", "SET", "maxmemory", MAXMEMORY)
+    until("values have gone down without a write", lambda: used_memory(node) <= MAXMEMORY)
+    assert node.ask("DBSIZE") == len(stored)
+
+
+def test_mget_of_everything(stage: Stage) -> None:
+    """a request that needs more than the loads may take gets -OOM, and smaller ones take turns"""
+    node = stage.server()
+    stored = node.fill(10, size=LARGE)
+    keys = list(stored)
+    with node.reading(0), node.connect() as client:
+        assert is_error(client.call("MGET", *keys), "OOM")
+        reply = client.call_all([("MULTI",), ("DEL", keys[0]), ("MGET", *keys), ("EXEC",)])[-1]
+        assert is_error(reply) and "OOM" in reply, repr(reply)[:200]
+
+    count = MAXMEMORY // 15 // LARGE  # two such requests exceed the limit
+    with ThreadPoolExecutor(6) as pool:
+        replies = pool.map(lambda first: node.ask("MGET", *keys[first:first + count]), range(0, len(keys), count))
+        assert [value for reply in replies for value in reply] == list(stored.values())
+    assert used_memory(node) < 1.1 * MAXMEMORY
+
+
+def test_compressed_values(stage: Stage) -> None:
+    """they go down as plain text, keep no dictionary there, and are compressed again when they come up"""
+    node = stage.server("--maxmemory", "64mb")
+    compression.turn_on(node)
+    write(node, records := {f"key:{number}": compression.record(number) for number in range(50)})
+    until("all are compressed", lambda: compression.figure(node, "compressed_values") == len(records))
+    node.make_cold(*records)
+    assert compression.figure(node, "compressed_values") == 0
+    assert node.figure("cold_bytes") == sum(map(len, records.values()))
+    check_values(node, records)
+    until("all are compressed again", lambda: compression.figure(node, "compressed_values") == len(records))
+
+    node.make_cold(*records)
+    with node.reading(0):
+        node.order("CONFIG", "SET", "compression", "no")
+        until("no dictionary is left", lambda: compression.figure(node, "compression_dictionaries") == 0)
+    check_values(node, records)
