@@ -13,6 +13,7 @@ import contextlib
 import hashlib
 import os
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -108,6 +109,8 @@ def started(kind: Kind, wrapper: Sequence[str], options: argparse.Namespace, row
             flags = stores.sqlite_flags(folder) if options.store and kind.is_cobnut else []
         if options.http and kind.is_cobnut:
             flags = [*flags, "--http-port", str(http_port)]
+        if kind.is_cobnut:
+            flags = [*flags, *options.flags]
         with kind.server(wrapper=wrapper, options=flags) as server:
             yield server
 
@@ -154,13 +157,14 @@ def main() -> int:
     parser.add_argument("--maps", action="store_true", help="our server has 31 maps below their limits")
     parser.add_argument("--store", action="store_true", help="our server has a map with a store, in which all GETs hit")
     parser.add_argument("--http", action="store_true", help="our server has an HTTP port, so it samples hot keys")
+    parser.add_argument("--flags", type=shlex.split, default=[], help="more options of our server, as one argument")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args()
     if (options.store or LOADED_ROWS.keys() & options.rows.split(",")) and (options.cluster or options.maps):
         parser.error("--store, get_loaded and get_followed take neither --cluster nor --maps")
-    if options.http and options.cluster:
-        parser.error("--http does not take --cluster")
+    if (options.http or options.flags) and options.cluster:
+        parser.error("--http and --flags do not take --cluster")
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
     print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))
