@@ -1,6 +1,6 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search and compression. The peer is Debian's
-redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names.
+on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search, compression and the tier. The peer is
+Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names. The tier's is memcached.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
@@ -35,6 +35,8 @@ from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
 from .search import rows as search_rows
 from .search.setting import Setting
+from .tier import rows as tier_rows
+from .tier.setting import Setting as TierSetting
 
 KEYS = 1_000_000
 ROUNDS = 3
@@ -77,7 +79,7 @@ def row_names() -> list[str]:
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            list(search_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES)
+            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -235,6 +237,8 @@ class Bench:
         if self.ours.is_cobnut:
             search_rows.run(self.wanted, Setting(self.alone, self.options.scale, self.options.pgvector),
                             self.options.write_docs, functools.partial(command_of, self.options))
+            tier_rows.run(self.wanted, TierSetting(self.alone, self.options.quick, self.options.tier_floor),
+                          self.options.write_docs, functools.partial(command_of, self.options))
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
@@ -251,6 +255,7 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
     words += [f"{option} /path/to/{os.path.basename(path)}"
               for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
     words += ["--pgvector /path/to/bin"] if options.pgvector else []
+    words += ["--tier-floor /path/to/floor"] if options.tier_floor else []
     words += [f"--scale {options.scale:g}"] if options.scale != 1 else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
@@ -279,19 +284,21 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--pgvector", default="", metavar="FOLDER",
                         help="the programs of a PostgreSQL with pgvector, as a peer of the rows search")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the documents of the rows search")
+    parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
+                        help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores` too: rewrite only the section on several cores;\n"
-                             "with `--rows follow`, `--rows json,bloom` or search rows alone: rewrite their sections")
+                             "with `--rows follow`, `--rows json,bloom`, search or tier rows: rewrite their sections")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
                         help="the client of transactions, messages and compression (default %(default)s)")
     parser.add_argument("--steady-writes", default="build/steady_writes",
                         help="the client of the rows snapshot, replica, maps and stores, beside those of backup, "
-                             "log, maps_fcall and stores_misses (default %(default)s)")
+                             "log, tier, maps_fcall and stores_misses (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
@@ -301,9 +308,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
-    is_search = all(word.startswith("search") for word in options.rows.split(","))
-    if options.write_docs and not (options.compare or is_search or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search rows")
+    have_places = all(word.startswith(("search", "tier")) for word in options.rows.split(","))
+    if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
+        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search and tier rows")
+    if options.tier_floor and not os.path.isfile(options.tier_floor):
+        parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):
         parser.error("--pgvector needs the folder that has the program postgres")
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):

@@ -14,6 +14,14 @@ class Limits(NamedTuple):
     is_ratio: bool = True  # to the best of the other figures
 
 
+def at_most(value: float) -> Limits:
+    return Limits(value, LEAST, is_ratio=False)
+
+
+def at_least(value: float) -> Limits:
+    return Limits(value, MOST, is_ratio=False)
+
+
 class Figure(NamedTuple):
     case: str  # such as "GET, no pipeline"
     values: Sequence[float]  # one for each column; NONE where a server lacks the feature

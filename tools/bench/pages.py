@@ -80,6 +80,12 @@ def write_part(page: Path, name: str, part: str) -> None:
     page.write_text(filled(text, {name: part}), encoding="utf-8")
 
 
+def write_row(page: Path, row: str, parts: Sequence[str], machine: str, command: str) -> None:
+    """Writes a row that has a place and a run of its own."""
+    source = textwrap.fill(f"From `{command}` on {machine}.", COLUMNS, break_on_hyphens=False)
+    write_part(page, row.replace("_", " "), "\n\n".join([*parts, source]))
+
+
 def write_section(name: str, tables: Sequence[Table], machine: str, command: str, root: Path) -> str:
     """Writes one of SECTIONS. Returns the name of the file."""
     part = "\n\n".join([origin("The figures of this section", machine, command),

@@ -13,6 +13,7 @@ from . import cores, pages, plot
 from .figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
 from .search import curves, rows
 from .search.setting import Result
+from .tier import cost_rows, rows as tier_rows
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [
@@ -154,6 +155,19 @@ class Search(unittest.TestCase):
             rows.write(row, result, "a machine", "make it", root)
             self.assertEqual((root / rows.PAGE).read_text(encoding="utf-8").count("`make it`"), written)
             self.assertEqual(len(ElementTree.parse(root / f"docs/{row}.svg").findall(f"{SVG}polyline")), 2)
+
+
+class Tier(unittest.TestCase):
+    def test_each_row_has_one_place_in_the_real_page(self) -> None:
+        self.assertEqual(pages.MARKED.findall(Path(ROOT, tier_rows.PAGE).read_text(encoding="utf-8")),
+                         [row.replace("_", " ") for row in tier_rows.ROWS])
+
+    def test_the_floor_is_judged_only_if_it_has_run(self) -> None:
+        verdicts = ["| GET, as a ratio to memcached | µs | 0.50 | 0.6 |  | must |",
+                    "| GET, as a ratio to the floor | µs | 2.00 | 1.7 |  | MISSED |"]
+        for values in ([30, 60], [30, 60, 15]):
+            targets = cost_rows.ratios(Figure("GET", values), memcached=0.6, floor=1.7)
+            self.assertEqual(pages.targets([Table("", "µs", targets)]).splitlines()[2:], verdicts[:len(values) - 1])
 
 
 class Manual(unittest.TestCase):

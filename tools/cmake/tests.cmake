@@ -1,8 +1,9 @@
 # The test programs in C++, the fuzz targets and the clients of the benches.
 
 # Clients of `make bench`: for hit ratios, for transactions and messages, for BGSAVE under load, for replicas, backups,
-# maps, stores and the log.
-foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls store_misses log_writes)
+# maps, stores, the log and the tier.
+foreach(client read_through exchanges steady_writes replica_lag backed_writes scan_calls store_misses log_writes
+               tier_load tier_disk)
   add_executable(${client} tools/bench/${client}.cc)
 endforeach()
 target_link_libraries(store_misses PRIVATE PkgConfig::STORE_DRIVERS)

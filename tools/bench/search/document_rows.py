@@ -5,9 +5,9 @@ from collections.abc import Callable, Sequence
 
 from .. import load
 from ..compare.run import VALUE_BYTES
-from ..figures import LEAST, Figure, Limits, Table
+from ..figures import LEAST, Figure, Limits, Table, at_most
 from ..kinds import Metered, key
-from .setting import INDEX, PREFIX, Result, Setting, at_most, bytes_per_document, create_index, settle
+from .setting import INDEX, PREFIX, Result, Setting, bytes_per_document, create_index, settle
 
 PIPELINE = 16
 TAGS = ["thread", "TAG", "kind", "TAG", "id", "TAG"]

@@ -5,10 +5,10 @@ import time
 from collections.abc import Callable, Sequence
 
 from .. import load
-from ..figures import Figure, Table
+from ..figures import Figure, Table, at_most
 from ..kinds import Metered, key
 from .document_rows import PIPELINE, TAGS
-from .setting import PREFIX, Result, Setting, at_most, catch_up, create_index, nearest, settle, vector_field
+from .setting import PREFIX, Result, Setting, catch_up, create_index, nearest, settle, vector_field
 
 DIMENSIONS = 768
 GETS_PER_TURN, GET_PAUSE_SECONDS = 1000, 0.001

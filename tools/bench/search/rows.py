@@ -1,7 +1,6 @@
 """Runs the search rows. Each has a place of its own in the manual, so it can be measured and written alone."""
 import functools
 import os
-import textwrap
 from collections.abc import Callable
 from pathlib import Path
 
@@ -28,8 +27,7 @@ ROWS: dict[str, Callable[[Setting], Result]] = {
 def write(row: str, result: Result, machine: str, command: str, root: Path) -> None:
     parts = [f"![Recall against CPU time]({row}.svg)"] if result.plot else []
     parts += [pages.markdown(table, ()) for table in result.tables]
-    parts.append(textwrap.fill(f"From `{command}` on {machine}.", pages.COLUMNS, break_on_hyphens=False))
-    pages.write_part(root / PAGE, row.replace("_", " "), "\n\n".join(parts))
+    pages.write_row(root / PAGE, row, parts, machine, command)
     if result.plot:
         (root / PAGE).with_name(f"{row}.svg").write_text(result.plot, encoding="utf-8")
 

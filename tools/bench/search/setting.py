@@ -9,7 +9,7 @@ from tests.harness.waiting import until
 
 from .. import load
 from ..compare.run import Run
-from ..figures import LEAST, Limits, Table
+from ..figures import Table
 from ..kinds import Metered
 
 INDEX, PREFIX = "index", "doc"
@@ -33,10 +33,6 @@ class Setting(NamedTuple):
 class Result(NamedTuple):
     tables: list[Table]
     plot: str = ""  # SVG
-
-
-def at_most(value: float) -> Limits:
-    return Limits(value, LEAST, is_ratio=False)
 
 
 @contextlib.contextmanager

@@ -5,12 +5,12 @@ from collections.abc import Callable
 
 from .. import load
 from ..compare.run import say
-from ..figures import LEAST, NONE, Figure, Limits, Table
+from ..figures import LEAST, NONE, Figure, Limits, Table, at_most
 from . import curves
 from .curves import Point
 from .engines import Cobnut, Engine, Hnswlib, K, Pgvector
 from .native import Vectors
-from .setting import Result, Setting, at_most
+from .setting import Result, Setting
 
 DOCUMENTS = 50_000  # with fewer, the codes would fit into the cache of a processor, and the floats would not
 SCANS_PER_TURN, WALKS_PER_TURN = 10, 40

@@ -1,0 +1,1 @@
+"""What cold values cost: the rows `tier` of `make bench`. docs/BENCHMARKS_TIER.md describes each."""
