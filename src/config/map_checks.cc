@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/map_fields.h"
+#include "config/tier_checks.h"
 
 namespace cobnut {
 namespace {
@@ -68,6 +69,8 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
     return "the server has no such database: raise the server's option databases";
   if (map.max_size.unit == MapSize::Unit::kPercent && options.maxmemory == 0)
     return "max-size is a share of maxmemory, but the server has no maxmemory";
+  if (map.tier && options.tier_dir.empty())
+    return "the server has no tier: start it with tier-dir and tier-size";
   if (map.appendfsync && strength_of(*map.appendfsync) > strength_of(options.appendfsync))
     return "its appendfsync is stronger than the server's: raise the server's option appendfsync";
   if (map.backup_count > options.backup_count)
@@ -140,7 +143,7 @@ Status check_maps(const Options& options) {
 }
 
 std::vector<std::string> map_doubts(const Options& options) {
-  std::vector<std::string> doubts;
+  std::vector<std::string> doubts = tier_doubts(options);
   uint64_t limits = 0;  // their sum, up to maxmemory
   for (const MapDefinition& map : options.maps) {
     add_doubts(map, options, doubts);

@@ -364,6 +364,11 @@ constexpr MapField kMapFields[] = {
      .allowed = "string or json",
      .doc = "Whether the value of a row is a string or a JSON document.",
      .guarded = true},
+    {.name = "tier",
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.tier); },
+     .text = [](const Map& map) { return std::string(map.tier ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether cold values move to tier-dir at a memory limit, before any key is evicted."},
 };
 
 }  // namespace

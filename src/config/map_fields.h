@@ -45,6 +45,7 @@ Status check_map(const MapDefinition& map, const Options& options);
 // The same for all maps, and for their number.
 Status check_maps(const Options& options);
 // What is allowed, but may not do what the operator expects. Each is a sentence for the log.
+// They include tier_doubts().
 std::vector<std::string> map_doubts(const Options& options);
 // The same for a change of the definitions, beside the doubts that `after` has by itself.
 std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before,

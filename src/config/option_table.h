@@ -96,6 +96,7 @@ const Option* find_option(Bytes name);   // by redis.conf name, any case; nullpt
 // them. It gives those about users, replication, clusters and TLS the table of their topic.
 std::span<const Option> effective_rows();
 std::span<const Option> type_rows();
+std::span<const Option> tier_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> backup_rows();
 std::span<const Option> user_rows();

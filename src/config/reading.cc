@@ -8,6 +8,7 @@
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
 #include "config/seeds.h"
+#include "config/tier_checks.h"
 #include "config/tls_options.h"
 #include "config/toml.h"
 
@@ -183,6 +184,7 @@ void ConfigReading::finish() {
     refuse(option_that_needs_tls(options), problem);
   if (!options.cluster_seeds.empty() && !options.cluster_enabled)
     refuse("cluster-seeds", kSeedsNeedCluster);
+  if (const auto problem = tier_problem(options)) refuse(problem->option, problem->why);
   refuse_unfit_maps();
   note_without_effect();
   for (std::string& doubt : map_doubts(options)) notes.push_back(std::move(doubt));

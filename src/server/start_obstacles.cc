@@ -21,6 +21,7 @@
 #include "net/tls_keeper.h"
 #include "server/descriptors.h"
 #include "server/threads.h"
+#include "tier/disk.h"
 
 namespace cobnut {
 namespace {
@@ -138,6 +139,17 @@ Status try_log_directory(const Options& options) {
   return Error{"appendonly: cannot write to " + directory + ": " + strerror(error)};
 }
 
+// The free space is not checked, since a server that runs has reserved its own file there.
+Status try_tier_directory(const Options& options) {
+  constexpr uint64_t kTrialBytes = 1 << 20;
+  if (options.tier_dir.empty()) return Ok{};
+  const std::string about = "tier-dir " + options.tier_dir + ": ";
+  auto disk = tier::open_direct_file(options.tier_dir, kTrialBytes);
+  if (!disk.ok()) return Error{about + disk.error()};
+  const auto queue = (*disk)->open_queue(false);
+  return queue.ok() ? Status(Ok{}) : Error{about + queue.error()};
+}
+
 bool belongs_to_other_user(const std::string& path) {
   struct stat about {};
   return stat(path.c_str(), &about) == 0 && about.st_uid != 0 && about.st_uid != geteuid();
@@ -160,7 +172,7 @@ StartObstacles find_start_obstacles(Options options) {
   }
   log::set_level(log::Level::kWarning);  // such as that a certificate has expired
   for (const auto step : {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket,
-                          try_tls, try_nodes_file, try_log_directory}) {
+                          try_tls, try_nodes_file, try_log_directory, try_tier_directory}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
   return found;

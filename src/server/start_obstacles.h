@@ -1,5 +1,5 @@
 // For --check-config: what would stop a start although the options are valid. It looks at files,
-// addresses and limits of this machine. It creates no file and takes none of the server's ports, so
+// addresses and limits of this machine. It leaves no file and takes none of the server's ports, so
 // the server may be running. It does not read the keys, which --check-log does.
 #pragma once
 

@@ -16,6 +16,7 @@
 #include "config/log_options.h"
 #include "config/maxmemory_doubts.h"
 #include "config/option_table.h"
+#include "config/tier_checks.h"
 #include "executor/admission/admission.h"
 #include "executor/admission/eviction.h"
 #include "executor/home_loop.h"
@@ -77,6 +78,13 @@ void warn_of_maxmemory(const Server& server, const Options& options) {
   }
 }
 
+void warn_of_tier(const Options& before, const Options& after) {
+  const std::vector<std::string> known = tier_doubts(before);
+  for (const std::string& doubt : tier_doubts(after)) {
+    if (std::ranges::count(known, doubt) == 0) log::warning("config", "%s", doubt.c_str());
+  }
+}
+
 // The thread that loads the keys at the start reads from `dir`, and then begins the log.
 Status refuse_while_loading(const Options& before, const Options& after) {
   constexpr Bytes kWhy = "the keys are still being loaded, try again when they are there";
@@ -111,6 +119,7 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
   if (!ignored.empty())
     log::warning("config", "CONFIG SET without effect here: %s", ignored.c_str());
   if (options.maxmemory != before.maxmemory) warn_of_maxmemory(server, options);
+  warn_of_tier(before, options);
   return Ok{};
 }
 
