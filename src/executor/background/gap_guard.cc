@@ -12,6 +12,7 @@
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "memory/process_memory.h"
+#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -37,7 +38,8 @@ bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
 void GapGuard::look(int64_t now_ms) {
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
-  const size_t mark = std::max(limit, server_.budget.used()) + overhead / 2;
+  const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps
+  const size_t mark = std::max(limit, server_.budget.used()) + of_tier + overhead / 2;
   const size_t resident = resident_bytes();
   const size_t before = std::exchange(resident_before_, resident);
   const size_t quiet_ms = (mark - std::min(mark, resident)) / (kGrowthPerMs * server_.loops.size());
