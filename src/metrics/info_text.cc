@@ -47,6 +47,7 @@ constexpr Section kSections[] = {
     {"Cluster"},
     {"Maps", map_lines},
     {"Search", index_lines},
+    {"Tier"},
     {"Keyspace", keyspace_lines},
 };
 

@@ -10,6 +10,7 @@
 
 #include "metrics/compression_facts.h"
 #include "metrics/store_facts.h"
+#include "metrics/tier_facts.h"
 
 namespace cobnut {
 
@@ -22,6 +23,7 @@ struct MapFacts {
   uint64_t keys_to_sort = 0;  // of all maps: the walk after a change has yet to look at so many
   std::optional<CompressionFacts> compression;  // while it is on, or a dictionary is left
   std::optional<StoreFacts> store;
+  std::optional<MapTierFacts> tier;  // while it is on, or a value is still cold
 };
 
 }  // namespace cobnut

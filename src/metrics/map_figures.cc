@@ -26,6 +26,11 @@ std::optional<uint64_t> of_compression(const MapFacts& map) {
   return map.compression ? std::optional(std::invoke(kMember, *map.compression)) : std::nullopt;
 }
 
+template <auto kField>
+std::optional<uint64_t> of_tiered(const MapFacts& map) {
+  return map.tier ? std::optional((*map.tier).*kField) : std::nullopt;
+}
+
 using enum MetricKind;
 
 constexpr MapFigure kMapFigures[] = {
@@ -50,6 +55,10 @@ constexpr MapFigure kMapFigures[] = {
      "their plain size in percent of compressed_bytes"},
     {"compression_dictionaries", kGauge, of_compression<&CompressionFacts::dictionaries>,
      "dictionaries that the map has in memory"},
+    {"cold_keys", kGauge, of_tiered<&MapTierFacts::cold_keys>, "keys whose value is in the tier"},
+    {"cold_bytes", kGauge, of_tiered<&MapTierFacts::cold_bytes>, "the size of these values"},
+    {"tierable_bytes", kGauge, of_tiered<&MapTierFacts::tierable_bytes>,
+     "the memory of values that can still move to the tier"},
     {"store_up", kGauge, of_store<&StoreFacts::is_up>, "0: the last load or write has failed"},
     {"store_fenced", kGauge, of_store<&StoreFacts::is_fenced>,
      "1: another server writes under this one's name"},

@@ -35,5 +35,6 @@ Value value_of(const T& value) {
 }
 
 std::span<const Metric> replication_rows();  // the section "Replication" of INFO
+std::span<const Metric> tier_metrics();      // the section "Tier"
 
 }  // namespace cobnut::metric_rows

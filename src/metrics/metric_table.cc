@@ -39,7 +39,7 @@ std::string percent(uint64_t a, uint64_t b) {
 uint64_t living_log_bytes(const Facts& facts) {
   constexpr uint64_t kBeyondEntry = 8;  // bytes that a record takes more than the entry in memory
   if (!facts.log_on) return 0;
-  uint64_t bytes = facts.entry_bytes + facts.compression.saved_bytes;
+  uint64_t bytes = facts.entry_bytes + facts.compression.saved_bytes + facts.tier.cold_bytes;
   if (facts.log_base_entry_bytes != 0) {
     const double growth = ratio(bytes, facts.log_base_entry_bytes);
     return std::min(static_cast<uint64_t>(growth * static_cast<double>(facts.log_base_bytes)),
@@ -533,6 +533,7 @@ std::span<const Metric> metric_table() {
     std::vector<Metric> rows(std::begin(kTable), std::end(kTable));
     const std::span<const Metric> more = replication_rows();
     rows.insert(std::ranges::find(rows, "CPU", &Metric::section), more.begin(), more.end());
+    rows.insert(rows.end(), tier_metrics().begin(), tier_metrics().end());
     return rows;
   }();
   return all;

@@ -17,6 +17,7 @@
 
 #include "metrics/index_facts.h"
 #include "metrics/map_facts.h"
+#include "metrics/tier_facts.h"
 
 namespace cobnut {
 
@@ -62,6 +63,7 @@ struct MetricFacts {
   CompressionFacts compression;
   uint64_t compression_overhead = 0;  // of keyspace_bytes: dictionaries, contexts and samples
   uint64_t shards_repacking = 0;
+  TierFacts tier;
   uint64_t client_buffer_bytes = 0;  // of all clients, input and output
   bool cluster_enabled = false;
   uint64_t cluster_links = 0, cluster_link_bytes = 0, migrate_links = 0;

@@ -192,6 +192,13 @@ void add_maps(Exposition& out, const MetricFacts& facts) {
   }
 }
 
+void add_tier_state(Exposition& out, const TierFacts& tier) {
+  if (tier.state == TierState::kOff) return;
+  out.begin("redis_tier_state", "gauge", "1 for the state that the tier is in");
+  for (const Bytes name : std::span(kTierStateNames).subspan(1))
+    out.sample(name == tier.state_name(), labels_of({{"state", name}}));
+}
+
 // Scripts choose their own codes, so a code may be any bytes.
 void add_errors(Exposition& out, const MetricFacts& facts) {
   std::map<std::string, uint64_t> counts;
@@ -293,6 +300,7 @@ std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
   add_copies(out, more);
   add_databases(out, facts);
   add_maps(out, facts);
+  add_tier_state(out, facts.tier);
   add_errors(out, facts);
   add_slow_events(out, more);
   add_commands(out, facts);

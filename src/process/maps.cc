@@ -216,6 +216,7 @@ std::vector<MapFacts> Maps::facts() const {
       facts.store = server_.stores.facts(*store, map);
     const CompressionFacts compressed = server_.compression.facts(map);
     if (policy.learner != nullptr || compressed.dictionaries > 0) facts.compression = compressed;
+    MapTierFacts tier;
     for (const Shard* shard : server_.shards) {
       const ShardMaps& maps = shard->keyspace.maps();
       facts.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final
@@ -226,7 +227,11 @@ std::vector<MapFacts> Maps::facts() const {
       facts.misses += stats.misses.get();
       facts.evicted += stats.evicted.get();
       facts.expired += stats.expired.get();
+      tier.cold_keys += stats.cold_keys.get();
+      tier.cold_bytes += stats.cold_bytes.get();
+      if (policy.is_tiered) tier.tierable_bytes += stats.tierable_bytes.get();
     }
+    if (policy.is_tiered || tier.cold_keys > 0) facts.tier = tier;
     for (const LoopCounters& loop : server_.counters) {
       facts.hits += loop.readers.of_maps[map].hits.get();
       facts.misses += loop.readers.of_maps[map].misses.get();

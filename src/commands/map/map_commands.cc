@@ -62,6 +62,11 @@ void cmd_map_stats(Context& cx, Args args) {
                                    {"compression-ratio-percent", compression->ratio_percent()},
                                    {"compression-dictionaries", compression->dictionaries}});
   }
+  if (const std::optional<MapTierFacts>& tier = facts->tier) {
+    figures.insert(figures.end(), {{"cold-keys", tier->cold_keys},
+                                   {"cold-bytes", tier->cold_bytes},
+                                   {"tierable-bytes", tier->tierable_bytes}});
+  }
   cx.reply.map(figures.size());
   for (const auto& [name, value] : figures) reply_figure(cx.reply, name, value);
 }
@@ -70,16 +75,18 @@ void cmd_map_entry(Context& cx, Args args) {
   const Found found = cx.keys.peek(args.key());
   if (!found) return cx.reply.null();
   const Keyspace& keyspace = cx.keys.at(args.key());
-  const std::string& map = keyspace.map_table().policy_of(cx.keys.db(), args[1]).name;
-  cx.reply.map(found->is_compressed() ? 5 : 4);
+  const MapPolicy& map = keyspace.map_table().policy_of(cx.keys.db(), args[1]);
+  const bool may_be_cold = map.is_tiered || found->is_cold();
+  cx.reply.map(4 + size_t{found->is_compressed()} + size_t{may_be_cold});
   cx.reply.bulk("map");
-  map.empty() ? cx.reply.null() : cx.reply.bulk(map);
+  map.name.empty() ? cx.reply.null() : cx.reply.bulk(map.name);
   cx.reply.bulk("ttl-ms");
   cx.reply.integer(found->has_expiry() ? std::max<int64_t>(found->expiry_ms() - cx.keys.now_ms(), 0)
                                        : -1);
   reply_figure(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
   reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
   if (found->is_compressed()) reply_figure(cx.reply, "compressed-bytes", found->stored().size());
+  if (may_be_cold) reply_figure(cx.reply, "cold", found->is_cold());
 }
 
 // A key that has got another store, or none, is no copy of its row any more. This looks at every

@@ -14,6 +14,7 @@
 #include "cluster/migrate/migrator.h"
 #include "command/table.h"
 #include "config/option_table.h"
+#include "keyspace/cold/cold_counts.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
@@ -23,6 +24,7 @@
 #include "process/hot_keys/tracker.h"
 #include "process/slot_migrations.h"
 #include "script/script_running.h"
+#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -346,6 +348,34 @@ void gather_maps(const Maps& maps, MetricFacts& facts) {
   facts.maps_differ_from_master = maps.differ_from_master();
 }
 
+TierState state_of_tier(tier::Tier& tier) {
+  if (tier.reads_time_out()) return TierState::kReadTimeout;
+  if (tier.writer.is_failing()) return TierState::kWriteError;
+  return tier.writer.room() == tier::Room::kNo ? TierState::kFull : TierState::kOk;
+}
+
+void gather_tier(const Server& server, TierFacts& facts) {
+  if (server.tier == nullptr) return;
+  tier::Tier& tier = *server.tier;
+  facts.state = state_of_tier(tier);
+  facts.size_bytes = tier.geometry.file_bytes();
+  facts.live_bytes = tier.segments.live_bytes();
+  facts.memory_bytes = tier.memory_bytes();
+  facts.reads = tier.stats.reads.load();
+  facts.reads_in_place = tier.stats.reads_in_place.load();
+  facts.read_bytes = tier.stats.read_bytes.load();
+  facts.read_us = tier.stats.read_us.load();
+  facts.written_bytes = tier.stats.written_bytes.load();
+  facts.copied_bytes = tier.stats.copied_bytes.load();
+  facts.read_errors = tier.stats.read_errors.load();
+  facts.read_timeouts = tier.stats.read_timeouts.load();
+  facts.write_errors = tier.stats.write_errors.load();
+  for (const Shard* shard : server.shards) {
+    facts.cold_keys += shard->keyspace.cold_counts().keys.get();
+    facts.cold_bytes += shard->keyspace.cold_counts().bytes.get();
+  }
+}
+
 void gather_clients(Server& server, MetricFacts& facts) {
   facts.clients = server.clients.count();
   for (const auto& client : server.clients.all()) {
@@ -394,6 +424,7 @@ MetricFacts gather_metric_facts(Server& server) {
   gather_shards(server, facts);
   gather_maps(server.maps, facts);
   gather_memory(server, facts);
+  gather_tier(server, facts.tier);
   gather_defrag(server, facts);
   gather_options(server, facts);
   gather_clients(server, facts);
@@ -419,6 +450,7 @@ void reset_metrics(Server& server) {
   server.backups.replies_without_backup.store(0);
   server.users.denials.reset_counts();
   server.maps.reset_stats();
+  if (server.tier != nullptr) server.tier->stats.reset();
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,

@@ -139,16 +139,16 @@ TEST_CASE("INFO chooses sections") {
   const std::string all = server.run("info");
   for (const char* section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Hotkeys",
-        "Modules", "Errorstats", "Cluster", "Maps", "Search", "Keyspace"}) {
+        "Modules", "Errorstats", "Cluster", "Maps", "Search", "Tier", "Keyspace"}) {
     CHECK(all.find("# " + std::string(section) + "\\x0d\\x0a") != std::string::npos);
   }
   const auto headings = [&](const char* request) {
     const std::string text = server.run(request);
     return std::ranges::count(text, '#');
   };
-  CHECK_EQ(headings("info default"), 14);
-  CHECK_EQ(headings("info all nosuch"), 16);
-  CHECK_EQ(headings("info cpu everything"), 16);
+  CHECK_EQ(headings("info default"), 15);
+  CHECK_EQ(headings("info all nosuch"), 17);
+  CHECK_EQ(headings("info cpu everything"), 17);
   CHECK_EQ(headings("info SERVER server"), 1);
   CHECK(server.run("info keyspace CLUSTER").starts_with("\"# Cluster\\x0d\\x0acluster_enabled:0"));
 }
