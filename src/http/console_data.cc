@@ -99,6 +99,15 @@ Json index_json(const IndexFacts& index) {
   return Json::object(members);
 }
 
+Json tier_json(const TierFacts& tier) {
+  if (tier.state == TierState::kOff) return {};
+  return Json::object({{"state", tier.state_name()},
+                       {"size", tier.size_bytes},
+                       {"live", tier.live_bytes},
+                       {"keys", tier.cold_keys},
+                       {"errors", tier.read_errors + tier.read_timeouts + tier.write_errors}});
+}
+
 Json verdict_json(const Verdict& verdict) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
   return Json::object({{"level", kLevels[static_cast<size_t>(verdict.level)]},
@@ -160,6 +169,7 @@ Json now_json(Server& server, const MetricFacts& facts, const History& history,
        {"clients", clients_json(server)},
        {"maps", Json::array(facts.maps, map_json)},
        {"indexes", Json::array(facts.indexes, index_json)},
+       {"tier", tier_json(facts.tier)},
        {"mapsDiffer", facts.maps_differ_from_master},
        {"compression", map_json({.name = "all keys", .compression = facts.compression})},
        {"disk", Json::object({{"hasLog", facts.log_on},

@@ -38,6 +38,13 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "aof_rewrite_in_progress",
     "aof_delayed_fsync",
     "cluster_replies_without_backup",
+    "tier_memory_bytes",
+    "tier_reads",
+    "tier_reads_in_place",
+    "tier_read_usec",
+    "tier_written_bytes",
+    "tier_copied_bytes",
+    "tier_read_errors",
 });
 
 // A row of the heat map is so many buckets of DurationHistogram: four rows for a power of two.

@@ -64,6 +64,30 @@ Finding check_disk(const Symptoms& now) {
   return std::nullopt;
 }
 
+Finding check_tier(const Symptoms& now) {
+  const TierFacts& tier = now.facts.tier;
+  if (tier.state == TierState::kReadTimeout) {
+    return bad("The disk of the tier does not answer.",
+               "Commands that need a cold value get the error TIER. Check the drive.");
+  }
+  if (tier.state == TierState::kWriteError) {
+    return bad("Writes to the tier fail.",
+               "The memory limit evicts keys or refuses writes meanwhile. Check the drive.");
+  }
+  if (tier.read_errors > 0 && now.facts.log_on && !now.facts.log_cycle_ok) {
+    return bad("The log cannot be compacted, so it grows.",
+               "If the server's log names a key whose cold value is lost, set or delete that key.");
+  }
+  if (now.history.last_minute("tier_read_errors") > 0) {
+    return bad("Cold values could not be read in the last minute.",
+               "Their keys are evicted, or give the error TIER. Check the drive.");
+  }
+  if (tier.state != TierState::kFull) return std::nullopt;
+  return warning(
+      "The tier is full.",
+      "The memory limit evicts keys or refuses writes. Delete keys, or raise tier-size.");
+}
+
 Finding check_replication(const Symptoms& now) {
   const MetricFacts& facts = now.facts;
   if (facts.replica && facts.replica->syncs)
@@ -97,10 +121,17 @@ Finding check_stores(const Symptoms& now) {
 Finding check_limits(const Symptoms& now) {
   const MetricFacts& facts = now.facts;
   const uint64_t nearly_full = facts.maxmemory - facts.maxmemory / 50;
-  // A map with an eviction of its own makes room under any policy.
-  const auto makes_room = [](const MapFacts& map) { return map.evicted > 0 && map.keys > 0; };
+  // A map with an eviction of its own, or with values for the tier, makes room under any policy.
+  const auto makes_room = [&](const MapFacts& map) {
+    return (map.evicted > 0 && map.keys > 0) ||
+           (facts.tier.state == TierState::kOk && map.tier && map.tier->tierable_bytes > 0);
+  };
   if (facts.maxmemory > 0 && facts.maxmemory_policy == "noeviction" &&
       std::ranges::none_of(facts.maps, makes_room) && facts.keyspace_bytes >= nearly_full) {
+    if (facts.tier.state == TierState::kFull) {
+      return bad("The memory and the tier are full.",
+                 "Writes are refused at the limit. Raise tier-size, or choose a maxmemory-policy.");
+    }
     return bad("The memory is full.",
                "Writes are refused at the limit. Raise maxmemory, or choose a maxmemory-policy.");
   }
@@ -155,7 +186,7 @@ Finding check_cache_size(const Symptoms& now) {
 Verdict verdict_of(const Symptoms& symptoms) {
   if (Finding finding = check_process(symptoms)) return *finding;
   Finding worst;
-  for (const auto check : {check_cluster, check_disk, check_replication, check_stores,
+  for (const auto check : {check_cluster, check_disk, check_tier, check_replication, check_stores,
                            check_backups, check_limits, check_nodes, check_cache_size}) {
     Finding finding = check(symptoms);
     if (finding && (!worst || finding->level > worst->level)) worst = std::move(finding);

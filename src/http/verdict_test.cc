@@ -37,6 +37,29 @@ TEST_CASE("verdict: the worst problem is named") {
   CHECK(verdict_of({facts, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
+TEST_CASE("verdict: the states of the tier") {
+  MetricFacts facts;
+  const auto finding_in = [&](TierState state) {
+    facts.tier.state = state;
+    return verdict_of({facts, History()}).finding;
+  };
+  CHECK(finding_in(TierState::kFull) == "The tier is full.");
+  facts.maxmemory = facts.keyspace_bytes = 1000;
+  facts.maxmemory_policy = "noeviction";
+  facts.maps = {{.name = "page:*", .tier = MapTierFacts{.cold_keys = 5}}};
+  CHECK(finding_in(TierState::kOk) == "The memory is full.");
+  facts.maps[0].tier->tierable_bytes = 500;
+  CHECK(finding_in(TierState::kFull) == "The memory and the tier are full.");
+  CHECK(finding_in(TierState::kWriteError) == "Writes to the tier fail.");
+  CHECK(finding_in(TierState::kReadTimeout) == "The disk of the tier does not answer.");
+  facts.tier.read_errors = 1;
+  CHECK(finding_in(TierState::kOk) == "Healthy.");
+  CHECK(verdict_of({facts, history_with({{"tier_read_errors", 1}})}).finding.starts_with("Cold"));
+  facts.log_on = true;
+  facts.log_cycle_ok = false;
+  CHECK(finding_in(TierState::kOk) == "The log cannot be compacted, so it grows.");
+}
+
 TEST_CASE("verdict: the memory is not full while a map makes room") {
   MetricFacts facts;
   facts.maxmemory = facts.keyspace_bytes = 1000;

@@ -238,6 +238,19 @@ def compression_panel(stage: Stage, tab: Chromium) -> None:
     check_events(tab, server)
 
 
+def tier_panel(stage: Stage, tab: Chromium) -> None:
+    server = stage.server("--tier-dir", ".", "--tier-size", "64mb", "--tier-segment-size", "256kb",
+                          "--map", "product:* tier yes max-size 2mb eviction lru", "--map", "user:*")
+    server.order("MAP.SET", HTML_MAP, "tier", "yes")
+    with under_load(server):
+        visit(tab, f"http://127.0.0.1:{server.http_port}/")
+        until("reads have a latency", lambda: any(row[3].endswith("s") for row in rows_of(tab, "#tier")))
+        look_at(stage, tab, "tier", [])
+    assert [row[0] for row in rows_of(tab, "#tier")] == ["ok", "product:*", HTML_MAP]
+    assert tab.evaluate("!document.querySelector('main img')")
+    check_events(tab, server)
+
+
 def indexes_and_hottest_keys(stage: Stage, tab: Chromium) -> None:
     server = stage.server()
     visit(tab, f"http://127.0.0.1:{server.http_port}/")
@@ -265,4 +278,5 @@ def browser(stage: Stage) -> None:
         maps_panel(stage, tab)
         stores_panel(stage, tab)
         compression_panel(stage, tab)
+        tier_panel(stage, tab)
         indexes_and_hottest_keys(stage, tab)

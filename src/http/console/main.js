@@ -10,10 +10,11 @@ import {Plot} from "./plot.js";
 import * as painters from "./plots.js";
 import {Samples, ask, hitRatio, percentile, sum} from "./samples.js";
 import {showClients, showSlowCommands} from "./tables.js";
+import {showTier} from "./tier.js";
 
 const PERIOD_MS = 1000;
 const MINUTE_MS = 60000;
-const SENTENCE_SAMPLES = 10;  // the first line tells of so many seconds
+const SENTENCE_SAMPLES = 10;  // the first line and the tier tell of so many seconds
 
 const byId = (id) => document.getElementById(id);
 const seconds = new Samples("seconds", 600);
@@ -83,6 +84,7 @@ function showAll() {
   ].join(" · ");
   showVerdict(now.verdict, figuresOf(server, seconds.all.slice(-SENTENCE_SAMPLES)));
   showMaps(byId("maps"), now);
+  showTier(byId("tier"), now, seconds.all.slice(-SENTENCE_SAMPLES));
   showIndexes(byId("indexes"), now);
   showSlowCommands(byId("slow"), now);
   showClients(byId("clients"), now);

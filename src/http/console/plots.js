@@ -73,7 +73,7 @@ export function memory(plot, {samples}) {
     entry("keys and values", "blue", format.bytes, (s) => s.used_memory_dataset),
     entry("tables", "green", format.bytes, (s) => s.used_memory_overhead),
     entry("buffers", "orange", format.bytes,
-          (s) => s.mem_clients_normal + s.mem_replication_backlog + s.mem_aof_buffer),
+          (s) => s.mem_clients_normal + s.mem_replication_backlog + s.mem_aof_buffer + s.tier_memory_bytes),
     entry("free pages", "grey", format.bytes, (s) => s.allocator_frag_bytes + s.allocator_rss_bytes),
   ];
   const limit = lineEntry("maxmemory", "ink", format.bytes, (s) => s.maxmemory || null);
