@@ -19,6 +19,8 @@
 #include "memory/discarded.h"
 #include "persist/dump/aof_dialect.h"
 #include "replication/converter.h"
+#include "replication/hidden_command.h"
+#include "replication/tier_waits.h"
 
 namespace cobnut::replication {
 namespace {
@@ -39,6 +41,15 @@ Applier::Applier(Server& server, LoopPort& home, Done done)
   replay_.accept_scripts();
 }
 
+Applier::~Applier() = default;
+
+Status Applier::start() {
+  if (server_.tier == nullptr) return Ok{};
+  tier_ = std::make_unique<TierWaits>(server_, replay_, part_,
+                                      [this] { server_.loops[0]->post(this); });
+  return tier_->start();
+}
+
 void Applier::begin(int64_t offset, int db) {
   offset_.store(offset);
   db_ = db;
@@ -52,7 +63,7 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
   next_ = 0;
   purge_.reset();
   epoch_ = epoch;
-  problem_.clear();
+  problem_.reset();
   is_short() ? home_.enqueue(&short_run_) : server_.loops[0]->post(this);
 }
 
@@ -89,7 +100,8 @@ void Applier::run_here() {
   if (const uint64_t errors = std::exchange(errors_, 0); errors > 0)
     server_.loops[0]->post_call(
         [&counters = server_.counters[0], errors] { counters.errors.add(errors); });
-  is_over() ? end_part() : server_.loops[0]->post(this);
+  if (is_over() && !is_torn_) return end_part();
+  awaits_tier() ? tier_->begin_wait() : server_.loops[0]->post(this);
 }
 
 // False: a shard is busy, or has blocked clients, whom a loop is to serve.
@@ -111,12 +123,16 @@ bool Applier::try_slice_here() {
 void Applier::deliver() { submit(this, *server_.loops[0]); }
 
 bool Applier::is_over() const {
-  return next_ == part_.requests.size() || !problem_.empty() ||
-         epoch_ != server_.replication.epoch.load();
+  return next_ == part_.requests.size() || problem_ || epoch_ != server_.replication.epoch.load();
 }
+
+bool Applier::awaits_tier() const { return tier_ != nullptr && tier_->is_due(); }
 
 void Applier::execute(LoopPort& me) {
   apply_slice(server_.shards.all());
+  // The master never had these data, so no partial resync and no election may build on them.
+  if (std::exchange(is_torn_, false) && epoch_ == server_.replication.epoch.load())
+    server_.replication.replication->forget_history();
   const auto loop =
       static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
   ASSERT_OP(loop, <, server_.loops.size());
@@ -127,18 +143,20 @@ void Applier::execute(LoopPort& me) {
 
 void Applier::apply_slice(std::span<Shard* const> shards) {
   if (is_over()) return;
+  if (awaits_tier()) return tier_->demote(shards);
   replay_.set_speaks_valkey(speaks_valkey());
   advance_clocks(shards);
   Effects effects;
   effects.begin(server_.change_listeners, shards);
   effects.set_nothing_due();
   run_slice(effects.if_begun());
-  if (effects.if_begun() != nullptr && !history_.empty())
+  if (effects.if_begun() != nullptr && !history_.empty() && !is_torn_)
     effects.write_bookmark({history_, offset(), static_cast<uint16_t>(db_)});
   advance_clocks(shards);
   serve_waiting(server_, shards, effects.if_begun());
   effects.finish();
   for (Shard* shard : shards) shard->publish_all_memory();
+  if (tier_ != nullptr) tier_->demote(shards);
 }
 
 void Applier::run_slice(Effects* effects) {
@@ -149,8 +167,9 @@ void Applier::run_slice(Effects* effects) {
   uint64_t began = ticks();
   for (size_t ran = 1; next_ < part_.requests.size(); ran++) {
     const StreamPart::Request& request = part_.requests[next_];
+    if (tier_ != nullptr && !in_transaction_ && !has_values()) return;
     if (!purge_) take(replay_.with_original_name(part_.words_of(request)), effects);
-    if (!problem_.empty() || (purge_ && !finish_purge(effects, until_us))) return;
+    if (problem_ || (purge_ && !finish_purge(effects, until_us))) return;
     next_++;
     const uint64_t ended = std::max(ticks(), began);
     count(part_.words_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
@@ -159,6 +178,16 @@ void Applier::run_slice(Effects* effects) {
     if (monotonic_clock_us() >= until_us) return;
   }
   offset_.store(part_.end);  // it may end with line ends, which are no requests
+}
+
+// False: the slice ends before the next transaction.
+bool Applier::has_values() {
+  using enum Problem::Cure;
+  const tier::Fault fault = tier_->prepare({next_, db_});
+  if (fault == tier::Fault::kNone) return !tier_->is_due();
+  problem_ = Problem{std::string(tier::error_of(fault)),
+                     fault == tier::Fault::kDamaged ? kFullSync : kRetry};
+  return false;
 }
 
 void Applier::take(std::span<const Bytes> words, Effects* effects) {
@@ -175,7 +204,8 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
     const int64_t db = parse_int(words[1]).value_or(-1);
     const int databases = server_.shards[0]->keyspace.databases();
     if (db < 0 || db >= databases) {
-      problem_ = db < 0 ? "a database without a number" : check_database(db, databases).error();
+      problem_ =
+          Problem{db < 0 ? "a database without a number" : check_database(db, databases).error()};
     } else {
       db_ = static_cast<int>(db);
     }
@@ -184,10 +214,7 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
     replay_.publish(to_shard ? ChannelKind::kShardChannel : ChannelKind::kChannel, words[1],
                     words[2], effects);
   } else if (is(name, "echo")) {
-    constexpr Bytes kMark = Converter::kHiddenMark;
-    if (words.size() == 2 &&
-        (words[1].starts_with(kMark) || words[1].starts_with(Converter::kStreamMark)))
-      run_wrapped(words[1].substr(kMark.size()), effects, gives_map_ttl);
+    with_hidden_command(words, [&](auto hidden) { repeat(hidden, effects, gives_map_ttl); });
   } else if (purge_ = SlotPurge::of(words); !purge_) {
     const auto others = in_known_words(words);
     if (!others) return repeat(words, effects, gives_map_ttl);
@@ -205,19 +232,14 @@ bool Applier::finish_purge(Effects* effects, int64_t until_us) {
   return true;
 }
 
-void Applier::run_wrapped(Bytes text, Effects* effects, bool gives_map_ttl) {
-  RequestParser parser;
-  Arena arena;
-  const RequestParser::Outcome read = parser.next(text, {.bulk_bytes_max = UINT32_MAX}, arena);
-  if (read == RequestParser::Outcome::kRequest && !parser.words().empty())
-    repeat(parser.words(), effects, gives_map_ttl);
-}
-
 void Applier::repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl) {
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, db_, effects)
                                           : replay_.run_request(words, db_, effects);
   if (!ran.ok()) return failed(words, "-ERR " + ran.error());
-  if (!ran->empty()) failed(words, *ran);
+  if (ran->empty()) return;
+  if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(words, *ran);
+  problem_ = Problem{ran->substr(1), Problem::Cure::kFullSync};
+  is_torn_ = in_transaction_ || (replay_.row_of(words)->flags & kRests) != 0;
 }
 
 // The master has carried it out, so from here on the two may differ.
@@ -254,7 +276,7 @@ void Applier::count(std::span<const Bytes> words, uint64_t ns) {
 }
 
 void Applier::finished(LoopPort& me) {
-  if (!is_over()) return submit(this, me);
+  if (!is_over()) return awaits_tier() ? tier_->begin_wait() : submit(this, me);
   home_.post_call([this] { end_part(); });
 }
 
@@ -262,6 +284,7 @@ void Applier::finished(LoopPort& me) {
 
 void Applier::end_part() {
   for (const std::string& failure : std::exchange(told_, {})) tell_failure(failure);
+  if (tier_ != nullptr) tier_->end_part();
   const StreamPart part = std::exchange(part_, {});
   idle_ = true;
   const auto begin = part.end - static_cast<int64_t>(part.bytes->size());

@@ -6,7 +6,8 @@
 // runs them by itself, which saves it and a loop a wake-up. It holds these shards and the first
 // one, so the offset never moves while another thread holds all shards.
 //
-// Each command is applied, or is known to change no data, or counts as a failure.
+// Each command is applied, or is known to change no data, or counts as a failure. A command
+// whose cold value cannot be read is none of these: the replica stops before it (tier_waits.h).
 //
 // Nothing is due for these commands: a replica deletes a key only when its master says so. Their
 // changes go to the data log, to notifications and to client tracking, as those of clients do.
@@ -18,6 +19,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -32,12 +34,16 @@
 
 namespace cobnut::replication {
 
+class TierWaits;
+
 class Applier final : private MultiShardJob {
  public:
   // Called on `home` when a part has been applied: its bytes up to that offset. They are fewer than
   // the part had if the role has changed meanwhile.
   using Done = std::function<void(Bytes bytes, int64_t end)>;
   Applier(Server& server, LoopPort& home, Done done);
+  ~Applier() override;
+  Status start();  // before the first part
 
   bool is_idle() const { return idle_; }
   // Nothing of it is applied once the role of this server is not that of `epoch` any more.
@@ -56,9 +62,17 @@ class Applier final : private MultiShardJob {
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
-  // Why nothing more can be applied, as there is no such database here; empty: it can. offset() is
-  // that before it. REQUIRES: is_idle().
-  const std::string& problem() const { return problem_; }
+  // Why the rest of the part cannot be applied. offset() is that before it.
+  struct Problem {
+    enum class Cure : uint8_t {
+      kOperator,  // there is no such database here
+      kRetry,     // a cold value cannot be read now
+      kFullSync,  // it is lost
+    };
+    std::string text;
+    Cure cure = Cure::kOperator;
+  };
+  const std::optional<Problem>& problem() const { return problem_; }  // REQUIRES: is_idle()
   // Whether the stream comes from Valkey, perhaps through other replicas. It stays so after a
   // promotion, since the backlog still has those commands.
   void set_speaks_valkey(bool speaks) { speaks_valkey_.store(speaks); }
@@ -87,12 +101,13 @@ class Applier final : private MultiShardJob {
   void execute(LoopPort& me) override;
   void finished(LoopPort& me) override;
   bool is_over() const;
+  bool awaits_tier() const;
   void end_part();
   void apply_slice(std::span<Shard* const> shards);
   void run_slice(Effects* effects);
+  bool has_values();
   void take(std::span<const Bytes> words, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
-  void run_wrapped(Bytes text, Effects* effects, bool gives_map_ttl);
   void repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl = false);
   void failed(std::span<const Bytes> words, Bytes reply);
   void count(std::span<const Bytes> words, uint64_t ns);
@@ -117,8 +132,10 @@ class Applier final : private MultiShardJob {
   uint64_t errors_ = 0;     // that no loop has counted yet
   std::string error_code_;  // of the request that has just run; empty: it has not failed
   std::vector<std::string> told_;
-  std::string problem_;
+  std::optional<Problem> problem_;
+  bool is_torn_ = false;  // a transaction or a script has stopped halfway, for lack of a value
   std::string history_;
+  std::unique_ptr<TierWaits> tier_;  // nullptr: the server has no tier
 
   // any thread reads
   std::atomic<int64_t> offset_{0};

@@ -251,7 +251,7 @@ void MasterLink::ask(Stage stage) {
 }
 
 void MasterLink::send_psync() {
-  const std::string id = home_.history();
+  const std::string id = needs_full_sync_ ? "" : home_.history();
   const int64_t offset = home_.applier().offset();
   if (id.empty()) return send({"PSYNC", "?", "-1"});
   log::info("replication", "Trying a partial resynchronization (request %s:%lld).", id.c_str(),
@@ -423,6 +423,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   }
   wait_ms_ = 0;
   follows_ = true;
+  needs_full_sync_ = false;
   log_marks_.clear();
   on_disk_ = 0;
   note_log();
@@ -499,10 +500,12 @@ void MasterLink::apply_more() {
 }
 
 void MasterLink::applied() {
-  if (const std::string& problem = home_.applier().problem(); !problem.empty()) {
+  if (const std::optional<Applier::Problem>& problem = home_.applier().problem()) {
+    using enum Applier::Problem::Cure;
     follows_ = false;
-    wait_ms_ = kRetryMostMs;
-    return fail("its changes can't be applied: " + problem);
+    needs_full_sync_ |= problem->cure == kFullSync;
+    wait_ms_ = problem->cure == kOperator ? kRetryMostMs : kRetryLeastMs;
+    return fail("its changes can't be applied: " + problem->text);
   }
   note_log();
   if (CopyKeeper* const keeper = home_.copy_keeper()) keeper->applied(home_.applier().offset());

@@ -151,6 +151,7 @@ class MasterLink final : private PeerSocket::Owner {
   std::string line_;                    // that is arriving
   std::string sync_id_;
   int64_t sync_offset_ = 0;
+  bool needs_full_sync_ = false;  // a command of the master has met a damaged cold value
   std::unique_ptr<IncomingSnapshot> snapshot_;
   IncomingStream stream_;
   bool follows_ = false;   // what is in stream_ follows what was applied

@@ -65,6 +65,7 @@ void Replicator::take_role() {
 
 Status Replicator::start(const std::optional<Bookmark>& bookmark) {
   if (bookmark && bookmark->db < server_.shards[0]->keyspace.databases()) go_on_from(*bookmark);
+  if (Status ready = applier_.start(); !ready.ok()) return ready;
   Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
