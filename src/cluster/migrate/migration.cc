@@ -12,8 +12,11 @@
 #include "cluster/migrate/migrate_link.h"
 #include "cluster/migrate/migrator.h"
 #include "cluster/migrate/slot_control.h"
+#include "cluster/migrate/unread_value.h"
+#include "executor/cold/read_ahead.h"
 #include "executor/held_shards.h"
 #include "executor/remove_key.h"
+#include "keyspace/cold/whole_entry.h"
 #include "process/cluster_errors.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
@@ -46,6 +49,16 @@ std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
   return out.finish();
 }
 
+// Nothing: all members of the value have expired.
+std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t now_ms) {
+  std::optional<std::string> payload = rdb::dump(entry, now_ms, trailer_of(entry));
+  if (!payload) return std::nullopt;
+  const int64_t expiry_ms = entry.expiry_ms();
+  const int64_t ttl_ms = expiry_ms == kNoExpiry ? 0 : std::max<int64_t>(expiry_ms - now_ms, 1);
+  std::string other = valkey_payload(*payload, entry, now_ms);
+  return Copy{key, std::to_string(ttl_ms), std::move(*payload), std::move(other)};
+}
+
 class Transfer {
  public:
   Transfer(Server& server, const Migration& order, MigrateLink& link)
@@ -64,9 +77,7 @@ class Transfer {
     sequencer().await_running_scripts();  // they were let in before, and may use any key (I23)
     const bool is_drained = drain_outbox();
     for (const auto& [shard, keys] : wanted_) {
-      for (std::span<const Key> left = keys;
-           is_drained && !left.empty() && link_.is_open() && may_go_on();)
-        restore(restore(serialize(shard, left)));
+      if (is_drained) send(shard, keys);
     }
     for (const auto& [shard, keys] : stored_) remove(shard, keys);
     for (const auto& [shard, keys] : in_doubt_) remove(shard, rows_among(shard, keys));
@@ -186,6 +197,31 @@ class Transfer {
     server_.cluster.migrator->count_closed(closed);
   }
 
+  void send(size_t shard, std::span<const Key> left) {
+    ReadAhead ahead;
+    std::span<const Key> loaded;
+    while (!(loaded.empty() && left.empty()) && link_.is_open() && may_go_on()) {
+      if (loaded.empty()) loaded = read_ahead(shard, left, ahead);
+      restore(restore(serialize(shard, loaded)));
+    }
+  }
+
+  // Takes some keys off the front of `left`, and loads those of their values that are cold.
+  std::span<const Key> read_ahead(size_t shard, std::span<const Key>& left, ReadAhead& ahead) {
+    if (server_.tier == nullptr) return std::exchange(left, {});
+    const Keyspace& keyspace = server_.shards[shard]->keyspace;
+    size_t count = 0;
+    ahead.clear();
+    with_shard(server_, shard, [&] {
+      while (count < std::min(left.size(), kMigrateBatchKeys) && !ahead.is_full()) {
+        if (const Entry* const entry = keyspace.reader(order_.db).find(left[count++]))
+          ahead.add(keyspace, *entry);
+      }
+    });
+    ahead.load();
+    return std::exchange(left, left.subspan(count)).first(count);
+  }
+
   // Takes a batch off the front of `left`.
   std::vector<Copy> serialize(size_t shard, std::span<const Key>& left) {
     Keyspace& keyspace = server_.shards[shard]->keyspace;
@@ -196,16 +232,15 @@ class Transfer {
            !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
            left = left.subspan(1)) {
         const Found found = keyspace.peek(order_.db, left.front());
-        std::optional<std::string> payload =
-            found ? rdb::dump(*found.entry, now_ms, trailer_of(*found.entry)) : std::nullopt;
-        if (!payload) continue;
-        const int64_t expiry_ms = found->expiry_ms();
-        const int64_t ttl_ms =
-            expiry_ms == kNoExpiry ? 0 : std::max<int64_t>(expiry_ms - now_ms, 1);
-        bytes += payload->size();
-        std::string other = valkey_payload(*payload, *found.entry, now_ms);
-        copies.push_back(
-            {left.front(), std::to_string(ttl_ms), std::move(*payload), std::move(other)});
+        if (!found) continue;
+        const WholeEntry whole(keyspace, *found.entry);
+        if (!whole) {
+          const UnreadValue unread{std::string(left.front().bytes), whole.fault()};
+          if (!unread.evict(keyspace, order_.db)) fail(unread.error());
+        } else if (std::optional<Copy> copy = copy_to_migrate(left.front(), *whole, now_ms)) {
+          bytes += copy->payload.size();
+          copies.push_back(std::move(*copy));
+        }
       }
     });
     return copies;

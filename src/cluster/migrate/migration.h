@@ -3,7 +3,7 @@
 //   1. It connects and logs in.
 //   2. It closes the slots of the keys, so that nobody changes them (I23).
 //   3. It serializes a batch of keys with their shard held, sends RESTORE for each, and reads the
-//      replies. It repeats that until all are sent.
+//      replies. It repeats that until all are sent. Cold values are loaded before their batch.
 //   4. It removes the keys for which the target has said OK. All others stay.
 //   5. It opens the slots.
 //

@@ -8,11 +8,13 @@
 #include "command/table.h"
 #include "executor/admission/eviction_round.h"
 #include "executor/background/background_eviction.h"
+#include "executor/cold/loading.h"
 #include "executor/held_shards.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
+#include "tier/tier.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -20,11 +22,18 @@ namespace {
 constexpr size_t kShownBytes = 128;         // of the source's words, in errors
 constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for so long has failed
 
-// Whether the keys take more than maxmemory, and eviction cannot change that. REQUIRES: a loop.
+bool has_values_to_demote(const Server& server) {
+  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
+         std::ranges::any_of(server.shards.all(), [](const Shard* shard) {
+           return shard->keyspace.maps().tierable_keys.get() > 0;
+         });
+}
+
+// Whether the keys take more than maxmemory, and nothing can change that. REQUIRES: a loop.
 bool is_out_of_memory(const Server& server) {
   const Options& options = server.options.current();
   if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
-  return !has_evictable_keys(server);
+  return !has_evictable_keys(server) && !has_values_to_demote(server);
 }
 
 // Clients still read the keys on the source, so these must not idle here.
@@ -70,6 +79,10 @@ IncomingKeys::~IncomingKeys() {
 }
 
 Result<bool> IncomingKeys::has_room(int64_t now_ms) {
+  if (!demote_applied(server_, server_.shards.all())) {
+    shrank_ms_ = now_ms;  // a slow disk is no failure
+    return false;
+  }
   const bool rests = is_far_over_limit(server_);
   const size_t used = rests ? server_.budget.used() : SIZE_MAX;
   if (!rests || used < least_used_) {

@@ -5,6 +5,8 @@
 // stays away. An expired one is stale, until the source removes it or sends all of it. So are both
 // keys of a rename that is left out.
 //
+// With a tier it demotes values before each slice, and rests while the disk is behind.
+//
 // The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
 //
 // Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.

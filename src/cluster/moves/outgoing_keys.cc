@@ -5,9 +5,11 @@
 
 #include "base/clock.h"
 #include "cluster/migrate/slot_control.h"
+#include "cluster/migrate/unread_value.h"
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "executor/held_shards.h"
+#include "keyspace/cold/whole_entry.h"
 #include "keyspace/scopes.h"
 #include "persist/dump/dump_file.h"
 
@@ -21,14 +23,20 @@ void append_words(std::string& to, std::initializer_list<Bytes> words) {
   append_record(to, {.words = std::span(words.begin(), words.size())});
 }
 
-void append_key(std::string& to, const Keyspace& home, Bytes name, const Entry& entry) {
-  append_value_record(to, record_of_key(home, home.now_ms(), 0, name, entry), entry);
+// Appends nothing if the value cannot be read.
+std::optional<UnreadValue> append_key(std::string& to, const Keyspace& home, Bytes name,
+                                      const Entry& entry) {
+  const WholeEntry whole(home, entry);
+  if (!whole) return UnreadValue{std::string(name), whole.fault()};
+  append_value_record(to, record_of_key(home, home.now_ms(), 0, name, entry), *whole);
   if (entry.stays()) append_words(to, {"stick", name});
+  return std::nullopt;
 }
 
-void append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
-  const Found found = home.peek(0, key);
-  found ? append_key(to, home, key.bytes, *found.entry) : append_words(to, {"del", key.bytes});
+std::optional<UnreadValue> append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
+  if (const Found found = home.peek(0, key)) return append_key(to, home, key.bytes, *found.entry);
+  append_words(to, {"del", key.bytes});
+  return std::nullopt;
 }
 
 bool is_change_of_key(const Server& server, const Record& record) {
@@ -51,37 +59,65 @@ OutgoingKeys::~OutgoingKeys() {
 }
 
 // False: the rest of the shard has none of the slots.
-bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace) {
-  const ScanPoint at = scan_point(cursor_);
+bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace, uint64_t& cursor) const {
+  const ScanPoint at = scan_point(cursor);
   const uint32_t end = keyspace.first_slot() + keyspace.slot_count();
   uint32_t slot = at.slot;
   while (slot < end && !slots_[slot]) slot++;
   const bool is_begun = at.width_log2 != ScanPoint::kUnknown;
-  if (!is_begun || slot >= at.slot + (1u << at.width_log2)) cursor_ = scan_cursor_at(slot);
+  if (!is_begun || slot >= at.slot + (1u << at.width_log2)) cursor = scan_cursor_at(slot);
   return slot < end;
+}
+
+// Visits the next few keys that are still to be sent. False: the shard has no more.
+bool OutgoingKeys::step(uint64_t& cursor, const KeyReader::Visit& visit) const {
+  const Keyspace& keyspace = server_.shards[shard_]->keyspace;
+  cursor = keyspace.reader(0).scan(cursor, kKeysPerLook, [&](Bytes name, const Entry& entry) {
+    const Position position = key_position(name);
+    if (slots_[slot_of(position)] && !walks_[shard_].progress.has_passed(position))
+      visit(name, entry);
+  });
+  return cursor != kScanEnd && skip_to_own_slots(keyspace, cursor);
+}
+
+void OutgoingKeys::read_ahead() {
+  const Keyspace& keyspace = server_.shards[shard_]->keyspace;
+  const auto visit = [&](Bytes, const Entry& entry) { ahead_.add(keyspace, entry); };
+  with_shard(server_, shard_, [&] {
+    const int64_t until_us = monotonic_clock_us() + kWalkUs;
+    uint64_t cursor = cursor_;
+    do {
+      steps_ahead_++;
+    } while (step(cursor, visit) && !ahead_.is_full() && monotonic_clock_us() < until_us);
+  });
+  ahead_.load();
 }
 
 void OutgoingKeys::walk() {
   Keyspace& keyspace = server_.shards[shard_]->keyspace;
   Walk& walk = walks_[shard_];
-  bool is_over = !skip_to_own_slots(keyspace);
+  bool is_over = !skip_to_own_slots(keyspace, cursor_);
+  if (server_.tier != nullptr && !is_over && steps_ahead_ == 0) read_ahead();
   with_shard(server_, shard_, [&] {
     const NothingDue still(keyspace, keyspace.is_in_import_mode());
     std::string records;
-    const auto visit = [&](Bytes name, const Entry& entry) {
-      const Position position = key_position(name);
-      if (slots_[slot_of(position)] && !walk.progress.has_passed(position))
-        append_key(records, keyspace, name, entry);
+    std::vector<UnreadValue> unread;
+    const KeyReader::Visit visit = [&](Bytes name, const Entry& entry) {
+      if (auto value = append_key(records, keyspace, name, entry)) unread.push_back(*value);
     };
     for (const int64_t until_us = monotonic_clock_us() + kWalkUs; !is_over;) {
-      cursor_ = keyspace.reader(0).scan(cursor_, kKeysPerLook, visit);
-      is_over = cursor_ == kScanEnd || !skip_to_own_slots(keyspace);
+      is_over = !step(cursor_, visit);
       if (!is_over) walk.progress.rest_at(cursor_);
-      if (monotonic_clock_us() >= until_us) break;
+      if ((steps_ahead_ > 0 && --steps_ahead_ == 0) || monotonic_clock_us() >= until_us) break;
     }
     walk.is_over = is_over;
+    for (const UnreadValue& value : unread) {
+      if (!value.evict(keyspace, 0)) fail(value.error());
+    }
     add(records);
   });
+  if (is_over) steps_ahead_ = 0;
+  if (steps_ahead_ == 0) ahead_.clear();
   if (is_over && ++shard_ < walks_.size())
     cursor_ = scan_cursor_at(server_.shards[shard_]->keyspace.first_slot());
 }
@@ -91,7 +127,10 @@ void OutgoingKeys::add_key(Bytes name) {
   if (!slots_[slot_of(key.position)]) return;
   Keyspace& keyspace = server_.shards.of(key.position).keyspace;
   std::string records;
-  append_key_or_del(records, keyspace, key);
+  if (const std::optional<UnreadValue> unread = append_key_or_del(records, keyspace, key)) {
+    if (!unread->evict(keyspace, 0)) return fail(unread->error());
+    append_words(records, {"del", name});
+  }
   add(records);
 }
 
@@ -112,9 +151,8 @@ bool OutgoingKeys::drain() {
     drains_since_ms_ = monotonic_clock_ms();
     server_.stores.begin_drain(slots_);
   } else if (monotonic_clock_ms() - drains_since_ms_ > kDrainMostMs) {
-    const MutexLock lock(mutex_);
-    problem_ = is_new_master ? "This new master has not reached its stores yet: see MAP.STORE"
-                             : "A store still lacks writes to these slots: see MAP.STORE";
+    fail(is_new_master ? "This new master has not reached its stores yet: see MAP.STORE"
+                       : "A store still lacks writes to these slots: see MAP.STORE");
   }
   return false;
 }
@@ -129,10 +167,7 @@ bool OutgoingKeys::has_passed(Bytes name) const {
 
 // The target hides the keys until it has all, so a transaction need not stay one.
 void OutgoingKeys::hear(const Effects& effects) {
-  if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) {
-    const MutexLock lock(mutex_);
-    problem_ = "Data was flushed";
-  }
+  if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) fail("Data was flushed");
   // These keys are sent as they are after all records, so the target gets none of their changes.
   std::set<Bytes> sent_last;
   const auto gets_changes = [&](Bytes name) {
@@ -159,9 +194,14 @@ void OutgoingKeys::hear(const Effects& effects) {
     const Key key(name);
     Keyspace& home = server_.shards.of(key.position).keyspace;
     const NothingDue still(home);  // a listener may remove no key
-    append_key_or_del(records, home, key);
+    if (const auto unread = append_key_or_del(records, home, key)) fail(unread->error());
   }
   if (!records.empty()) add(records);
+}
+
+void OutgoingKeys::fail(std::string problem) {
+  const MutexLock lock(mutex_);
+  problem_ = std::move(problem);
 }
 
 void OutgoingKeys::add(const std::string& records) {

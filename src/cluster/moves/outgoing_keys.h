@@ -3,6 +3,8 @@
 // walk finds the new value later. A rename is sent as such if the walk has passed both keys. If it
 // has passed only one, that key is sent whole, or its DEL.
 //
+// The walk reads cold values ahead. A key that is sent out of turn is read in place.
+//
 // Owner: the mover's thread. Holders of shards add the changes.
 #pragma once
 
@@ -15,6 +17,7 @@
 #include "cluster/moves/socket_link.h"
 #include "command/change_listeners.h"
 #include "command/record.h"
+#include "executor/cold/read_ahead.h"
 #include "keyspace/table/scan_progress.h"
 #include "process/server.h"
 #include "replication/converter.h"
@@ -50,7 +53,10 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   void hear(const Effects& effects) override;
   bool wants_records() const override { return true; }
   bool has_passed(Bytes name) const;
-  bool skip_to_own_slots(const Keyspace& keyspace);
+  bool skip_to_own_slots(const Keyspace& keyspace, uint64_t& cursor) const;
+  bool step(uint64_t& cursor, const KeyReader::Visit& visit) const;
+  void read_ahead();
+  void fail(std::string problem);
   void add(const std::string& records);
 
   Server& server_;
@@ -61,6 +67,8 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   std::vector<Walk> walks_;  // by shard
   size_t shard_ = 0;         // that is being walked
   uint64_t cursor_ = 0;      // in it
+  ReadAhead ahead_;
+  size_t steps_ahead_ = 0;  // of the walk, that ahead_ covers
   bool hears_ = true;
 
   int64_t drains_since_ms_ = 0;  // monotonic; 0: no drain is under way

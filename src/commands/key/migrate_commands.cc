@@ -105,10 +105,12 @@ void cmd_migrate(Context& cx, Args args) {
       });
 }
 
+// The migrator reads cold values by itself.
 constexpr KeyUse kMigrateKeys[] = {
-    {{.first = kKeyAt, .last = kKeyAt, .step = 1, .find = single_key}, "RW access delete"},
+    {{.first = kKeyAt, .last = kKeyAt, .step = 1, .find = single_key},
+     {"RW access delete", KeyFlags::kIgnoresValue}},
     {{.first = -2, .last = -1, .step = 1, .keyword = "KEYS", .find = listed_keys},
-     "RW access delete incomplete"}};
+     {"RW access delete incomplete", KeyFlags::kIgnoresValue}}};
 
 constexpr CommandSpec kMigrateRows[] = {
     {.name = "migrate",
