@@ -6,9 +6,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "executor/admission/eviction_round.h"
-#include "executor/admission/map_round.h"
 #include "executor/stores/loaded_rows.h"
+#include "store/fill_room.h"
+#include "tier/tier.h"
 
 namespace cobnut::store {
 namespace {
@@ -232,38 +232,48 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
   return loads;
 }
 
-// On a loop, since admission reads the options. It evicts nothing: a full map ends the fill.
+// It evicts nothing: a full map ends the fill.
 bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
   Server& server = context_.server;
-  bool has_room_left = !context_.stops.load();
-  const auto keep = [&] {
-    const MapNumber map = server.maps.in_force().find(context_.store.name);
-    has_room_left =
-        server.stores.of(map) == &context_.store && !server.replication.is_replica.load();
-    Effects effects;
-    effects.begin(server.change_listeners, server.shards.all());
-    Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects.if_begun());
-    for (const FetchPointer& load : loads) {
-      const Key key(load->key);
-      Shard& shard = server.shards.of(key.position);
-      const bool is_wanted = shard.fetches.find(key.bytes) == load &&
-                             load->role == server.replication.epoch.load() &&
-                             load->row.makes_key(keys.now_ms()) && !keys.peek(key);
-      if (!has_room_left || !is_wanted) continue;
-      ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
-      const MapTable& maps = server.maps.in_force();
-      has_room_left = (!maps[map].is_limited() || has_room(maps, map, {.keys = 1, .bytes = 1})) &&
-                      (own_limit(server) == 0 || server.budget.used() < data_limit(server)) &&
-                      !server.holds_writes(shard.keyspace.clock_ms()) &&
-                      admit_rows(server, nullptr, keys, {&key, 1}).empty() &&
-                      keep_row(server, keys, key, load->row, load->row.expiry_ms);
-      shard.fetches.note_use(load);
-      shard.publish_memory();
-    }
-    effects.finish();
-  };
-  if (has_room_left) run_with_all_shards(server, keep).wait();
-  return has_room_left;
+  while (!context_.stops.load()) {
+    tier::Room room = tier::Room::kNo;
+    run_with_all_shards(server, [&] { room = keep_while_room(loads); }).wait();
+    if (room != tier::Room::kSoon) return room == tier::Room::kYes;
+    server.tier->writer.await_room();
+  }
+  return false;
+}
+
+// Takes the rows off the front of `left`. It runs on a loop, since admission reads the options.
+tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left) {
+  Server& server = context_.server;
+  const MapNumber map = server.maps.in_force().find(context_.store.name);
+  if (server.stores.of(map) != &context_.store || server.replication.is_replica.load())
+    return tier::Room::kNo;
+  Effects effects;
+  effects.begin(server.change_listeners, server.shards.all());
+  Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects.if_begun());
+  tier::Room room = tier::Room::kYes;
+  for (; !left.empty() && room == tier::Room::kYes; left = left.subspan(1)) {
+    const FetchPointer& load = left.front();
+    const Key key(load->key);
+    Shard& shard = server.shards.of(key.position);
+    const bool is_wanted = shard.fetches.find(key.bytes) == load &&
+                           load->role == server.replication.epoch.load() &&
+                           load->row.makes_key(keys.now_ms()) && !keys.peek(key);
+    if (!is_wanted) continue;
+    ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
+    room = make_room_for_row(server, map);
+    if (room != tier::Room::kYes) break;
+    const bool is_kept = !server.holds_writes(shard.keyspace.clock_ms()) &&
+                         admit_rows(server, nullptr, keys, {&key, 1}).empty() &&
+                         keep_row(server, keys, key, load->row, load->row.expiry_ms);
+    if (!is_kept) room = tier::Room::kNo;
+    shard.fetches.note_use(load);
+    shard.publish_memory();
+  }
+  effects.finish();
+  return room;
 }
 
 }  // namespace cobnut::store

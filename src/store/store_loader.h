@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "store/store_context.h"
+#include "tier/state.h"
 
 namespace cobnut::store {
 
@@ -48,6 +49,7 @@ class StoreLoader {
   bool fill_page(StoreLink& link, Fill& fill);
   std::vector<FetchPointer> begin_loads(std::span<const std::string> keys);
   bool keep_rows(std::span<const FetchPointer> loads);
+  tier::Room keep_while_room(std::span<const FetchPointer>& left);
 
   StoreContext& context_;
   Bell bell_;
