@@ -15,6 +15,7 @@
 #include "command/table.h"
 #include "executor/call.h"
 #include "executor/move_value.h"
+#include "keyspace/cold/cold_values.h"
 #include "keyspace/scopes.h"
 #include "rdb/codec.h"
 
@@ -186,11 +187,22 @@ Status Replay::rename(const Record& record) {
       target.remove(rename.to_db, to, old, Event::kNone);
     return Ok{};
   }
+  if (Status promoted = promote(source, record.db, from); !promoted.ok()) return promoted;
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, target);
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
       Written::kOk)
     return Error{"no memory for the value of " + log::user_data(to.bytes, kNameShown)};
   return Ok{};
+}
+
+Status Replay::promote(Keyspace& home, int db, const Key& key) {
+  if (server_.tier == nullptr) return Ok{};
+  const NothingDue still(home);
+  const tier::Fault fault = home.cold_values().promote_in_place(db, key);
+  if (fault == tier::Fault::kNone) return Ok{};
+  has_met_tier_fault_ = true;
+  return Error{"the value of " + log::user_data(key.bytes, kNameShown) +
+               " cannot be read: " + std::string(tier::error_of(fault))};
 }
 
 Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keyspace,
@@ -328,6 +340,7 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
     output.close();
     if (client_.in_script || outcome != Outcome::kRan || call.reply.failed())
       reply = text_of(output);
+    if (outcome == Outcome::kRejected && reply.starts_with("-TIER")) has_met_tier_fault_ = true;
   }
   if (arena_.used() > kArenaKept) arena_.reset();
   return client_.in_script ? reply : reply.substr(0, reply.find('\r'));

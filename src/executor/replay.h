@@ -45,6 +45,11 @@ class Replay {
   // too: a compaction copies it later. REQUIRES: the shards of both keys are held, or their holder
   // waits for this call.
   Status rename(const Record& record);
+  // Brings the value into memory if it is cold, for a change that no command makes.
+  Status promote(Keyspace& home, int db, const Key& key);
+  // Whether anything has failed because a cold value could not be read. The record is not at fault
+  // then, and to pass over it would lose a change.
+  bool has_met_tier_fault() const { return has_met_tier_fault_; }
 
   // A request that another server has written: it may name several keys, and runs when nothing is
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
@@ -101,6 +106,7 @@ class Replay {
   std::vector<Bytes> renamed_request_;
   bool accepts_scripts_ = false;
   bool nothing_due_ = false;
+  bool has_met_tier_fault_ = false;
   Arena arena_;  // of replies
 };
 

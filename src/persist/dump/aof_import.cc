@@ -13,6 +13,7 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "executor/cold/loading.h"
 #include "executor/held_shards.h"
 #include "executor/replay.h"
 #include "executor/slot_purge.h"
@@ -252,6 +253,9 @@ class Importer {
   Status run_here(const Words& words) {
     delay_load(server_);
     auto failed = replay_.run_request(words, db_);
+    if (failed.ok() && replay_.has_met_tier_fault())
+      return Error{"the command " + printable(words[0], kNameShown) + " replied " + *failed};
+    demote_loaded(server_, server_.shards.all());
     // The other server has carried it out, so it knows more than this one.
     if (failed.ok() && *failed == kSyntaxError) {
       failed = Error{"the command " + printable(words[0], kNameShown) + " has an unknown option"};

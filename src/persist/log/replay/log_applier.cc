@@ -7,7 +7,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/prefetch.h"
+#include "command/key_flags.h"
 #include "command/value_record.h"
+#include "executor/cold/loading.h"
+#include "executor/cold/read_ahead.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
 #include "persist/log/collector/unlogged_maps.h"
@@ -40,9 +43,9 @@ bool read_ahead(const CheckedFile& file, Bytes* records, std::vector<Bytes>* wor
 
 LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size_t first,
                        size_t count, Meetings* meetings)
-    : reader_(reader),
+    : server_(server),
+      reader_(reader),
       skips_(skips),
-      all_shards_(server.shards),
       shards_(server.shards.all().subspan(first, count)),
       meetings_(meetings),
       replay_(server, first, count),
@@ -211,10 +214,41 @@ Status LogApplier::apply_batch(const CheckedFile& file) {
     if (const Handle entry = home.likely_entry(db, at); entry != kNoHandle)
       home.prefetch_entry(entry, true);
   });
+  if (server_.tier != nullptr) return apply_with_tier(file, batch);
   for (const Item& item : batch) {
     if (Status applied = apply(file, item); !applied.ok()) return applied;
   }
   return Ok{};
+}
+
+// No client is served, so the thread waits for the disk with its shards held.
+Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item> batch) {
+  ReadAhead ahead;
+  for (const Item& item : batch) {
+    const Entry* const stub = ahead.is_full() ? nullptr : stub_needed_by(item);
+    if (stub != nullptr) ahead.add(*item.home, *stub);
+  }
+  ahead.load();
+  for (const Item& item : batch) {
+    if (Status applied = apply(file, item); !applied.ok()) return applied;
+    if (item.home != nullptr && item.record.db < item.home->databases())
+      demote_if_forced(*item.home, item.record.db, item.key);
+  }
+  ahead.clear();  // its loads keep segments, for which the demotion may wait
+  demote_loaded(server_, shards_);
+  return Ok{};
+}
+
+// nullptr: the record needs no cold value.
+const Entry* LogApplier::stub_needed_by(const Item& item) {
+  const Record& record = item.record;
+  if (item.home == nullptr || record.kind != Record::Kind::kWords || record.is_whole() ||
+      (record.flags & Record::kGone) != 0 || record.db >= item.home->databases())
+    return nullptr;
+  const Found found = item.home->stored(record.db, item.key);
+  if (!found || !found->is_cold()) return nullptr;
+  const CommandSpec* const spec = replay_.row_of(record.words);
+  return spec == nullptr || spec->key_flags.has(KeyFlags::kIgnoresValue) ? nullptr : found.entry;
 }
 
 Status LogApplier::apply(const CheckedFile& file, const Item& item) {
@@ -227,7 +261,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_nothing_due((item.frame->header.flags & FrameHeader::kNothingDue) != 0);
   // Before the value is there. The first walk of a shard would add it to the sample once more.
-  if (item.home != nullptr) all_shards_.of(item.key.position).repacker.compress_loaded();
+  if (item.home != nullptr) server_.shards.of(item.key.position).repacker.compress_loaded();
   const bool is_usual = record.kind == Record::Kind::kWords || record.kind == Record::Kind::kValue;
   const Status applied = !is_usual ? apply_other(item, file.hash_seed)
                          : item.home == nullptr
@@ -237,10 +271,14 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
   if (item.place && applied.ok()) give_place(item);
+  if (applied.ok()) return Ok{};
+  if (replay_.has_met_tier_fault())
+    return Error{file.path + ": " + applied.error() +
+                 ". The log is sound: check the disk of tier-dir"};
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
       record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);
-  if (may_fail || applied.ok()) return Ok{};
+  if (may_fail) return Ok{};
   // The log is sound, so `log-corrupt` does not apply here: leaving the record out would lose its
   // key.
   const int db = std::max(record.db, rename_in(record).value_or(RenameContent{}).to_db);
@@ -274,8 +312,9 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   const Record& record = item.record;
   if (record.kind == Record::Kind::kPart) {
     const ModeScope as_recorded(Keyspace::kWithoutMapTtl, *item.home);
-    Status known = check_database(record.db, item.home->databases());
-    return known.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : known;
+    Status ready = check_database(record.db, item.home->databases());
+    if (ready.ok()) ready = replay_.promote(*item.home, record.db, item.key);
+    return ready.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : ready;
   }
   if (record.kind == Record::Kind::kRename) return apply_rename(record);
   if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
@@ -292,7 +331,9 @@ Status LogApplier::apply_rename(const Record& record) {
   const bool has_source = replay_.home_of(Key(rename.from)) != nullptr;
   const bool has_target = replay_.home_of(Key(rename.to)) != nullptr;
   if (has_source == has_target) return has_source ? replay_.rename(record) : Ok{};
-  return meetings_->meet(record.value.data(), [&] { return replay_.rename(record); });
+  return meetings_->meet(
+      record.value.data(), [&] { return replay_.rename(record); },
+      [this] { help_collector(server_, shards_); });
 }
 
 // What it means that a record of this frame could not be applied.

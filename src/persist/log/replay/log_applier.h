@@ -69,14 +69,16 @@ class LogApplier {
   Status apply_other(const Item& item, uint64_t hash_seed);
   Status apply_rename(const Record& record);
   Status apply_batch(const CheckedFile& file);
+  Status apply_with_tier(const CheckedFile& file, std::span<const Item> batch);
+  const Entry* stub_needed_by(const Item& item);
   Status apply(const CheckedFile& file, const Item& item);
   Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
   void drop_unfinished();
   void free_removed();
 
+  Server& server_;
   const LogReader& reader_;
   const bool skips_;
-  const ShardMap& all_shards_;
   const std::span<Shard* const> shards_;
   Meetings* const meetings_;
   Replay replay_;

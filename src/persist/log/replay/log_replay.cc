@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "executor/cold/loading.h"
 #include "executor/held_shards.h"
 #include "persist/log/replay/log_applier.h"
 
@@ -11,8 +12,9 @@ namespace cobnut::data_log {
 
 struct LogReplay::Part {
   LogApplier applier;
-  size_t next = 0;        // of LogReplay::files_
-  bool finished = false;  // with all of them
+  size_t next = 0;           // of LogReplay::files_
+  bool has_applied = false;  // all of them
+  bool finished = false;     // it does not touch its shards any more
   Thread thread;
 };
 
@@ -35,7 +37,8 @@ LogReplay::LogReplay(Server& server, const LogReader& reader, bool skips)
       part->thread = std::move(*started);
     } else {
       fail(started.error());
-      part->finished = true;
+      const MutexLock lock(mutex_);
+      part->has_applied = part->finished = true;
       all_tried_.arrive_and_drop();  // the others don't wait for it
     }
   }
@@ -61,6 +64,7 @@ void LogReplay::run(Part& part) {
     if (has_failed()) continue;
     if (Status applied = part.applier.apply(*file); !applied.ok()) fail(applied.error());
   }
+  if (server_.tier != nullptr) await_others(part);
   part.applier.end();
   MutexLock lock(mutex_);
   part.finished = true;
@@ -86,11 +90,30 @@ void LogReplay::enter(std::span<Shard* const> shards) {
 
 // The file that is next for this part; nullptr: there are no more.
 std::shared_ptr<const CheckedFile> LogReplay::next_for(Part& part) {
-  MutexLock lock(mutex_);
-  while (part.next == files_.size() && !ended_) changed_.wait(lock);
-  if (part.next == files_.size()) return nullptr;
-  changed_.notify_all();  // add() may wait for this
-  return files_[part.next++];
+  for (;; help_collector(server_, part.applier.shards())) {
+    MutexLock lock(mutex_);
+    if (part.next < files_.size()) {
+      changed_.notify_all();  // add() may wait for this
+      return files_[part.next++];
+    }
+    if (ended_) return nullptr;
+    await_change(lock);
+  }
+}
+
+// The other parts may still need the tier's collector, which needs the shards of this one.
+void LogReplay::await_others(Part& part) {
+  for (;; help_collector(server_, part.applier.shards())) {
+    MutexLock lock(mutex_);
+    part.has_applied = true;
+    if (std::ranges::all_of(parts_, &Part::has_applied)) return;
+    await_change(lock);
+  }
+}
+
+void LogReplay::await_change(MutexLock& lock) {
+  if (server_.tier == nullptr) return changed_.wait(lock);
+  changed_.wait_for(lock, kHelpInterval);
 }
 
 void LogReplay::fail(const std::string& why) {

@@ -52,6 +52,8 @@ class LogReplay {
   void run(Part& part);
   void enter(std::span<Shard* const> shards);
   std::shared_ptr<const CheckedFile> next_for(Part& part);
+  void await_others(Part& part);
+  void await_change(MutexLock& lock) NEEDS(mutex_);
   size_t least_taken() const NEEDS(mutex_);
   void fail(const std::string& why);
 
@@ -62,7 +64,7 @@ class LogReplay {
   std::barrier<> all_tried_;             // in each round of enter()
   std::atomic<uint64_t> busy_round_{0};  // the last one in which a thread found a busy shard
 
-  Mutex mutex_;  // guards Part::next and Part::finished, too
+  Mutex mutex_;  // also guards the progress of each Part
   std::condition_variable_any changed_;
   // Those that all parts have applied are empty.
   std::vector<std::shared_ptr<const CheckedFile>> files_ GUARDED_BY(mutex_);

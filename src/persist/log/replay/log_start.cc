@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "executor/cold/loading.h"
 #include "persist/log/files/log_files.h"
 #include "persist/log/files/log_newest.h"
 #include "persist/log/replay/log_replay.h"
@@ -155,6 +156,7 @@ Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow&
   if (Status done = apply_all(server, reader, replay); !done.ok()) return Error{done.error()};
   if (Status done = tidy(folder, reader); !done.ok()) return Error{done.error()};
   server.compression.end_loading();
+  demote_loaded(server, server.shards.all());  // each thread could only demote its own values
   const Begun begun = begun_after(reader, replay);
   if (Status done = how.then ? how.then(begun) : Status(Ok{}); !done.ok())
     return Error{done.error()};

@@ -3,11 +3,15 @@
 namespace cobnut::data_log {
 
 // The work runs under the mutex, so that cancel() cannot let the first thread go on meanwhile.
-Status Meetings::meet(const void* place, const std::function<Status()>& work) {
+Status Meetings::meet(const void* place, const std::function<Status()>& work,
+                      const std::function<void()>& help) {
   MutexLock lock(mutex_);
   if (is_cancelled_) return Ok{};
   if (waiting_.insert(place).second) {
-    while (waiting_.contains(place) && !is_cancelled_) changed_.wait(lock);
+    while (waiting_.contains(place) && !is_cancelled_) {
+      if (help) help();
+      changed_.wait_for(lock, kHelpInterval);
+    }
     return Ok{};
   }
   Status done = work();

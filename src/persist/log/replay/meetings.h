@@ -7,6 +7,7 @@
 // records breaks this, so it has to call cancel().
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <set>
@@ -16,11 +17,17 @@
 
 namespace cobnut::data_log {
 
+// A thread of a start that waits for another one helps the tier's collector this often, since the
+// other one may wait for a free segment.
+constexpr std::chrono::milliseconds kHelpInterval{1};
+
 class Meetings {
  public:
   // Two threads call it with the same `place`: the address of the record, whose file they share.
   // The second one runs `work` and gets its result. The first one gets Ok, after the work.
-  Status meet(const void* place, const std::function<Status()>& work);
+  // It calls `help` while it waits, but never during the work.
+  Status meet(const void* place, const std::function<Status()>& work,
+              const std::function<void()>& help = {});
   // For good: from now on no thread waits, and no work runs.
   void cancel();
 

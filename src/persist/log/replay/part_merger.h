@@ -33,6 +33,7 @@ class PartMerger {
   ~PartMerger();
 
   // `hash_seed`: of the file that has the record. Nothing is due for `home` when it returns.
+  // REQUIRES: the value of the key is not cold.
   Status apply(const Record& record, const Key& key, Keyspace& home, uint64_t hash_seed,
                const Options& options);
 
