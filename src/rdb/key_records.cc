@@ -6,8 +6,12 @@
 namespace cobnut::rdb {
 
 void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms) {
+  add(key, entry, uses_ ? use_of(home, entry) : PastUse(), now_ms);
+}
+
+void KeyRecords::add(Bytes key, const Entry& entry, const PastUse& use, int64_t now_ms) {
   const size_t begin = size();
-  begin_key(key, entry, home);
+  begin_key(key, entry, use);
   if (codec_of(entry.type()).save(out_, entry, now_ms)) {
     keys_++;
   } else {
@@ -16,7 +20,7 @@ void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_
 }
 
 // Writes all that precedes the type of the value.
-void KeyRecords::begin_key(Bytes key, const Entry& entry, const Keyspace& home) {
+void KeyRecords::begin_key(Bytes key, const Entry& entry, const PastUse& use) {
   if (entry.stays()) {
     out_.fixed(Opcode::kAuxiliary);
     out_.text(kNoEvictFact);
@@ -32,7 +36,6 @@ void KeyRecords::begin_key(Bytes key, const Entry& entry, const Keyspace& home) 
     out_.fixed(entry.expiry_ms());
   }
   if (uses_) {
-    const PastUse use = use_of(home, entry);
     if (use.frequency >= 0) {
       out_.fixed(Opcode::kFrequency);
       out_.fixed(static_cast<uint8_t>(use.frequency));

@@ -28,8 +28,9 @@ class KeyRecords {
       : uses_(form.uses),
         out_(form.compressed ? LongTexts::kLeft : LongTexts::kPlain, form.deadlines) {}
 
-  // Nothing is added if all members of the value are due.
+  // Nothing is added if all members of the value are due. REQUIRES: the entry is no stub.
   void add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms);
+  void add(Bytes key, const Entry& entry, const PastUse& use, int64_t now_ms);  // needs no shard
   void clear() {
     out_.clear();
     keys_ = 0;
@@ -48,7 +49,7 @@ class KeyRecords {
  private:
   friend class SlicedRecord;
 
-  void begin_key(Bytes key, const Entry& entry, const Keyspace& home);
+  void begin_key(Bytes key, const Entry& entry, const PastUse& use);
 
   bool uses_;
   bool is_cut_ = false;

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "keyspace/values/collection.h"
+#include "rdb/key_use.h"
 #include "rdb/member_range.h"
 
 namespace cobnut::rdb {
@@ -39,7 +40,7 @@ SlicedRecord::SlicedRecord(Bytes key, const Entry& entry, const Keyspace& home, 
 
   const int64_t earliest_ms =
       walk_->has_deadlines(now_ms) ? std::max(collection_->next_expiry_ms(), now_ms) : INT64_MAX;
-  head_.emplace(form).begin_key(key, entry, home);
+  head_.emplace(form).begin_key(key, entry, use_of(home, entry));
   member_form_ = MemberForm::begin(head_->out_, entry.type(), members_, earliest_ms);
   add_charge(head_->size());
 }

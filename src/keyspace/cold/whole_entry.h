@@ -2,7 +2,7 @@
 // of the keyspace, so nothing is promoted. The value is read in place (T6), unless a ReadAhead keeps
 // its load. A hot entry costs one test.
 //
-// Owner: a thread that holds or shares the shard.
+// Owner: a thread that holds or shares the shard. The entry of a KeptStub needs no shard.
 #pragma once
 
 #include <memory>

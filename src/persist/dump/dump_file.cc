@@ -2,10 +2,14 @@
 
 #include "base/log.h"
 #include "command/record_content.h"
+#include "executor/cold/loading.h"
 #include "executor/replay.h"
 #include "keyspace/scopes.h"
+#include "keyspace/table/scan.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
+#include "persist/cold_faults.h"
+#include "persist/dump/cold_key_writer.h"
 #include "persist/file_bytes.h"
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
@@ -15,23 +19,42 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kRecordsBytes = 1 << 20;  // written at once
+constexpr size_t kKeysOfScan = 256;
+
+// Cold keys are written between two scans, since a damaged one may be evicted.
+Status write_table(const Keyspace& keyspace, int db, rdb::FileWriter& file,
+                   rdb::KeyRecords& records, ColdKeyWriter& cold_writer) {
+  Status done = Ok{};
+  ColdKeys cold;
+  const auto save = [&](Bytes key, const Entry& entry) {
+    if (entry.is_cold()) {
+      cold.emplace_back(keyspace, db, entry);
+    } else {
+      records.add(key, entry, keyspace, keyspace.now_ms());
+    }
+    if (records.size() < kRecordsBytes || !done.ok()) return;
+    done = file.add(db, records);
+    records.clear();
+  };
+  const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
+  uint64_t cursor = scan_cursor_at(keyspace.first_slot());
+  do {
+    cursor = keyspace.reader(db).scan(cursor, kKeysOfScan, save);
+    while (done.ok() && !cold.empty()) done = cold_writer.take_some(cold);
+  } while (done.ok() && cursor != end);
+  return done;
+}
 
 Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& file,
-                      rdb::KeyRecords& records) {
-  Status done = Ok{};
+                      rdb::KeyRecords& records, ColdKeyWriter& cold) {
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
     const NothingDue still(keyspace, with_due || keyspace.is_in_import_mode());
-    keyspace.reader(db).for_each([&](Bytes key, const Entry& entry) {
-      records.add(key, entry, keyspace, keyspace.now_ms());
-      if (records.size() < kRecordsBytes || !done.ok()) return;
-      done = file.add(db, records);
-      records.clear();
-    });
+    if (Status done = write_table(keyspace, db, file, records, cold); !done.ok()) return done;
   }
-  if (done.ok()) done = file.add(db, records);
+  if (Status done = file.add(db, records); !done.ok()) return done;
   records.clear();
-  return done;
+  return cold.flush();
 }
 
 // Collections without elements, which bugs of old servers have left in files. Redis and Valkey
@@ -87,6 +110,10 @@ bool store(Server& server, const rdb::FileKey& file_key, rdb::Reader& in, const 
   keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
   if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
   if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
+  // DEBUG RELOAD may have a recorder, which needs all values when the command ends.
+  if (server.tier == nullptr || keyspace.has_recorder()) return true;
+  demote_if_forced(keyspace, file_key.db, key);
+  demote_loaded(server, server.shards.all());
   return true;
 }
 
@@ -125,24 +152,30 @@ void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
   for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
 }
 
-Status write_dump(Server& server, const std::string& path) {
+namespace {
+
+Status write_dump_at(Server& server, const std::string& path, const rdb::Origin& origin) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
   if (!file.ok()) return Error{file.error()};
-  const rdb::Origin origin = origin_now(server);
   const bool with_due = origin.is_whole();
   write_origin(**file, origin);
   SideDataCopy(server.side_data, server.shards.size()).save(**file);
   rdb::KeyRecords records(form);
+  bool lacks_keys = false;
+  ColdKeyWriter cold(**file, form, [&](const ColdKey& key, tier::Fault fault) {
+    lacks_keys = true;
+    return evict_unreadable(server, key.db, key.stub.entry(), fault);
+  });
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
-    Status written = write_database(server, db, with_due, **file, records);
+    Status written = write_database(server, db, with_due, **file, records, cold);
     if (!written.ok()) return written;
   }
+  // The origin precedes the evictions, and after the last save no replica may hear of them.
+  if (lacks_keys && origin.is_whole()) return file->reset(), write_dump_at(server, path, {});
   const Status finished = (*file)->finish();
   return finished.ok() ? (*file)->replace() : finished;
 }
-
-namespace {
 
 Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const LoadHow& how,
                                   rdb::Follows follows) {
@@ -179,6 +212,10 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
 }
 
 }  // namespace
+
+Status write_dump(Server& server, const std::string& path) {
+  return write_dump_at(server, path, origin_now(server));
+}
 
 Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHow& how) {
   auto file = FileBytes::open(path);

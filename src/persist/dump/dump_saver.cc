@@ -16,6 +16,7 @@
 #include "executor/stores/outbox_records.h"
 #include "persist/dump/dump_file.h"
 #include "persist/dump/staged_dump.h"
+#include "persist/plain_bytes.h"
 
 namespace cobnut {
 namespace {
@@ -255,9 +256,9 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
   return snapshot;
 }
 
-// In memory it needs about as much room as the keys would without compression.
+// In memory it needs about as much room as the keys would without compression and the tier.
 bool DumpSaver::has_room_in_memory() const {
-  return 2 * (server_.budget.used() + server_.compression.facts().saved_bytes) < available_memory();
+  return 2 * (server_.budget.used() + bytes_spared(server_)) < available_memory();
 }
 
 // It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try

@@ -9,8 +9,9 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kKeysAtOnce = 32;         // between two looks at the clock
-constexpr size_t kNameOverheadBytes = 64;  // a node of the set with its string, and a bucket
+constexpr size_t kKeysAtOnce = 32;          // between two looks at the clock
+constexpr size_t kNameOverheadBytes = 64;   // a node of the set with its string, and a bucket
+constexpr size_t kStubOverheadBytes = 256;  // a ColdKey with its entry and its load, about
 
 }  // namespace
 
@@ -33,6 +34,7 @@ void MomentOfShard::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileFor
 }
 
 std::vector<MomentOfShard::Database> MomentOfShard::end() {
+  ASSERT(cold_.empty());
   if (keyspace_ != nullptr) {
     keyspace_->unpin_tables();
     keyspace_->remove_listener(this);
@@ -62,6 +64,7 @@ void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, Ch
   buffers_->names += kNameOverheadBytes + key.bytes.size();
 
   if (entry == nullptr || reader(*db_then).is_due(*entry)) return;
+  if (entry->is_cold()) return put_aside_stub(*db_then, *entry);
   if (rdb::SlicedRecord::suits(*entry, *keyspace_))
     return put_aside_sliced(database, key.bytes, *entry);
   std::vector<rdb::KeyRecords>& pieces = database.put_aside;
@@ -76,6 +79,18 @@ void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, Ch
 void MomentOfShard::put_aside_sliced(Database& database, Bytes name, const Entry& entry) {
   database.sliced.push_back(std::make_unique<rdb::SlicedRecord>(
       name, entry, *keyspace_, now_ms_, form_, [this](int64_t bytes) { charge(bytes); }));
+}
+
+void MomentOfShard::put_aside_stub(int db, const Entry& stub) {
+  cold_.emplace_back(*keyspace_, db, stub);
+  const size_t bytes = kStubOverheadBytes + stub.key().size() + stub.plain_size();
+  cold_bytes_ += bytes;
+  charge(static_cast<int64_t>(bytes));
+}
+
+ColdKeys MomentOfShard::take_cold() {
+  if (cold_bytes_ != 0) buffers_->values -= std::exchange(cold_bytes_, 0);
+  return std::exchange(cold_, {});
 }
 
 void MomentOfShard::charge(int64_t bytes) {
@@ -130,9 +145,13 @@ bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
     const auto save = [&](Bytes name, const Entry& entry) {
       const Key key(name);
       if (database.progress.has_passed(key.position) || is_settled(database, key)) return;
-      if (rdb::SlicedRecord::suits(entry, *keyspace_))
-        return put_aside_sliced(database, name, entry);
-      records->add(name, entry, *keyspace_, now_ms_);
+      if (entry.is_cold()) {
+        cold_.emplace_back(*keyspace_, *db, entry);
+      } else if (rdb::SlicedRecord::suits(entry, *keyspace_)) {
+        put_aside_sliced(database, name, entry);
+      } else {
+        records->add(name, entry, *keyspace_, now_ms_);
+      }
     };
     do {
       database.cursor = reader(*db).scan(database.cursor, kKeysAtOnce, save);

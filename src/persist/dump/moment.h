@@ -11,6 +11,9 @@
 // A large hash, set or sorted set is not copied at that point. It is put aside as a SlicedRecord,
 // which does the same for each of its members (rdb/sliced_record.h).
 //
+// A cold value is never read here. Its stub is kept, and take_cold() hands it over. A stub that is
+// put aside counts with the size of its value, since it keeps that much of the tier.
+//
 // Memory: the values that were put aside and not yet written, the names of keys that were changed
 // before the walk came to them, and what was flushed. SaveBuffers counts the first two.
 //
@@ -28,6 +31,7 @@
 #include "base/hash.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/table/scan_progress.h"
+#include "persist/dump/cold_key.h"
 #include "process/saver.h"
 #include "rdb/key_records.h"
 #include "rdb/sliced_record.h"
@@ -46,6 +50,8 @@ class MomentOfShard final : private MutationListener {
   // Walks on, for about so many microseconds, and gives what is to be written of one database.
   // False: all of the shard was given.
   bool walk(int64_t budget_us, int* db, rdb::KeyRecords* records);
+  // The cold keys that were put aside, or that walk() has met, since the last call.
+  ColdKeys take_cold();
 
   struct Names {
     // With std::hash, libstdc++ would compare a name with all others in a small set.
@@ -63,11 +69,13 @@ class MomentOfShard final : private MutationListener {
     std::vector<std::unique_ptr<rdb::SlicedRecord>> sliced;  // of which no slice was given yet
   };
   // Forgets everything. What it returns is to be freed when the shard is not held any more.
+  // REQUIRES: the cold keys are taken.
   std::vector<Database> end();
 
  private:
   void before_change(int db, const Key& key, const Entry* entry, ChangedBy by) override;
   void put_aside_sliced(Database& database, Bytes name, const Entry& entry);
+  void put_aside_stub(int db, const Entry& stub);
   void charge(int64_t bytes);
   KeyReader reader(int db) const;
   void forget_passed(Database& database);
@@ -81,6 +89,8 @@ class MomentOfShard final : private MutationListener {
   std::vector<Database> databases_;           // as they were numbered then
   std::unique_ptr<rdb::SlicedRecord> begun_;  // the record whose slices are being given
   int begun_db_ = 0;
+  ColdKeys cold_;
+  uint64_t cold_bytes_ = 0;  // that are charged for these
 };
 
 }  // namespace cobnut

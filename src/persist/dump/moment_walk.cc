@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
+#include "persist/cold_faults.h"
+#include "persist/dump/cold_key_writer.h"
 
 namespace cobnut {
 namespace {
@@ -20,6 +22,12 @@ constexpr uint64_t kPutAsideBytesMax = 64 << 20;  // above this, writers wait
 constexpr uint64_t kPutAsideResumeBytes = kPutAsideBytesMax / 2;
 
 }  // namespace
+
+struct MomentWalk::Target {
+  rdb::FileWriter& file;
+  const std::function<Status()>& goes_on;
+  ColdKeyWriter& cold;
+};
 
 void MomentWalk::begin(const rdb::FileForm& form) {
   form_ = form;
@@ -57,75 +65,95 @@ void MomentWalk::write_side_data(rdb::FileWriter& file) {
 }
 
 Status MomentWalk::write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+  ColdKeyWriter cold(file, form_, std::bind_front(&MomentWalk::leave_out, this));
+  Target to{file, goes_on, cold};
   for (size_t i = 0; i < moments_.size(); i++) {
-    if (Status written = write_shard(i, file, goes_on); !written.ok()) return written;
+    if (Status written = write_shard(i, to); !written.ok()) return written;
   }
-  return Ok{};
+  return cold.flush();
 }
 
-Status MomentWalk::write_shard(size_t index, rdb::FileWriter& file,
-                               const std::function<Status()>& goes_on) {
+Status MomentWalk::write_shard(size_t index, Target& to) {
   rdb::KeyRecords records(form_);
   for (bool more = true; more;) {
-    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
-    const uint64_t keys_before = file.keys();
-    if (Status written = write_put_aside(file, goes_on); !written.ok()) return written;
+    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    const uint64_t keys_before = to.file.keys();
+    if (Status written = write_put_aside(to); !written.ok()) return written;
     int db = 0;
-    with_shard(server_, index, [&] { more = moments_[index].walk(kSliceUs, &db, &records); });
-    if (Status written = write_records(index, db, records, file, goes_on); !written.ok())
-      return written;
-    if (Status wanted = delay(keys_before, file, goes_on); !wanted.ok()) return wanted;
+    ColdKeys cold;
+    with_shard(server_, index, [&] {
+      more = moments_[index].walk(kSliceUs, &db, &records);
+      cold = moments_[index].take_cold();
+    });
+    if (Status written = write_records(index, db, records, to); !written.ok()) return written;
+    if (Status written = write_cold(cold, to); !written.ok()) return written;
+    if (Status wanted = delay(keys_before, to); !wanted.ok()) return wanted;
   }
   end_shard(index);
   return Ok{};
 }
 
 // This ends even if clients go on writing, since each key is put aside at most once.
-Status MomentWalk::write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+Status MomentWalk::write_put_aside(Target& to) {
   while (server_.saving.buffers.values.load() >= kPutAsideFirstBytes) {
-    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     const size_t index = next_put_aside_;
     rdb::KeyRecords records(form_);
     int db = 0;
+    ColdKeys cold;
     bool has_taken = false;
-    with_shard(server_, index,
-               [&] { has_taken = moments_[index].take_put_aside(kSliceUs, &db, &records); });
+    with_shard(server_, index, [&] {
+      has_taken = moments_[index].take_put_aside(kSliceUs, &db, &records);
+      cold = moments_[index].take_cold();
+    });
     if (!has_taken) next_put_aside_ = (index + 1) % moments_.size();
-    if (Status written = write_records(index, db, records, file, goes_on); !written.ok())
-      return written;
+    if (Status written = write_records(index, db, records, to); !written.ok()) return written;
+    if (Status written = write_cold(cold, to); !written.ok()) return written;
   }
   return Ok{};
 }
 
 // Writes and clears the records of a shard. If they end inside a key, its other slices follow.
-Status MomentWalk::write_records(size_t index, int db, rdb::KeyRecords& records,
-                                 rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+Status MomentWalk::write_records(size_t index, int db, rdb::KeyRecords& records, Target& to) {
   while (true) {
-    if (Status written = file.add(db, records); !written.ok()) return written;
+    if (Status written = to.file.add(db, records); !written.ok()) return written;
     const bool is_cut = records.is_cut();
     records.clear();
     resume_writers();
     if (!is_cut) return Ok{};
-    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     with_shard(server_, index,
                [&] { ASSERT(moments_[index].take_put_aside(kSliceUs, &db, &records)); });
   }
 }
 
+Status MomentWalk::write_cold(ColdKeys& keys, Target& to) {
+  while (!keys.empty()) {
+    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    if (Status written = to.cold.take_some(keys); !written.ok()) return written;
+  }
+  return delay_.load() == 0 ? Ok{} : to.cold.flush();  // delay() counts the keys in the file
+}
+
+Status MomentWalk::leave_out(const ColdKey& key, tier::Fault fault) {
+  const Entry& stub = key.stub.entry();
+  const HeldShards held(server_, server_.shards.index_of(key_position(stub.key())));
+  return evict_unreadable(server_, key.db, stub, fault);
+}
+
 // Waits for each key that the file has got since `keys_before`. It does so in short steps, since
 // the walk may be cancelled and CONFIG SET may end the delay. Values that are put aside meanwhile
 // are written at once, so the delay makes no writer wait.
-Status MomentWalk::delay(uint64_t keys_before, rdb::FileWriter& file,
-                         const std::function<Status()>& goes_on) {
+Status MomentWalk::delay(uint64_t keys_before, Target& to) {
   constexpr int64_t kStepUs = 10'000;
   const int64_t began_us = monotonic_clock_us();
   while (const int64_t asked = delay_.load()) {
-    if (Status written = write_put_aside(file, goes_on); !written.ok()) return written;
-    const auto count = static_cast<int64_t>(file.keys() - keys_before);
+    if (Status written = write_put_aside(to); !written.ok()) return written;
+    const auto count = static_cast<int64_t>(to.file.keys() - keys_before);
     const int64_t all_us = asked > 0 ? count * asked : count / -asked;
     const int64_t left_us = began_us + all_us - monotonic_clock_us();
     if (left_us <= 0) break;
-    if (Status wanted = goes_on(); !wanted.ok()) return wanted;
+    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     std::this_thread::sleep_for(std::chrono::microseconds(std::min(left_us, kStepUs)));
   }
   return Ok{};
@@ -133,7 +161,11 @@ Status MomentWalk::delay(uint64_t keys_before, rdb::FileWriter& file,
 
 void MomentWalk::end_shard(size_t index) {
   std::vector<MomentOfShard::Database> rest;  // is freed when the shard is not held any more
-  with_shard(server_, index, [&] { rest = moments_[index].end(); });
+  ColdKeys cold;                              // the same
+  with_shard(server_, index, [&] {
+    cold = moments_[index].take_cold();
+    rest = moments_[index].end();
+  });
 }
 
 void MomentWalk::end() {

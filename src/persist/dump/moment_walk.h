@@ -36,11 +36,14 @@ class MomentWalk {
   void end();  // REQUIRES: at least once after begin(), also after an error
 
  private:
-  Status write_shard(size_t index, rdb::FileWriter& file, const std::function<Status()>& goes_on);
-  Status write_put_aside(rdb::FileWriter& file, const std::function<Status()>& goes_on);
-  Status write_records(size_t index, int db, rdb::KeyRecords& records, rdb::FileWriter& file,
-                       const std::function<Status()>& goes_on);
-  Status delay(uint64_t keys_before, rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  struct Target;
+
+  Status write_shard(size_t index, Target& to);
+  Status write_put_aside(Target& to);
+  Status write_records(size_t index, int db, rdb::KeyRecords& records, Target& to);
+  Status write_cold(ColdKeys& keys, Target& to);
+  Status leave_out(const ColdKey& key, tier::Fault fault);
+  Status delay(uint64_t keys_before, Target& to);
   void hold_writers();
   void resume_writers();
   void end_shard(size_t index);

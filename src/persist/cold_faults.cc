@@ -1,0 +1,44 @@
+#include "persist/cold_faults.h"
+
+#include <string>
+
+#include "base/log.h"
+#include "command/effects.h"
+#include "keyspace/cold/cold_values.h"
+#include "keyspace/eviction/evictor.h"
+
+namespace cobnut {
+namespace {
+
+bool evict_if_unchanged(Server& server, const Key& key, uint64_t address) {
+  const auto shard = server.shards.all().subspan(server.shards.index_of(key.position), 1);
+  Keyspace& home = shard[0]->keyspace;
+  const ColdValues::Named named = home.cold_values().find_stub(key, address);
+  if (!named.stub) return false;
+  if (home.has_recorder()) return home.evictor().evict_if_allowed(named.db, key);
+  Effects effects;  // the last save and the end of a cycle change no other key (I19)
+  effects.begin(server.change_listeners, shard);
+  const bool is_evicted = home.evictor().evict_if_allowed(named.db, key);
+  effects.finish();
+  return is_evicted;
+}
+
+const char* explanation_of(tier::Fault fault) {
+  if (fault == tier::Fault::kDamaged) return "is damaged in the tier: set or delete that key";
+  if (fault == tier::Fault::kTimeout) return "cannot be read: the disk of the tier does not answer";
+  return "cannot be read from the tier: there is no memory";
+}
+
+}  // namespace
+
+Status evict_unreadable(Server& server, int db, const Entry& stub, tier::Fault fault) {
+  constexpr size_t kShownBytes = 1024;
+  const std::string name(stub.key());
+  if (fault == tier::Fault::kDamaged &&
+      evict_if_unchanged(server, Key(Bytes(name)), stub.stub().address))
+    return Ok{};
+  return Error{"the value of " + log::user_data(name, kShownBytes) + " in database " +
+               std::to_string(db) + " " + explanation_of(fault)};
+}
+
+}  // namespace cobnut

@@ -1,0 +1,18 @@
+// Files hold each value whole and plain, so their size does not follow from the used memory alone.
+#pragma once
+
+#include <cstdint>
+
+#include "keyspace/cold/cold_counts.h"
+#include "process/server.h"
+
+namespace cobnut {
+
+// The bytes of values that compression and the tier keep out of memory. Any thread.
+inline uint64_t bytes_spared(const Server& server) {
+  uint64_t bytes = server.compression.facts().saved_bytes;
+  for (const Shard* shard : server.shards) bytes += shard->keyspace.cold_counts().bytes.get();
+  return bytes;
+}
+
+}  // namespace cobnut
