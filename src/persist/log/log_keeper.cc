@@ -237,6 +237,8 @@ Status LogKeeper::finish_first_cycle() {
   while (is_wanted() && !has_all()) {
     if (!server_.data_log.write_ok.load())
       return Error{path() + ": the data log cannot be written; make room on its disk"};
+    if (const std::string obstacle = collector_.obstacle(); !obstacle.empty())
+      return Error{path() + ": the data log does not hold all keys yet: " + obstacle};
     std::this_thread::sleep_for(kPoll);
   }
   return Ok{};

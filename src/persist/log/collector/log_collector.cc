@@ -2,15 +2,17 @@
 #include "persist/log/collector/log_collector.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "persist/plain_bytes.h"
 
 namespace cobnut::data_log {
 
 uint64_t entry_bytes(const Server& server) {
-  uint64_t bytes = server.compression.facts().saved_bytes;
+  uint64_t bytes = bytes_spared(server);
   for (const Shard* shard : server.shards) bytes += shard->entry_bytes.get();
   return bytes;
 }
@@ -112,6 +114,24 @@ void LogCollector::run() {
     note_outcome(outcome, request, monotonic_clock_ms() - began_ms);
     data_log.cycle_runs.store(false);
   }
+}
+
+std::string LogCollector::obstacle() {
+  const MutexLock lock(mutex_);
+  return obstacle_;
+}
+
+// After each slice. At an obstacle it rests until the next attempt (G7).
+void LogCollector::note_obstacle(const std::string& obstacle) {
+  constexpr std::chrono::milliseconds kRetryAfter{500};
+  if (obstacle != this->obstacle()) {
+    if (!obstacle.empty())
+      log::warning("log", "the compaction cannot go on, so the log grows: %s", obstacle.c_str());
+    server_.data_log.cycle_ok.store(obstacle.empty());
+  }
+  MutexLock lock(mutex_);
+  obstacle_ = obstacle;
+  if (!obstacle.empty() && !stopped()) changed_.wait_for(lock, kRetryAfter);
 }
 
 void LogCollector::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {

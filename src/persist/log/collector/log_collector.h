@@ -15,6 +15,8 @@
 //       too much meanwhile, it goes first: then commands that write pause at 8 MiB, and it rests at
 //       32 (cycle_pace.h).
 //   G6  A cycle whose kept files fail ends without effect. The next one copies into the stream.
+//   G7  A cycle waits at a cold value that it cannot read (K6), and counts as failed meanwhile. It
+//       deletes no file, so the last good copy stays. To begin anew would copy all keys each time.
 #pragma once
 
 #include <atomic>
@@ -23,6 +25,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 
 #include "base/mutex.h"
 #include "base/thread.h"
@@ -35,7 +38,7 @@
 
 namespace cobnut::data_log {
 
-// Of all keys with their values, in memory. A compressed value counts with its plain size.
+// Of all keys with their values. A compressed or cold value counts with its plain size.
 uint64_t entry_bytes(const Server& server);
 
 class LogCollector {
@@ -57,6 +60,7 @@ class LogCollector {
   void set_limits(const Limits& limits);
   bool is_due() const;  // the log has grown enough for a cycle
   bool trusts_places() const { return trusted_epoch_.load() == writer_.epoch(); }
+  std::string obstacle();            // why the cycle waits (G7); empty: it does not
   LogWalk& walk() { return walk_; }  // for who holds shards
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
@@ -84,6 +88,7 @@ class LogCollector {
   // -- log_collector.cc: when cycles run
   void run();
   void note_outcome(Outcome outcome, uint64_t request, int64_t took_ms);
+  void note_obstacle(const std::string& obstacle);
   uint64_t changes() const;
   bool stopped() const { return stops_.load() || cancelled_.load(); }
 
@@ -101,6 +106,7 @@ class LogCollector {
   bool walk_keys(const LogWalk::Plan& plan, Pace& pace);
   bool walk_slices(size_t index, KeptFiles* kept, Pace& pace);
   bool copy_the_rest(Pace& pace);
+  bool copy_moved_keys(Pace& pace);
   bool copy_side_data(const SideData& kind, Pace& pace);
   bool end_cycle(const LogWriter::Cycle& cycle, LogWriter::CycleResult result, Pace& pace);
   void forget_deleted_files(uint32_t from);
@@ -134,6 +140,7 @@ class LogCollector {
   bool wanted_ GUARDED_BY(mutex_) = false;  // a cycle; AppendOnlyLogState::cycle_scheduled shows it
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
+  std::string obstacle_ GUARDED_BY(mutex_);
   Thread thread_;
 };
 

@@ -262,20 +262,33 @@ bool LogCollector::walk_keys(const LogWalk::Plan& plan, Pace& pace) {
 }
 
 bool LogCollector::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
-  for (bool more = true; more; pace.keep()) {
-    if (stopped() || writer_.epoch() != epoch_) return false;
+  bool more = true;
+  for (; more && !stopped() && writer_.epoch() == epoch_; pace.keep()) {
+    walk_.read_ahead();
     with_shard(server_, index, [&] { more = walk_.slice(); });
     if (kept != nullptr) kept->flush();
+    if (!walk_.obstacle().empty()) walk_.drop_loads();  // they keep segments of the tier
+    note_obstacle(walk_.obstacle());
   }
-  return true;
+  walk_.drop_loads();
+  note_obstacle("");
+  return !more;
 }
 
 // What is no key (G4), and the keys that have moved meanwhile (K4).
 bool LogCollector::copy_the_rest(Pace& pace) {
-  constexpr int kRounds = 3;
   for (const std::unique_ptr<SideData>& kind : server_.side_data) {
     if (!copy_side_data(*kind, pace)) return false;
   }
+  for (bool has_ended = false; !has_ended;) {
+    if (!copy_moved_keys(pace)) return false;
+    run_with_all_shards(server_, [&] { has_ended = walk_.end(); }).wait();
+  }
+  return true;
+}
+
+bool LogCollector::copy_moved_keys(Pace& pace) {
+  constexpr int kRounds = 3;
   bool had_some = true;
   for (int round = 0; round < kRounds && std::exchange(had_some, false); round++) {
     for (size_t i = 0; i < server_.shards.size(); i++) {
@@ -285,7 +298,6 @@ bool LogCollector::copy_the_rest(Pace& pace) {
       had_some |= has_some;
     }
   }
-  run_with_all_shards(server_, [this] { walk_.end(); }).wait();
   return true;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "executor/replay.h"
+#include "keyspace/cold/whole_entry.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
@@ -112,19 +113,21 @@ class PlaceCheck {
     if (record.key_name() != entry.key())
       return Error{"the place of " + printable(entry.key()) + " has another key"};
     if (entry.place().is_changed() || record.kind == Record::Kind::kPart) return Ok{};
+    const Key key(entry.key());
+    const WholeEntry whole(server_.shards.of(key.position).keyspace, entry);
+    if (!whole) return Error{"the cold value of " + printable(entry.key()) + " cannot be read"};
     Keyspace& scratch = empty_->shards[0]->keyspace;
     Replay replay(*empty_);
     replay.set_nothing_due((frame.header.flags & FrameHeader::kNothingDue) != 0);
     record.db = 0;
     if (Status applied = replay.apply(record, frame.header.now_ms); !applied.ok()) return applied;
     const NothingDue still(scratch);
-    const Key key(entry.key());
     const Found made = scratch.peek(0, key);
     const bool is_same =
         made && made->expiry_ms() == entry.expiry_ms() &&
         made->has_map_ttl() == entry.has_map_ttl() &&
         entry.stays() == ((record.flags & Record::kStays) != 0) &&
-        rdb::value_digest(*made.entry, 0).hex() == rdb::value_digest(entry, 0).hex();
+        rdb::value_digest(*made.entry, 0).hex() == rdb::value_digest(*whole, 0).hex();
     if (made) scratch.remove(0, key, made, Event::kNone);
     while (scratch.heap().free_step()) {
     }

@@ -5,8 +5,10 @@
 
 #include "base/clock.h"
 #include "command/value_record.h"
+#include "keyspace/cold/whole_entry.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
+#include "persist/cold_faults.h"
 #include "persist/log/collector/value_parts.h"
 #include "types/json/document.h"
 #include "types/json/print.h"
@@ -35,6 +37,8 @@ void LogWalk::begin(Kind kind) {
   kind_ = kind;
   follows_moves_ = kind != Kind::kSurvey;
   counts_ = {};
+  batch_ = Batch::kGathers;
+  cold_.clear();
   shards_.resize(server_.shards.size());
   for (OfShard& shard : shards_) shard.moved.clear();
   at_from_ = at_begin_;
@@ -43,7 +47,8 @@ void LogWalk::begin(Kind kind) {
 }
 
 // A client may rename a value more often than its parts can be copied. So the last try is whole.
-void LogWalk::end() {
+bool LogWalk::end() {
+  obstacle_.clear();
   for (size_t i = 0; i < shards_.size(); i++) {
     begin_moved_keys(i);
     now_ms_ = home().now_ms();
@@ -51,11 +56,14 @@ void LogWalk::end() {
     const NothingDue still(home());
     for (const auto& [db, key] : std::exchange(waiting_, {})) {
       const Found found = home().peek(db, Key(Bytes(key)));
-      if (found && judge(db, *found.entry) != Area::kNone) copy(db, found, Area::kStream);
+      if (!found || judge(db, *found.entry) == Area::kNone) continue;
+      if (obstacle_.empty()) copy(db, found, Area::kStream);
+      if (!obstacle_.empty()) shards_[i].moved.emplace(db, key);
     }
     flush();
   }
-  follows_moves_ = false;
+  follows_moves_ = !obstacle_.empty();
+  return obstacle_.empty();
 }
 
 void LogWalk::swap_databases(int a, int b) {
@@ -67,6 +75,7 @@ void LogWalk::swap_databases(int a, int b) {
   swap_in(at_from_);
   swap_in(cursors_);
   swap_names(waiting_, a, b);
+  swap_names(cold_, a, b);
   for (OfShard& shard : shards_) swap_names(shard.moved, a, b);
   if (cutting_) cutting_->name.first = swapped(cutting_->name.first, a, b);
 }
@@ -119,13 +128,16 @@ bool LogWalk::slice() {
   now_ms_ = home().now_ms();
   maps_ = &home().map_table();
   kept_before_ = counts_.kept;
+  obstacle_.clear();
   trusts_places_ =
       kind_ != Kind::kFull && std::max({places.spread(Area::kStream), places.spread(Area::kYoung),
                                         places.spread(Area::kOld)}) <
                                   LogPlace::kNumbers - kWalkSliceBytes;  // its own copies count too
   const NothingDue still(home());                                        // K3
   bool more = step();
-  while (more && has_room() && monotonic_clock_us() < deadline_us) more = step();
+  while (more && has_room() && batch_ != Batch::kAwaitsRead && obstacle_.empty() &&
+         monotonic_clock_us() < deadline_us)
+    more = step();
   flush();
   if (!more)
     std::erase_if(shards_[shard_].parted, [](const auto& each) { return !each.second.is_seen; });
@@ -135,10 +147,12 @@ bool LogWalk::slice() {
 // False: nothing was left.
 bool LogWalk::step() {
   if (cutting_) return copy_part(), true;
+  if (batch_ == Batch::kIsRead) return visit_cold(), true;
   if (!waiting_.empty()) return visit(waiting_.extract(waiting_.begin()).value()), true;
   const auto next = std::ranges::find_if(cursors_, &std::optional<Position>::has_value);
-  if (next != cursors_.end()) visit_segment(static_cast<int>(next - cursors_.begin()));
-  return next != cursors_.end();
+  if (next != cursors_.end()) return visit_segment(static_cast<int>(next - cursors_.begin())), true;
+  if (!cold_.empty()) batch_ = Batch::kAwaitsRead;
+  return !cold_.empty();
 }
 
 bool LogWalk::has_room() const {
@@ -154,7 +168,7 @@ void LogWalk::visit_segment(int db) {
   });
   if (cursor == 0u) cursor.reset();
   for (const auto& [found, to] : to_copy_) {
-    if (has_room() && !goes_in_parts(*found.entry)) {
+    if (has_room() && !found->is_cold() && !goes_in_parts(*found.entry)) {
       copy(db, found, to);
     } else {
       waiting_.emplace(db, found->key());
@@ -166,9 +180,42 @@ void LogWalk::visit(const Name& name) {
   const Found found = home().peek(name.first, Key(Bytes(name.second)));
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
+  if (found->is_cold() && batch_ == Batch::kGathers) {
+    cold_.insert(name);
+    gathered_.add(home(), *found.entry);
+    if (gathered_.is_full()) batch_ = Batch::kAwaitsRead;
+    return;
+  }
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
   cutting_ = Cutting{.name = name};
   copy_part();
+}
+
+// ---- cold values (K6)
+
+void LogWalk::read_ahead() {
+  if (batch_ != Batch::kIsRead) read_.clear();
+  if (batch_ != Batch::kAwaitsRead) return;
+  read_ = std::exchange(gathered_, {});
+  read_.load();
+  batch_ = Batch::kIsRead;
+}
+
+void LogWalk::drop_loads() {
+  gathered_.clear();
+  read_.clear();
+}
+
+void LogWalk::visit_cold() {
+  visit(*cold_.begin());
+  if (obstacle_.empty()) cold_.erase(cold_.begin());
+  if (cold_.empty()) batch_ = Batch::kGathers;
+}
+
+void LogWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {
+  flush();  // the copies so far are counted, so they precede the record of an eviction
+  if (const Status evicted = evict_unreadable(server_, db, stub, fault); !evicted.ok())
+    obstacle_ = evicted.error();
 }
 
 // ---- what a key needs
@@ -243,7 +290,8 @@ void LogWalk::keep(int db, const Entry& entry, const Census::Spot& spot, uint64_
 // document less.
 uint64_t LogWalk::estimate(const Entry& entry) const {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
-  if (entry.type() == Type::kJson) return others + json::estimate_text_size(json::root_of(entry));
+  if (entry.type() == Type::kJson && !entry.is_cold())
+    return others + json::estimate_text_size(json::root_of(entry));
   const Collection* const collection = entry.collection();
   if (collection == nullptr) return others + entry.plain_size();
   const double share =
@@ -254,6 +302,8 @@ uint64_t LogWalk::estimate(const Entry& entry) const {
 // ---- copies
 
 void LogWalk::copy(int db, Found found, Area to) {
+  const WholeEntry whole(home(), *found.entry);
+  if (!whole) return leave_out(db, *found.entry, whole.fault());
   LogPlaces& places = home().places();
   KeptFiles::Open* const kept = to == Area::kStream ? nullptr : &plan_.kept->open(to);
   std::string& records = kept == nullptr ? records_ : kept->records;
@@ -262,7 +312,7 @@ void LogWalk::copy(int db, Found found, Area to) {
   if (kept == nullptr && found->has_map_ttl()) stream_.need_format(kMapTtlFormat);
   const size_t before = records.size();
   append_value_record(records, record_of_key(home(), now_ms_, named, found->key(), *found.entry),
-                      *found.entry);
+                      *whole);
   const uint64_t bytes = records.size() - before;
   counts_.living += bytes;
   if (const Collection* const collection = found->collection();
@@ -295,7 +345,11 @@ void LogWalk::copy_part() {
     if (found && !found->place()) shards_[shard_].moved.insert(cut.name);
     return cutting_.reset();
   }
-  if (!goes_in_parts(*found.entry)) return copy(db, found, Area::kStream), cutting_.reset();
+  if (!goes_in_parts(*found.entry)) {
+    copy(db, found, Area::kStream);
+    if (obstacle_.empty()) cutting_.reset();
+    return;
+  }
   const bool is_changed = !is_first && found->place().is_changed();
   stream_.need_format(found->has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   const size_t before = records_.size();

@@ -19,6 +19,8 @@
 //   K5  A large value goes into the stream in parts (value_parts.h). The key has the place of the
 //       last one so far, and the walk remembers the others. So a walk that is broken off within a
 //       shard must be followed by a full one.
+//   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
+//       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
 //
 // A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
 // the shard of the slice; swap_databases() and begin() hold all.
@@ -33,6 +35,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "executor/cold/read_ahead.h"
 #include "keyspace/keyspace.h"
 #include "persist/log/collector/census.h"
 #include "persist/log/collector/kept_files.h"
@@ -65,7 +68,8 @@ class LogWalk {
   // At the beginning of a file. The walk before began at `from`.
   void begin(Kind kind);
   // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
-  void end();
+  // False: a cold value cannot be read, so its key is still left.
+  bool end();
   void swap_databases(int a, int b);
 
   // -- REQUIRES: this shard is held
@@ -76,6 +80,12 @@ class LogWalk {
   void append_others(size_t index, Bytes records);  // copies of what is no key
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
+
+  // -- the collector's thread, between two slices (K6)
+  void read_ahead();  // waits for the disk, if the next slice needs that
+  void drop_loads();  // frees the values that were read
+  // Why the last slice has stopped at a key. The next one tries it again. Empty: it has not.
+  const std::string& obstacle() const { return obstacle_; }
 
   const Counts& counts() const { return counts_; }
 
@@ -93,6 +103,7 @@ class LogWalk {
     LogPlace place;  // of the last part
     Parts parts;
   };
+  enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };  // of cold values
   struct OfShard {
     std::set<Name> moved;              // K4. Each has a large value, or had one
     std::map<uint64_t, Parts> parted;  // by the number of the last part
@@ -103,12 +114,14 @@ class LogWalk {
   bool has_room() const;
   void visit_segment(int db);
   void visit(const Name& name);
+  void visit_cold();
   bool is_logged(int db, const Entry& entry) const;
   Area judge(int db, Entry& entry);
   Area judge_parts(int db, const Entry& entry, const Parts& parts);
   void keep(int db, const Entry& entry, const Census::Spot& spot, uint64_t bytes, uint64_t cost);
   uint64_t estimate(const Entry& entry) const;
   void copy(int db, Found found, Area to);
+  void leave_out(int db, const Entry& stub, tier::Fault fault);
   void copy_part();
   void flush();
   void append(size_t index, Bytes records);
@@ -132,6 +145,9 @@ class LogWalk {
   std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
   std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
   std::optional<Cutting> cutting_;
+  Batch batch_ = Batch::kGathers;
+  std::set<Name> cold_;  // the keys of that batch
+  ReadAhead gathered_, read_;
 
   // of this slice
   int64_t now_ms_ = 0;  // Unix
@@ -139,6 +155,7 @@ class LogWalk {
   bool trusts_places_ = false;
   uint64_t kept_before_ = 0;
   std::string records_;
+  std::string obstacle_;
   std::vector<std::pair<Found, Area>> to_copy_;
 };
 
