@@ -10,6 +10,7 @@
 #include "executor/shard_entry.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/wait_reason.h"
+#include "keyspace/cold/whole_entry.h"
 
 namespace cobnut {
 
@@ -56,7 +57,8 @@ void SlicedCommand::execute(LoopPort&) {
 void SlicedCommand::finished(LoopPort&) {
   fiber_.reset();
   if (waits_for_store_ || !store_wait_.tickets.empty()) server().stores.wake_all();
-  go_on();
+  waits_for_tier_ = false;
+  if (!chosen_.await_reads(home_, [this] { go_on(); })) go_on();
 }
 
 // The next slice begins when the stores have the write-throughs of this one.
@@ -72,6 +74,7 @@ void SlicedCommand::go_on() {
     return home_.signals.hold(*signal, store_wait_.until_ms, [this] { go_on(); });
   waits_for_store_ = false;
   if (!waits_for_) return next_slice();
+  store_wait_.cold.clear();  // other requests may wait for that memory
   home_.held.hold([this] { next_slice(); }, *waits_for_);
 }
 
@@ -112,7 +115,8 @@ void SlicedCommand::run_slice() {
   const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
   do {
     step(server().shards[shard]->keyspace);
-  } while (!is_over_ && !waits_for_store_ && shard_ == shard && monotonic_clock_us() < deadline_us);
+  } while (!is_over_ && !waits_for_store_ && !waits_for_tier_ && shard_ == shard &&
+           monotonic_clock_us() < deadline_us);
   serve_waiting(server(), shards_, effects.if_begun());
   log_needs_.raise(effects.finish());
   for (Shard* each : shards_) each->publish_memory();
@@ -124,30 +128,47 @@ void SlicedCommand::step(Keyspace& keyspace) {
   if (!walk_ || (end_db_ - first_db_ > 1 && walk_->has_met_swap())) {
     begin_shard(*server().shards[shard_]);
     walk_.emplace(keyspace, SlicedWalk::Expired::kSkipped, first_db_, end_db_);
-    names_.clear();
+    chosen_.clear();
   }
-  if (!names_.empty()) {
-    const Key key(names_.back());
-    const Found found = slots_[slot_of(key.position)] ? keyspace.peek(walk_->db(), key) : Found();
-    if (found) visit(walk_->db(), key, *found.entry);
-    if (!waits_for_store_) names_.pop_back();
-  } else if (!choose_next(keyspace)) {
-    leave_shard(keyspace);
+  if (chosen_.empty()) {
+    if (!choose_next(keyspace)) leave_shard(keyspace);
+    return;
   }
+  waits_for_tier_ = chosen_.look_ahead(keyspace, walk_->db(),
+                                       [this](const Entry& entry) { return needs_value(entry); });
+  if (waits_for_tier_) return;
+  visit_next(keyspace);
+  if (waits_for_store_) return;
+  chosen_.pop();
+  store_wait_.cold.clear();
+  store_wait_.cold_waits = 0;
+}
+
+// The whole entry keeps the load, so the key's request finds it at the gate.
+void SlicedCommand::visit_next(Keyspace& keyspace) {
+  const int db = walk_->db();
+  const Key key = chosen_.next();
+  const Found found = slots_[slot_of(key.position)] ? keyspace.peek(db, key) : Found();
+  if (!found) return;
+  if (!needs_value(*found.entry)) return visit(db, key, *found.entry);
+  const WholeEntry whole(keyspace, *found.entry);
+  if (whole) return visit(db, key, *whole);
+  if (const std::string error = evict_or_blame(keyspace, db, key, whole.fault()); !error.empty())
+    fail(error);
 }
 
 // False: the shard has no more keys.
 bool SlicedCommand::choose_next(Keyspace& keyspace) {
   const auto choose = [this](Bytes key, const Entry& entry) {
-    if (chooses(walk_->db(), key, entry)) names_.emplace_back(key);
+    if (chooses(walk_->db(), key, entry)) chosen_.add(key);
   };
   if (!candidates_) return walk_->step([&](Found found) { choose(found->key(), *found.entry); });
-  if (next_candidate_ == candidates_->size()) return false;
-  const Position position = (*candidates_)[next_candidate_];
-  if (server().shards.index_of(position) != shard_) return false;
-  next_candidate_++;
-  keyspace.reader(first_db_).for_each_at(position, choose);
-  return true;
+  const size_t first = next_candidate_;
+  const size_t end = std::min(first + ReadAhead::kReadsMax, candidates_->size());
+  while (next_candidate_ < end &&
+         server().shards.index_of((*candidates_)[next_candidate_]) == shard_)
+    keyspace.reader(first_db_).for_each_at((*candidates_)[next_candidate_++], choose);
+  return next_candidate_ > first;
 }
 
 // The keys of such a slot may have gone before the walk came to them.

@@ -6,6 +6,7 @@
 //     served at its start.
 //   - Each slice waits and is admitted as the command itself was. Each key gets a request of its
 //     own, so records, WATCH, blocked clients and BGSAVE see nothing new.
+//   - Cold values are read ahead between two slices.
 //   - The first error ends it between two keys. So do a lost role or slot, and a client that
 //     disconnects. Its reply then says how many keys were done.
 //
@@ -21,6 +22,7 @@
 #include "base/fiber.h"
 #include "clients/owned_words.h"
 #include "executor/call.h"
+#include "executor/cold/chosen_keys.h"
 #include "executor/home_loop.h"
 #include "executor/stores/store_wait.h"
 #include "keyspace/sliced_walk.h"
@@ -47,7 +49,9 @@ class SlicedCommand : private MultiShardJob {
   virtual void begin_shard(Shard&) {}  // before its first key
   // Whether to visit a key. It must not change the keyspace.
   virtual bool chooses(int db, Bytes key, const Entry& entry) const = 0;
-  // Deals with a key that was chosen, perhaps some slices ago, and that exists.
+  virtual bool needs_value(const Entry&) const { return false; }  // else visit() may get a stub
+  // Deals with a key that was chosen, perhaps some slices ago, and that exists. call() voids the
+  // entry.
   virtual void visit(int db, const Key& key, const Entry& entry) = 0;
   virtual Bytes reason_to_end() const { return {}; }  // an error; it is asked before each step
   virtual void write_reply(Reply& reply) = 0;         // unless it has failed
@@ -68,6 +72,7 @@ class SlicedCommand : private MultiShardJob {
   void run_slice();
   bool may_go_on();
   void step(Keyspace& keyspace);
+  void visit_next(Keyspace& keyspace);
   bool choose_next(Keyspace& keyspace);
   void leave_shard(const Keyspace& keyspace);
   bool serves(uint32_t slot) const;
@@ -87,7 +92,7 @@ class SlicedCommand : private MultiShardJob {
   // where the walk stands
   size_t shard_ = 0;
   std::optional<SlicedWalk> walk_;                   // of that shard, once it was entered
-  std::vector<std::string> names_;                   // chosen in one segment, and not yet visited
+  ChosenKeys chosen_;                                // of one segment
   std::optional<std::vector<Position>> candidates_;  // in place of the walk
   size_t next_candidate_ = 0;
 
@@ -95,7 +100,7 @@ class SlicedCommand : private MultiShardJob {
   std::vector<Shard*> shards_;     // shard_, and those to which blocked clients move elements
   std::vector<uint32_t> missing_;  // more of the latter
   std::optional<Hold> waits_for_;
-  bool waits_for_store_ = false;
+  bool waits_for_store_ = false, waits_for_tier_ = false;
   std::optional<Fiber> fiber_;  // a function may be slow, and rest
   Call::Held held_{};
   Output scratch_;

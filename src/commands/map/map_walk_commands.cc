@@ -102,6 +102,9 @@ class EntryProcessor final : public SlicedCommand {
   bool chooses(int, Bytes key, const Entry&) const override {
     return glob_match(query_.pattern, key);
   }
+  bool needs_value(const Entry& entry) const override {
+    return query_.conditions.empty() || entry.type() == Type::kHash;
+  }
   void visit(int, const Key& key, const Entry& entry) override {
     if (!query_.is_met_by(entry, now_ms())) return;
     words_[kKeyAt] = key.bytes;
