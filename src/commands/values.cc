@@ -57,7 +57,7 @@ Bytes encoding_name(const Entry& entry) {
   // Only DEBUG COMPRESS-ALL-STRINGS compresses such short strings.
   if (entry.is_compressed() && entry.plain_size() <= kEmbstrMax)
     return encoding_name(Encoding::kEmbstr);
-  return encoding_name(entry.type() == Type::kList ? list_encoding(entry) : entry.encoding());
+  return encoding_name(entry.type() == Type::kList ? list_encoding(entry) : entry.hot_encoding());
 }
 
 }  // namespace cobnut

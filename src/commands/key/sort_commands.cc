@@ -1,6 +1,6 @@
 // SORT and SORT_RO: the elements of a list, a set or a sorted set in order, by themselves or by
 // what other keys say of them. Which keys those are follows from the elements, so that a request
-// with such a pattern holds all shards.
+// with such a pattern holds all shards, and reads cold values in place.
 //
 // Elements compare as bytes (Redis: as the locale says, up to the first zero byte).
 #include <algorithm>
@@ -8,6 +8,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/arena.h"
@@ -18,6 +19,9 @@
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "executor/admission/access_check.h"
+#include "executor/admission/client_memory.h"
+#include "executor/cold/loop_reads.h"
+#include "keyspace/cold/whole_entry.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
 #include "types/hash/hash.h"
@@ -112,21 +116,27 @@ Found find_named(Context& cx, const Pattern& pattern, Bytes element) {
   return cx.keys.find(Key(Bytes(name)));
 }
 
+struct LookedUp {
+  bool is_there = false;
+  tier::Fault fault = tier::Fault::kNone;
+};
+
 // Calls use(text) with what the pattern names in that key, if it is there; the text is valid during
 // the call.
 template <typename Use>
-bool look_up(Context& cx, const Pattern& pattern, Found found, const Use& use) {
-  if (!found || found->type() != (pattern.has_field ? Type::kHash : Type::kString)) return false;
+LookedUp look_up(Context& cx, const Pattern& pattern, Found found, const Use& use) {
+  if (!found || found->type() != (pattern.has_field ? Type::kHash : Type::kString)) return {};
+  const WholeEntry whole(cx.server.shards[0]->keyspace, *found.entry);  // all have the same tier
+  if (!whole) return {.fault = whole.fault()};
   if (!pattern.has_field) {
     TextBuffer buffer;
-    use(found->text(buffer));
-    return true;
+    use(whole->text(buffer));
+    return {.is_there = true};
   }
   char digits[kIntTextMax];
-  const std::optional<HashText> value =
-      HashView(*found.entry, cx.keys.due_ms()).value(pattern.field);
+  const std::optional<HashText> value = HashView(*whole, cx.keys.due_ms()).value(pattern.field);
   if (value) use(value->text(digits));
-  return value.has_value();
+  return {.is_there = value.has_value()};
 }
 
 // Of a compressed weight only so many bytes are kept, since a few bytes may stand for 1 MiB.
@@ -147,8 +157,7 @@ class Sorting {
   // Takes the elements out of what is found, in the order that they have there. REQUIRES: a list,
   // a set or a sorted set, or nothing.
   void collect(const Key& key, Found found);
-  // False: some weight is not a number.
-  bool weigh();
+  Bytes weigh();  // returns an error, or nothing
   // The part that LIMIT asks for, in order. REQUIRES: weigh().
   std::span<const SortElement> sorted();
 
@@ -161,6 +170,7 @@ class Sorting {
   }
   bool score_of(Bytes text, double* score);
   void keep_weight(SortElement& element, Found found, Bytes weight);
+  Bytes keep_cold_weight(const Entry& stub, Bytes weight);
   int compare_weights(const SortElement& a, const SortElement& b);
 
   Context& cx_;
@@ -171,6 +181,8 @@ class Sorting {
   std::vector<SortElement> elements_;
   Arena texts_;
   TextBuffer weight_a_, weight_b_;
+  std::unordered_map<const Entry*, Bytes> cold_weights_;
+  size_t cold_bytes_ = 0;  // of those. They may take as much as the loads of a request
 };
 
 void Sorting::collect(const Key& key, Found found) {
@@ -215,9 +227,24 @@ bool Sorting::score_of(Bytes text, double* score) {
 // Digits and decompressed strings lie in a buffer that ends with look_up(). Other weights stay in
 // their entries: a copy of each would multiply a long one that many elements share.
 void Sorting::keep_weight(SortElement& element, Found found, Bytes weight) {
+  if (found->is_cold()) {
+    element.weight = keep_cold_weight(*found.entry, weight);
+    return;
+  }
   const bool is_in_buffer = weight.size() <= kIntTextMax || found->is_compressed();
   element.weight = is_in_buffer ? kept(weight.substr(0, kWeightPrefixBytes)) : weight;
   if (element.weight.size() < weight.size()) element.whole_weight = found.entry;
+}
+
+// It is kept whole, since a comparison must neither read the disk nor fail.
+Bytes Sorting::keep_cold_weight(const Entry& stub, Bytes weight) {
+  if (weight.size() <= kWeightPrefixBytes) return kept(weight);
+  Bytes& copy = cold_weights_[&stub];
+  if (copy.empty()) {
+    copy = kept(weight);
+    cold_bytes_ += weight.size();
+  }
+  return copy;
 }
 
 // It decompresses the weights again only if their prefixes do not decide.
@@ -232,8 +259,8 @@ int Sorting::compare_weights(const SortElement& a, const SortElement& b) {
   return whole(a, weight_a_).compare(whole(b, weight_b_));
 }
 
-bool Sorting::weigh() {
-  if (unsorted_ || (alpha_ && !by_key_)) return true;
+Bytes Sorting::weigh() {
+  if (unsorted_ || (alpha_ && !by_key_)) return {};
   const Pattern pattern(options_.by);
   bool numbers = true;
   for (SortElement& element : elements_) {
@@ -245,12 +272,16 @@ bool Sorting::weigh() {
       else
         numbers &= score_of(weight, &element.score);
     };
-    if (by_key_)
-      look_up(cx_, pattern, found, weigh_by);
-    else
+    if (!by_key_) {
       weigh_by(element.text);
+      continue;
+    }
+    const tier::Fault fault = look_up(cx_, pattern, found, weigh_by).fault;
+    if (fault != tier::Fault::kNone) return tier::error_of(fault);
+    if (cold_bytes_ > 0 && cold_bytes_ > load_bytes_max(cx_.server))
+      return "OOM the cold weights of SORT need more than a tenth of maxmemory";
   }
-  return numbers;
+  return numbers ? Bytes() : err::kNotDouble;
 }
 
 std::span<const SortElement> Sorting::sorted() {
@@ -277,19 +308,49 @@ std::span<const SortElement> Sorting::sorted() {
                                                          static_cast<size_t>(end - start));
 }
 
-// Calls show(text) for the words of the reply, or show_none().
+// Calls show(text) for the words of the reply, or show_none(). Returns an error, or nothing.
 template <typename Show, typename ShowNone>
-void show_elements(Context& cx, const SortOptions& options, std::span<const SortElement> elements,
-                   const Show& show, const ShowNone& show_none) {
+Bytes show_elements(Context& cx, const SortOptions& options, std::span<const SortElement> elements,
+                    const Show& show, const ShowNone& show_none) {
   std::vector<Pattern> patterns(options.gets.begin(), options.gets.end());
   for (const SortElement& element : elements) {
     if (patterns.empty()) show(element.text);
     for (size_t i = 0; i < patterns.size(); ++i) {
-      if (options.gets[i] == kElementItself)
+      if (options.gets[i] == kElementItself) {
         show(element.text);
-      else if (!look_up(cx, patterns[i], find_named(cx, patterns[i], element.text), show))
-        show_none();
+        continue;
+      }
+      const LookedUp got =
+          look_up(cx, patterns[i], find_named(cx, patterns[i], element.text), show);
+      if (got.fault != tier::Fault::kNone) return tier::error_of(got.fault);
+      if (!got.is_there) show_none();
     }
+  }
+  return {};
+}
+
+Bytes write_sorted(Context& cx, const SortOptions& options, std::span<const SortElement> elements,
+                   Reply& reply) {
+  reply.array(elements.size() * std::max<size_t>(options.gets.size(), 1));
+  return show_elements(
+      cx, options, elements, [&](Bytes text) { reply.bulk(text); }, [&] { reply.null(); });
+}
+
+// A cold value may turn out to be unreadable, so the client gets the reply only when it is whole.
+void reply_from_draft(Context& cx, const SortOptions& options,
+                      std::span<const SortElement> elements) {
+  Output draft;
+  if (cx.session != nullptr)
+    draft.set_limit(reply_bytes_max(*cx.session, cx.server.options.current()));
+  draft.open(nullptr);
+  Reply reply(draft, cx.reply.resp());
+  const Bytes error = write_sorted(cx, options, elements, reply);
+  draft.close();
+  if (!error.empty()) return cx.reply.error(error);
+  if (draft.is_cut()) return cx.reply.output().cut(draft.why_cut());
+  while (const Output::Segment* const part = draft.segments()) {
+    cx.reply.output().append({part->data, part->size});
+    draft.consume(part->size);
   }
 }
 
@@ -300,7 +361,8 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
                    List::limit_of(cx.server.options.current().list_max_listpack_size));
   bool allowed = true;
   const auto push = [&](Bytes text) { allowed = allowed && list.add(listpack::Element(text)); };
-  show_elements(cx, options, elements, push, [&] { push(Bytes()); });
+  const Bytes error = show_elements(cx, options, elements, push, [&] { push(Bytes()); });
+  if (!error.empty()) return cx.reply.error(error);
   if (!allowed) return cx.reply.error(err::kStringTooLong);
   const size_t count = list.size();
   const Found old = cx.keys.edit(key);
@@ -340,12 +402,13 @@ void sort_key(Context& cx, Args args, bool may_store) {
     return cx.reply.error(err::kWrongType);
   Sorting sorting(cx, options);
   sorting.collect(key, found);
-  if (!sorting.weigh()) return cx.reply.error(err::kNotDouble);
+  error = sorting.weigh();
+  if (!error.empty()) return cx.reply.error(error);
   const std::span<const SortElement> elements = sorting.sorted();
   if (options.stores) return store_sorted(cx, options, elements);
-  cx.reply.array(elements.size() * std::max<size_t>(options.gets.size(), 1));
-  show_elements(
-      cx, options, elements, [&](Bytes text) { cx.reply.bulk(text); }, [&] { cx.reply.null(); });
+  if (cx.server.tier != nullptr && !options.gets.empty())
+    return reply_from_draft(cx, options, elements);
+  write_sorted(cx, options, elements, cx.reply);
 }
 
 void cmd_sort(Context& cx, Args args) { sort_key(cx, args, true); }

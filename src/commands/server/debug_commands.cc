@@ -19,6 +19,9 @@
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
+#include "executor/cold/chosen_keys.h"
+#include "executor/cold/loading.h"
+#include "keyspace/cold/whole_entry.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
@@ -27,12 +30,49 @@
 #include "rdb/digest.h"
 #include "script/library_data.h"
 #include "script/script_host.h"
+#include "tier/tier.h"
 #include "types/list/list.h"
 
 namespace cobnut {
 namespace {
 
 // -- content
+
+// Begins its own loads, since it cannot wait for those that its loop has under way.
+std::vector<tier::LoadPointer> load_in_place(tier::Tier& tier,
+                                             std::span<const Entry* const> stubs) {
+  std::vector<tier::LoadPointer> loads;
+  for (const Entry* stub : stubs) loads.push_back(tier.loads.replace(stub->stub()));
+  tier.read(loads);
+  tier.stats.reads_in_place += loads.size();
+  return loads;
+}
+
+// Visits each key with its value, and reads the cold ones in batches. The error is a reply.
+Status for_each_whole(const Keyspace& keyspace, int db, const KeyReader::Visit& visit) {
+  Status status = Ok{};
+  std::vector<const Entry*> stubs;
+  size_t bytes = 0;
+  const auto visit_stubs = [&]() -> Status {
+    const std::vector<tier::LoadPointer> kept = load_in_place(*keyspace.tier(), stubs);
+    bytes = 0;
+    for (const Entry* stub : std::exchange(stubs, {})) {
+      const WholeEntry whole(keyspace, *stub);
+      if (!whole) return Error{blame_key(stub->key(), whole.fault())};
+      visit(stub->key(), *whole);
+    }
+    return Ok{};
+  };
+  keyspace.reader(db).for_each([&](Bytes key, const Entry& entry) {
+    if (!status.ok()) return;
+    if (!entry.is_cold()) return visit(key, entry);
+    stubs.push_back(&entry);
+    bytes += entry.plain_size();
+    if (stubs.size() == ReadAhead::kReadsMax || bytes >= ReadAhead::kBytesMax)
+      status = visit_stubs();
+  });
+  return stubs.empty() ? status : visit_stubs();
+}
 
 // All keys of all databases, those of one after those of another.
 void debug_digest(Context& cx, Args) {
@@ -45,7 +85,10 @@ void debug_digest(Context& cx, Args) {
     const bool has_keys = std::ranges::any_of(
         shards, [db](const Shard* shard) { return shard->keyspace.size(db) > 0; });
     if (has_keys) digest.mix(rdb::database_mark(db));
-    for (Shard* shard : shards) shard->keyspace.reader(db).for_each(add);
+    for (const Shard* shard : shards) {
+      if (const Status read = for_each_whole(shard->keyspace, db, add); !read.ok())
+        return cx.reply.error(read.error());
+    }
   }
   cx.reply.simple(digest.hex());
 }
@@ -53,9 +96,13 @@ void debug_digest(Context& cx, Args) {
 void debug_digest_value(Context& cx, Args args) {
   std::vector<std::string> digests;
   for (const Bytes word : args.words().subspan(2)) {
-    const Found found = cx.keys.peek(Key(word));
-    const rdb::Digest digest =
-        found ? rdb::value_digest(*found.entry, cx.keys.now_ms()) : rdb::Digest();
+    const Key key(word);
+    rdb::Digest digest;
+    if (const Found found = cx.keys.peek(key)) {
+      const WholeEntry whole(cx.keys.at(key), *found.entry);
+      if (!whole) return cx.reply.error(blame_key(word, whole.fault()));
+      digest = rdb::value_digest(*whole, cx.keys.now_ms());
+    }
     digests.push_back(digest.hex());
   }
   cx.reply.array(digests.size());
@@ -74,13 +121,15 @@ void debug_object(Context& cx, Args args) {
   const NothingDue still(cx.keys.at(key), cx.server.replication.is_replica.load());
   const Found found = cx.keys.peek(key);
   if (!found) return cx.reply.error(err::kNoSuchKey);
+  const WholeEntry whole(cx.keys.at(key), *found.entry);
+  if (!whole) return cx.reply.error(tier::error_of(whole.fault()));
   const uint32_t idle_s = found->idle_seconds(cx.keys.at(key).clock_ms());
   const int64_t clock_s = (cx.keys.now_ms() / 1000) & ((1 << 24) - 1);
   char text[200];
   snprintf(text, sizeof text,
            "Value at:%p refcount:1 encoding:%s serializedlength:%zu lru:%lld lru_seconds_idle:%u",
            static_cast<const void*>(found.entry), std::string(encoding_name(*found.entry)).c_str(),
-           serialized_bytes(*found.entry, cx.keys.now_ms()),
+           serialized_bytes(*whole, cx.keys.now_ms()),
            static_cast<long long>((clock_s - idle_s) & ((1 << 24) - 1)), idle_s);
   cx.reply.simple(text);
 }
@@ -90,6 +139,13 @@ std::string populate_value(int64_t number, size_t bytes) {
   std::string value = "value:" + to_text(number);
   if (bytes > 0) value.resize(bytes);
   return value;
+}
+
+// While changes are recorded, their values are needed when the command ends. They go down later.
+void populate_demote(Context& cx, const Key& key) {
+  if (cx.server.tier == nullptr || cx.keys.effects() != nullptr || cx.client.never_waits) return;
+  demote_if_forced(cx.keys.at(key), cx.keys.db(), key);
+  demote_loaded(cx.server, cx.keys.shards());
 }
 
 void debug_populate(Context& cx, Args args) {
@@ -111,6 +167,7 @@ void debug_populate(Context& cx, Args args) {
     if (found) continue;
     const std::string value = populate_value(i, static_cast<size_t>(*bytes));
     if (!written(cx, cx.keys.put(key, found, string_value(value), kNoExpiry, Event::kNone))) return;
+    populate_demote(cx, key);
   }
   cx.reply.ok();
 }
@@ -132,6 +189,30 @@ void debug_packed_threshold(Context& cx, Args args) {
 void debug_compress_all_strings(Context& cx, Args args) {
   Compressor::set_compresses_all(parse_int(args[2]).value_or(0) != 0);
   cx.reply.ok();
+}
+
+void debug_tier_timeout(Context& cx, Bytes word) {
+  constexpr int64_t kMostMs = 3'600'000;
+  const std::optional<int64_t> ms = parse_int(word);
+  if (!ms || *ms < 1 || *ms > kMostMs)
+    return cx.reply.error("ERR the timeout must be between 1 and 3600000 ms");
+  cx.server.tier->settings.timeout_ms.store(*ms);
+  cx.reply.ok();
+}
+
+void debug_tier(Context& cx, Args args) {
+  constexpr std::pair<Bytes, tier::Forced> kModes[] = {{"no", tier::Forced::kNo},
+                                                       {"always", tier::Forced::kAlways},
+                                                       {"in-place", tier::Forced::kInPlace}};
+  if (cx.server.tier == nullptr) return cx.reply.error("ERR tier-dir is not set");
+  if (args.size() == 4 && equal_ignore_case(args[2], "timeout"))
+    return debug_tier_timeout(cx, args[3]);
+  for (const auto& [name, mode] : kModes) {
+    if (args.size() != 3 || !equal_ignore_case(args[2], name)) continue;
+    cx.server.tier->settings.forced.store(mode);
+    return cx.reply.ok();
+  }
+  cx.reply.error(err::kSyntax);
 }
 
 // -- the process
@@ -372,6 +453,11 @@ void debug_help(Context& cx, Args) {
       "    Whether scripts may call every command.",
       "SLEEP <seconds>",
       "    Keeps all keys locked for so long.",
+      "TIER <ALWAYS|IN-PLACE|NO>",
+      "    Whether each command moves the values of its keys to the tier. IN-PLACE: it also reads",
+      "    them while their keys are locked.",
+      "TIER TIMEOUT <milliseconds>",
+      "    Sets how long a read or a write of the tier may take.",
   };
   reply_help(cx, kLines);
 }
@@ -410,6 +496,7 @@ constexpr Subcommand kSubcommands[] = {
     {"set-active-expire", 3, 3, debug_set_active_expire, Needs::kShards},
     {"set-disable-deny-scripts", 3, 3, debug_allow_all_in_scripts, Needs::kNothing},
     {"sleep", 3, 3, debug_sleep, Needs::kShards},
+    {"tier", 3, 4, debug_tier, Needs::kNothing},
 };
 
 const Subcommand* find_subcommand(Args args) {

@@ -9,7 +9,9 @@
 
 #include "base/clock.h"
 #include "config/option_table.h"
+#include "executor/cold/chosen_keys.h"
 #include "executor/home_loop.h"
+#include "keyspace/cold/whole_entry.h"
 #include "keyspace/sliced_walk.h"
 #include "types/hash/hash.h"
 #include "types/list/list_value.h"
@@ -33,6 +35,9 @@ constexpr SizedType kSizedTypes[] = {
     {Type::kZset, "zsets_items", [](const Entry& e) { return ZsetView(&e, 0).size(); }},
     {Type::kHash, "hashes_items", [](const Entry& e) { return HashView(e, 0).size(); }},
 };
+
+// A stub knows the length of a string, but not the number of fields of a hash.
+bool is_cold_hash(const Entry& entry) { return entry.is_cold() && entry.type() == Type::kHash; }
 
 // Bin n counts the sizes of n bits.
 using SizeBins = std::array<uint64_t, 65>;
@@ -64,11 +69,13 @@ class KeysizesWalk final : private MultiShardJob {
     const Server& server = home_.server;
     if (session_.closing || !server.lifecycle.has_data()) {
       bins_.clear();
-    } else if (shard_ < server.shards.size()) {
+    } else if (shard_ < server.shards.size() && error_.empty()) {
       locks = {&server.shards[shard_]->lock};
       return home_.port.post_call([this] { submit(this, home_.port); });
     }
-    home_.post_reply(session_, [all = text()](Reply& reply) { reply.verbatim(all, "txt"); });
+    home_.post_reply(session_, [all = text(), error = error_](Reply& reply) {
+      error.empty() ? reply.verbatim(all, "txt") : reply.error(error);
+    });
     delete this;
   }
 
@@ -76,15 +83,39 @@ class KeysizesWalk final : private MultiShardJob {
   void execute(LoopPort&) override {
     constexpr int64_t kSliceUs = 100;
     if (!home_.server.lifecycle.has_data()) return;
-    if (!walk_) walk_.emplace(home_.server.shards[shard_]->keyspace, SlicedWalk::Expired::kVisited);
+    Keyspace& keyspace = home_.server.shards[shard_]->keyspace;
+    if (!walk_) walk_.emplace(keyspace, SlicedWalk::Expired::kVisited);
     const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
-    while (walk_->step([this](Found found) { count(*found.entry); })) {
-      if (monotonic_clock_us() >= deadline_us) return;
-    }
+    bool goes_on = true;
+    do {
+      goes_on = cold_.empty() ? count_segment() : count_next_cold(keyspace);
+    } while (goes_on && monotonic_clock_us() < deadline_us);
+  }
+  void finished(LoopPort&) override {
+    if (!cold_.await_reads(home_, [this] { go_on(); })) go_on();
+  }
+
+  // These two return whether the slice may go on.
+  bool count_segment() {
+    const auto visit = [this](Found found) {
+      is_cold_hash(*found.entry) ? cold_.add(found->key()) : count(*found.entry);
+    };
+    if (walk_->step(visit)) return true;
     walk_.reset();
     shard_++;
+    return false;
   }
-  void finished(LoopPort&) override { go_on(); }
+  bool count_next_cold(const Keyspace& keyspace) {
+    if (cold_.look_ahead(keyspace, walk_->db(), is_cold_hash)) return false;
+    if (const Entry* const entry = keyspace.reader(walk_->db()).with_expired().find(cold_.next())) {
+      if (const WholeEntry whole(keyspace, *entry); whole)
+        count(*whole);
+      else
+        error_ = tier::error_of(whole.fault());
+    }
+    cold_.pop();
+    return error_.empty();
+  }
 
   void count(const Entry& entry) {
     for (const SizedType& row : kSizedTypes) {
@@ -108,6 +139,8 @@ class KeysizesWalk final : private MultiShardJob {
   size_t shard_ = 0;
   std::optional<SlicedWalk> walk_;                             // of that shard, once it was entered
   std::map<std::pair<int, const SizedType*>, SizeBins> bins_;  // by database and type
+  ChosenKeys cold_;                                            // the cold hashes of one segment
+  std::string error_;
 };
 
 }  // namespace
