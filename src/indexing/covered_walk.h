@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <string>
-#include <vector>
 
+#include "base/result.h"
+#include "executor/cold/chosen_keys.h"
 #include "keyspace/sliced_walk.h"
 #include "search/keys.h"
 #include "search/schema/definition.h"
@@ -23,16 +23,29 @@ class CoveredWalk {
   // It may remove the key. False: the slice ends here.
   using Visit = std::function<bool(const search::StoredKey&)>;
 
-  explicit CoveredWalk(const search::Definition& definition) : definition_(definition) {}
+  // kInPlace is for a transaction, which evicts nothing between its commands.
+  enum class ColdReads : uint8_t { kAhead, kInPlace };
+  CoveredWalk(const search::Definition& definition, ColdReads reads)
+      : definition_(definition), reads_(reads) {}
 
   size_t shard() const { return shard_; }  // of the next slice. After the last it is their number
-  void run_slice(Shard& shard, const Visit& visit);
+  // The error is a reply: a cold value cannot be read. The next slice tries that key again.
+  // REQUIRES: changes are recorded (I19), since a key whose value is lost may be evicted.
+  Status run_slice(Shard& shard, const Visit& visit);
+  // With kAhead, the caller loads these between two slices.
+  ReadAhead take_reads() { return chosen_.take_reads(); }
+  void restart();
 
  private:
+  bool has_indexed_type(const Entry& entry) const;
+  bool choose_next();
+  Result<bool> visit_next(Keyspace& keyspace, const Visit& visit);
+
   const search::Definition& definition_;
+  const ColdReads reads_;
   size_t shard_ = 0;
   std::optional<SlicedWalk> walk_;
-  std::vector<std::string> names_;  // of one segment of the table, not yet visited
+  ChosenKeys chosen_;  // of one segment of the table
 };
 
 }  // namespace cobnut::indexing

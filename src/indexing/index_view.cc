@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
+#include "keyspace/cold/whole_entry.h"
 #include "search/match/listings.h"
 #include "search/run/local_finder.h"
 
@@ -99,7 +100,12 @@ bool IndexView::follow_alter() {
 void IndexView::await_backfill() {
   constexpr int64_t kLookMs = 10;
   const auto waits = [&] { return index_->is_backfilling() && index_->is_live() && task_.ok(); };
+  if (!waits()) return;
+  const uint64_t stalls_before = index_->stalls().count;
+  index_->retry_now();
   while (waits()) {
+    if (LiveIndex::Stalls stalls = index_->stalls(); stalls.count > stalls_before)
+      return task_.fail(std::move(stalls.last_error));
     task_.indexes.follow_options();
     if (index_->queue.bytes() == 0 && task_.indexes.workers.is_out_of_memory())
       return task_.fail("OOM the index does not fit under maxmemory, so its backfill rests");
@@ -117,7 +123,8 @@ void IndexView::take_private_snapshot() {
   catch_up(task_, *index_);
   ChangeQueue::Documents documents;
   index_->queue.for_each_unpublished([&](const auto& each) { documents.push_back(each); });
-  if (own != nullptr) std::ranges::move(index_->documents_of(*own), std::back_inserter(documents));
+  if (auto changed = own != nullptr ? task_.check(index_->documents_of(*own)) : std::nullopt)
+    std::ranges::move(*changed, std::back_inserter(documents));
   snapshot_ = index_->index.snapshot();
   if (!documents.empty()) snapshot_ = index_->index.overlay(snapshot_, documents, task_);
 }
@@ -131,10 +138,11 @@ void IndexView::index_all_keys() {
   if (keys > kKeysMax)
     return task_.fail("TRYAGAIN the index is backfilling, and a transaction or script cannot wait");
   ChangeQueue::Documents documents;
-  for (CoveredWalk walk(index_->definition()); walk.shard() < shards.size() && task_.ok();) {
-    walk.run_slice(*shards[walk.shard()], [&](const search::StoredKey& key) {
+  CoveredWalk walk(index_->definition(), CoveredWalk::ColdReads::kInPlace);
+  while (walk.shard() < shards.size() && task_.ok()) {
+    task_.check(walk.run_slice(*shards[walk.shard()], [&](const search::StoredKey& key) {
       return task_.take(documents.emplace_back(index_->extractor.extract(key)).bytes());
-    });
+    }));
   }
   const search::Index empty(std::make_shared<const search::Definition>(index_->definition()));
   snapshot_ = empty.overlay(empty.snapshot(), documents, task_);
@@ -162,20 +170,34 @@ std::vector<std::string> IndexView::tag_values(search::FieldNumber field,
 
 void IndexView::read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) {
   constexpr size_t kSortedMax = 1024;  // at once, in 50 us
-  const ShardMap& shards = task_.server.shards;
   std::vector<size_t> order;
   for (size_t first = 0; first < ids.size() && task_.ok(); first += kSortedMax) {
     order.resize(std::min(kSortedMax, ids.size() - first));
     std::iota(order.begin(), order.end(), first);
     std::ranges::sort(order, {}, [&](size_t at) { return ids[at].position; });
     for (Reads reads{ids, order, purpose, visit}; !reads.left.empty() && task_.ok();) {
-      const auto shard = shards.all().subspan(shards.index_of(reads.next().position), 1);
-      const auto step = [&](Effects* = nullptr) { read_in(*shard[0], reads); };
-      // A ticket is a change to the shard's outbox.
-      writes_through_ ? task_.hold(shard, std::cref(step))
-                      : task_.share(*shard[0], std::cref(step));
+      read_next_shard(reads);
+      if (reads.left.empty() || reads.ahead.is_full()) read_put_off(reads);
     }
   }
+}
+
+void IndexView::read_next_shard(Reads& reads) {
+  const ShardMap& shards = task_.server.shards;
+  const auto shard = shards.all().subspan(shards.index_of(reads.next().position), 1);
+  const auto step = [&](Effects* = nullptr) { read_in(*shard[0], reads); };
+  // A ticket is a change to the shard's outbox.
+  writes_through_ ? task_.hold(shard, std::cref(step)) : task_.share(*shard[0], std::cref(step));
+  for (const std::string& name : std::exchange(reads.damaged, {}))
+    task_.hold(shard, [&](Effects*) { evict_damaged(shard[0]->keyspace, Key(name)); });
+}
+
+void IndexView::read_put_off(Reads& reads) {
+  task_.load(reads.ahead);
+  Reads again{reads.ids, reads.put_off, reads.purpose, reads.visit, true};
+  while (!again.left.empty() && task_.ok()) read_next_shard(again);
+  reads.put_off.clear();
+  reads.ahead.clear();
 }
 
 // Reads the next keys that lie in this shard, for the rest of the slice.
@@ -185,20 +207,49 @@ void IndexView::read_in(Shard& shard, Reads& reads) {
                          ? moment_at(std::max(monotonic_clock_ms(), keyspace.clock_ms()))
                          : Moment{keyspace.clock_ms(), task_.now_ms()};
   reading_.begin(now);
-  reading_.begin_command(reads.purpose == Purpose::kUse && !task_.client.no_touch);
+  reading_.begin_command(reads.purpose != Purpose::kLook && !reads.are_loaded &&
+                         !task_.client.no_touch);
   const bool has_changed = index_->has_changed_after(batch_, shard.lock.id());
   const auto visit_entry = [&](const Entry& entry) {
     const Key key(entry.key(), reads.next().position);
     if (search::id_of(key) != reads.next()) return;
-    if (writes_through_ && reads.purpose == Purpose::kUse) take_ticket(shard, key);
     const bool has_lost_fields = entry.next_deadline_ms() < now.unix_ms;
-    reads.visit(reads.left[0], {key, entry, now.unix_ms}, has_changed || has_lost_fields);
+    read_key(shard, reads, {key, entry, now.unix_ms}, has_changed || has_lost_fields);
   };
   do {
     reading_.visit_position(keyspace, 0, reads.next().position, std::cref(visit_entry));
     reads.left = reads.left.subspan(1);
   } while (!reads.left.empty() && &task_.server.shards.of(reads.next().position) == &shard &&
-           task_.ok() && !task_.is_slice_over());
+           task_.ok() && !task_.is_slice_over() && !reads.ahead.is_full());
+}
+
+void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& key,
+                         bool may_differ) {
+  const bool lacks_value = key.entry.is_cold() && (reads.purpose != Purpose::kName || may_differ);
+  if (lacks_value && task_.may_rest() && !reads.are_loaded) {
+    reads.ahead.add(shard.keyspace, key.entry);
+    return reads.put_off.push_back(reads.left[0]);
+  }
+  if (writes_through_ && reads.purpose != Purpose::kLook) take_ticket(shard, key.key);
+  if (!lacks_value) return reads.visit(reads.left[0], key, may_differ);
+  if (const WholeEntry whole(shard.keyspace, key.entry); whole) {
+    reads.visit(reads.left[0], {key.key, *whole, key.now_ms}, may_differ);
+  } else if (whole.fault() == tier::Fault::kDamaged && task_.may_rest()) {
+    reads.damaged.emplace_back(key.key.bytes);
+  } else {
+    task_.fail(blame_key(key.key.bytes, whole.fault()));
+  }
+}
+
+// The query has passed over the key, so it fails unless the key is gone. The value is read again,
+// since a write may have replaced it while the shard was free.
+void IndexView::evict_damaged(Keyspace& keyspace, const Key& key) {
+  const Entry* const entry = keyspace.reader(0).find(key);
+  if (entry == nullptr) return;
+  const tier::Fault fault = WholeEntry(keyspace, *entry).fault();
+  if (fault == tier::Fault::kNone) return task_.fail(blame_key(key.bytes, tier::Fault::kDamaged));
+  if (std::string error = evict_or_blame(keyspace, 0, key, fault); !error.empty())
+    task_.fail(std::move(error));
 }
 
 // O10: a row waits until the store has the write that it shows.

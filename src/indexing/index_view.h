@@ -26,6 +26,10 @@ class IndexView final : private search::Keys {
     std::span<const size_t> left;  // places in `ids`, by position
     Purpose purpose;
     const Visit& visit;
+    bool are_loaded = false;           // these keys were put off, and their use is noted
+    std::vector<size_t> put_off = {};  // places of cold keys, whose loads are in `ahead`
+    ReadAhead ahead = {};
+    std::vector<std::string> damaged = {};  // keys of the current shard
 
     const search::KeyId& next() const { return ids[left[0]]; }
   };
@@ -38,7 +42,11 @@ class IndexView final : private search::Keys {
   void index_all_keys();
 
   void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;
+  void read_next_shard(Reads& reads);
+  void read_put_off(Reads& reads);
   void read_in(Shard& shard, Reads& reads);
+  void read_key(Shard& shard, Reads& reads, const search::StoredKey& key, bool may_differ);
+  void evict_damaged(Keyspace& keyspace, const Key& key);
   void take_ticket(Shard& shard, const Key& key);
   void await_tickets();
 

@@ -8,6 +8,7 @@
 #include "executor/held_shards.h"
 #include "indexing/install.h"
 #include "search/run/candidates.h"
+#include "tier/tier.h"
 
 namespace cobnut::indexing {
 namespace {
@@ -15,6 +16,14 @@ namespace {
 size_t search_threads(const Server& server) {
   const auto asked = static_cast<size_t>(server.options.current().search_threads);
   return asked > 0 ? asked : std::max<size_t>(server.counters.size() / 2, 1);
+}
+
+bool has_values_to_demote(const Server& server) {
+  const auto has_some = [](const Shard* shard) {
+    return shard->keyspace.maps().tierable_keys.get() > 0;
+  };
+  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
+         std::ranges::any_of(server.shards, has_some);
 }
 
 bool only_adds_fields(const search::Definition& before, search::Definition after) {
@@ -211,7 +220,8 @@ void Indexes::follow_options() {
   constexpr size_t kMost = Backpressure::kQueueBytesMax;
   backpressure_.queue_bytes_max.store(
       limit == 0 ? kMost : std::clamp(limit / 32, ChangeQueue::kChunkBytes, kMost));
-  workers.hard_limit.store(limit == 0 || has_evictable_keys(server_) ? 0 : limit);
+  const bool is_soft = limit == 0 || has_evictable_keys(server_) || has_values_to_demote(server_);
+  workers.hard_limit.store(is_soft ? 0 : limit);
 }
 
 void Indexes::tend() {

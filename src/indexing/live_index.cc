@@ -4,6 +4,8 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
+#include "keyspace/cold/whole_entry.h"
+#include "search/document/key_content.h"
 
 namespace cobnut::indexing {
 
@@ -40,30 +42,49 @@ LiveIndex::Changes LiveIndex::covered_changes(const Effects& effects) const {
   for (const Effects::Change& change : effects.changes()) {
     if (change.db == 0 && change.kind != Mutation::Kind::kNotice &&
         definition_->covers(change.key.bytes))
-      covered.push_back(&change);
+      covered.push_back({&change, change.kind == Mutation::Kind::kExpiry});
   }
   if (covered.size() < 2) return covered;
-  const auto key_of = [](const Effects::Change* at) {
-    return std::pair(at->key.position, at->key.bytes);
+  const auto key_of = [](const ChangedKey& at) {
+    return std::pair(at.last->key.position, at.last->key.bytes);
   };
-  std::ranges::sort(covered, std::greater(), [&](auto* at) { return std::pair(key_of(at), at); });
-  const auto has_same_key = [&](auto* one, auto* other) { return key_of(one) == key_of(other); };
-  covered.erase(std::unique(covered.begin(), covered.end(), has_same_key), covered.end());
-  std::ranges::sort(covered);
+  std::ranges::sort(covered, std::greater(),
+                    [&](auto& at) { return std::pair(key_of(at), at.last); });
+  auto kept = covered.begin();
+  for (const ChangedKey& each : std::span(covered).subspan(1)) {
+    if (key_of(each) != key_of(*kept)) *++kept = each;
+    kept->keeps_value &= each.keeps_value;
+  }
+  covered.erase(kept + 1, covered.end());
+  std::ranges::sort(covered, {}, &ChangedKey::last);
   return covered;
 }
 
-Document LiveIndex::document_of(const Key& key) const {
+// A new TTL needs no cold value, unless it brings a key into an index that has skipped it.
+Result<Document> LiveIndex::document_of(const ChangedKey& changed) const {
+  const Key& key = changed.last->key;
   const Keyspace& keyspace = server_.shards.of(key.position).keyspace;
   const Entry* const entry = keyspace.reader(0).with_expired().find(key);
-  if (entry == nullptr) return {.id = search::id_of(key)};
-  return extractor.extract({key, *entry, keyspace.now_ms()});
+  if (entry == nullptr || !search::has_type({key, *entry, keyspace.now_ms()}, definition_->on))
+    return Document{.id = search::id_of(key)};
+  if (entry->is_cold() && changed.keeps_value &&
+      (start != Start::kSkipKeys || index.contains(search::id_of(key)))) {
+    return Document{.id = search::id_of(key),
+                    .kind = Document::Kind::kRenewed,
+                    .expiry_ms = entry->has_expiry() ? entry->expiry_ms() : Document::kNoExpiry};
+  }
+  const WholeEntry whole(keyspace, *entry);
+  if (!whole) return Error{blame_key(key.bytes, whole.fault())};
+  return extractor.extract({key, *whole, keyspace.now_ms()});
 }
 
-ChangeQueue::Documents LiveIndex::documents_of(const Effects& effects) const {
+Result<ChangeQueue::Documents> LiveIndex::documents_of(const Effects& effects) const {
   ChangeQueue::Documents documents;
-  for (const Effects::Change* change : covered_changes(effects))
-    documents.push_back(document_of(change->key));
+  for (const ChangedKey& changed : covered_changes(effects)) {
+    Result<Document> document = document_of(changed);
+    if (!document.ok()) return Error{document.error()};
+    documents.push_back(std::move(*document));
+  }
   return documents;
 }
 
@@ -73,14 +94,20 @@ void LiveIndex::hear(const Effects& effects) {
   ChangeQueue::Documents batch;
   batch.reserve(changes.size());
   size_t evicted = 0;
-  for (const Effects::Change* change : changes) {
-    batch.push_back(document_of(change->key));
-    note_failure(change->key.bytes, batch.back());
-    evicted += change->event == Event::kEvicted;
+  for (const ChangedKey& changed : changes) {
+    const Key& key = changed.last->key;
+    if (Result<Document> document = document_of(changed); document.ok()) {
+      note_failure(key.bytes, batch.emplace_back(std::move(*document)));
+    } else {
+      has_missed_write_.store(true);
+      // Queries that are under way still find the old document, and test its row again (X4).
+      batch.push_back({.id = search::id_of(key), .kind = Document::Kind::kRenewed});
+    }
+    evicted += changed.last->event == Event::kEvicted;
   }
   const uint64_t number = queue.append(std::move(batch), evicted);
-  for (const Effects::Change* change : changes)
-    last_batches_[server_.shards.index_of(change->key.position)] = number;
+  for (const ChangedKey& changed : changes)
+    last_batches_[server_.shards.index_of(changed.last->key.position)] = number;
 }
 
 void LiveIndex::note_failure(Bytes key, const Document& document) {
@@ -103,7 +130,11 @@ class LiveIndex::QueuedSlice final : public Job {
   void deliver() override { shard_->lock.push(this, loop_); }
   void run_held(ShardLock&, LoopPort&) override {
     advance_clocks({&shard_, 1});
+    Effects effects;
+    effects.begin(index_->server_.change_listeners, {&shard_, 1});
     index_->backfill_slice(*shard_);
+    effects.finish();
+    shard_->publish_memory();
     index_->is_walking_.store(false);
     delete this;
   }
@@ -116,11 +147,15 @@ class LiveIndex::QueuedSlice final : public Job {
 
 bool LiveIndex::backfill() {
   constexpr int64_t kTurnUs = 4 * kSliceUs;
-  const auto may_go_on = [this] { return is_backfilling() && is_live() && !queue.is_half_full(); };
+  const auto may_go_on = [this] {
+    return is_backfilling() && is_live() && !queue.is_half_full() &&
+           monotonic_clock_ms() >= retry_at_ms_.load();
+  };
   if (!may_go_on() || server_.lifecycle.phase() > Phase::kServing || is_walking_.exchange(true))
     return false;
   const int64_t deadline_us = monotonic_clock_us() + kTurnUs;
   while (may_go_on() && monotonic_clock_us() < deadline_us) {
+    prepare_slice();
     const std::span<Shard* const> shard = server_.shards.all().subspan(walk_.shard(), 1);
     const HeldShards held(server_, shard, nullptr);
     if (!held.entered()) {
@@ -134,11 +169,21 @@ bool LiveIndex::backfill() {
   return true;
 }
 
+// is_backfilling() stays true throughout, by the order of the stores.
+void LiveIndex::prepare_slice() {
+  if (has_missed_write_.load()) {
+    walk_.restart();
+    backfilled_shards_.store(0);
+    has_missed_write_.store(false);
+  }
+  walk_.take_reads().load();
+}
+
 void LiveIndex::backfill_slice(Shard& shard) {
   if (!is_live()) return;
   ChangeQueue::Documents batch;
   size_t bytes = 0;
-  walk_.run_slice(shard, [&](const search::StoredKey& key) {
+  const Status read = walk_.run_slice(shard, [&](const search::StoredKey& key) {
     batch.push_back(extractor.extract(key));
     note_failure(key.key.bytes, batch.back());
     bytes += batch.back().bytes();
@@ -146,7 +191,22 @@ void LiveIndex::backfill_slice(Shard& shard) {
   });
   if (!batch.empty()) queue.append(std::move(batch));
   backfilled_shards_.store(walk_.shard());
-  if (!is_backfilling()) queue.note_progress();
+  if (!read.ok()) stall(read.error());
+  if (!read.ok() || !is_backfilling()) queue.note_progress();
+}
+
+void LiveIndex::stall(const std::string& error) {
+  constexpr int64_t kRetryMs = 1000;
+  retry_at_ms_.store(monotonic_clock_ms() + kRetryMs);
+  const MutexLock lock(mutex_);
+  stalls_ = {stalls_.count + 1, error};
+  last_error_ = error;
+  last_error_key_.clear();
+}
+
+LiveIndex::Stalls LiveIndex::stalls() const {
+  const MutexLock lock(mutex_);
+  return stalls_;
 }
 
 // ---- reports
@@ -157,8 +217,8 @@ void LiveIndex::count_use(int dialect) {
 
 search::IndexState LiveIndex::state() const {
   search::IndexState state;
-  state.backfill_progress =
-      static_cast<double>(backfilled_shards_.load()) / static_cast<double>(last_batches_.size());
+  const size_t done = has_missed_write_.load() ? 0 : backfilled_shards_.load();
+  state.backfill_progress = static_cast<double>(done) / static_cast<double>(last_batches_.size());
   state.backfilling = state.backfill_progress < 1;
   state.indexing_ms = static_cast<double>(indexing_us_.load()) / 1000;
   for (size_t i = 0; i < uses_.size(); i++) {

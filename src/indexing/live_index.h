@@ -28,17 +28,26 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
 
   // -- REQUIRES: the shards of these changes are held
   void hear(const Effects& effects);
-  // What hear() would append now.
-  ChangeQueue::Documents documents_of(const Effects& effects) const;
+  // What hear() would append now. The error is a reply.
+  Result<ChangeQueue::Documents> documents_of(const Effects& effects) const;
   // Whether a key of this shard has changed after this batch. REQUIRES: it is held or shared.
   bool has_changed_after(uint64_t batch, size_t shard) const {
     return last_batches_[shard] > batch || !is_live();
   }
 
   // -- the backfill
-  bool is_backfilling() const { return backfilled_shards_.load() < last_batches_.size(); }
+  bool is_backfilling() const {
+    return has_missed_write_.load() || backfilled_shards_.load() < last_batches_.size();
+  }
   // Works for some slices. False: it could do nothing now. REQUIRES: the thread is no loop.
   bool backfill();
+  // It stalls at a cold value that it cannot read, and tries that again from time to time (X6).
+  struct Stalls {
+    uint64_t count = 0;
+    std::string last_error;  // a reply
+  };
+  Stalls stalls() const;
+  void retry_now() { retry_at_ms_.store(0); }
 
   // -- the end. An index that has ended hears no more changes
   enum class Life : uint8_t {
@@ -59,11 +68,17 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
 
  private:
   class QueuedSlice;
-  using Changes = std::vector<const Effects::Change*>;
+  struct ChangedKey {
+    const Effects::Change* last;
+    bool keeps_value;  // only its expiry has changed
+  };
+  using Changes = std::vector<ChangedKey>;
   Changes covered_changes(const Effects& effects) const;
-  search::Document document_of(const Key& key) const;
+  Result<search::Document> document_of(const ChangedKey& changed) const;
   void note_failure(Bytes key, const search::Document& document);
-  void backfill_slice(Shard& shard);  // REQUIRES: it is held
+  void prepare_slice();
+  void backfill_slice(Shard& shard);  // REQUIRES: it is held, and its changes are recorded
+  void stall(const std::string& error);
 
   Server& server_;
   const std::shared_ptr<const search::Definition> definition_;
@@ -80,12 +95,15 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   std::shared_ptr<LiveIndex> successor_;
 
   std::atomic<bool> is_walking_{false};  // who has set it owns walk_
-  CoveredWalk walk_{*definition_};
+  CoveredWalk walk_{*definition_, CoveredWalk::ColdReads::kAhead};
   std::atomic<size_t> backfilled_shards_;
+  std::atomic<bool> has_missed_write_{false};  // so the backfill has to begin again
+  std::atomic<int64_t> retry_at_ms_{0};        // monotonic
 
   std::array<std::atomic<uint64_t>, 4> uses_{};  // by dialect
   std::atomic<int64_t> indexing_us_{0};
   mutable Mutex mutex_;
+  Stalls stalls_ GUARDED_BY(mutex_);
   uint64_t failures_ GUARDED_BY(mutex_) = 0;
   std::string last_error_ GUARDED_BY(mutex_), last_error_key_ GUARDED_BY(mutex_);
 };

@@ -73,14 +73,17 @@ void Reach::remove_documents(const search::Definition& definition) {
            (!lacks_keys || index->index.contains(document.id));
   };
   task_.depend_on(index);
-  for (CoveredWalk walk(definition); walk.shard() < server.shards.size() && task_.ok();) {
+  const auto reads =
+      task_.may_rest() ? CoveredWalk::ColdReads::kAhead : CoveredWalk::ColdReads::kInPlace;
+  for (CoveredWalk walk(definition, reads); walk.shard() < server.shards.size() && task_.ok();) {
     const auto shard = server.shards.all().subspan(walk.shard(), 1);
     task_.hold(shard, [&](Effects* effects) {
-      walk.run_slice(*shard[0], [&](const search::StoredKey& key) {
+      task_.check(walk.run_slice(*shard[0], [&](const search::StoredKey& key) {
         if (is_document(key)) remove_key(server, 0, key.key, effects, Notifies::kYes);
         return true;
-      });
+      }));
     });
+    task_.load(walk.take_reads());
   }
   task_.depend_on(nullptr);
 }

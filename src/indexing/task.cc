@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "clients/client_line.h"
 #include "executor/admission/access_check.h"
+#include "executor/cold/loop_reads.h"
 
 namespace cobnut::indexing {
 namespace {
@@ -104,6 +105,14 @@ bool Task::check_permissions() {
       wall_clock_ms());
   fail("NOPERM User does not have the required permissions to query the index");
   return false;
+}
+
+// ---- cold values
+
+void Task::load(const ReadAhead& ahead) {
+  if (ahead.empty() || !ok()) return;
+  home()->cold->begin(ahead);
+  await(*ahead.signal());
 }
 
 // ---- the catalog

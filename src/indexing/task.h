@@ -59,6 +59,7 @@ class Task : public search::Budget {
   // fired. REQUIRES: may_rest(), outside of a shard.
   virtual bool await(Signal& signal, int64_t until_ms) = 0;
   bool await(Signal& signal) { return await(signal, INT64_MAX); }
+  void load(const ReadAhead& ahead);  // rests until they have ended. REQUIRES: as await(), or none
   // The request waits and is judged as at its start. False: the task has failed, as for all below.
   virtual bool admit() = 0;
 

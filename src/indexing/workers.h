@@ -29,7 +29,7 @@ class Workers {
   void wake();
   void stop();
 
-  // Above this many used bytes no key can be evicted, so backfills rest. 0: there is no such limit.
+  // Above this many used bytes backfills rest, since nothing can be evicted or demoted. 0: never.
   std::atomic<size_t> hard_limit{0};
   bool is_out_of_memory() const;
 

@@ -40,6 +40,7 @@ class Keys {
   enum class Purpose : uint8_t {
     kLook,  // to rank or sort the key
     kUse,   // to return it, which counts for eviction and max-idle
+    kName,  // the same for its name alone. The entry may be a stub, unless it `may_differ`
   };
   // `may_differ`: the key may have changed since the query's snapshot.
   using Visit = std::function<void(size_t index, const StoredKey& key, bool may_differ)>;

@@ -77,6 +77,7 @@ struct Document {
     kIndexed,
     kRemoved,  // the key is gone, has another type, or fails FILTER. Only `id` counts
     kFailed,   // a value is bad. Only `id`, `expiry_ms` and `error` count
+    kRenewed,  // the key keeps its document, if it has one. Only `id` and `expiry_ms` count
   };
   static constexpr int64_t kNoExpiry = INT64_MAX;
   static constexpr size_t kValueBytesMax = size_t{8} << 20;

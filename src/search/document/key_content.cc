@@ -29,7 +29,7 @@ bool has_type(const StoredKey& key, KeyType type) {
 }
 
 KeyContent::KeyContent(const StoredKey& key) : key_(key) {
-  if (!has_type(key, KeyType::kJson)) return;
+  if (!has_type(key, KeyType::kJson) || key.entry.is_cold()) return;
   root_ = json::root_of(key.entry);
   work_.allow_for(root_.whole_size());
 }

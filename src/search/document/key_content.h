@@ -45,7 +45,8 @@ bool has_type(const StoredKey& key, KeyType type);
 // All that it returns is valid as long as the object.
 class KeyContent {
  public:
-  explicit KeyContent(const StoredKey& key);  // REQUIRES: a hash or a JSON document
+  // REQUIRES: a hash or a JSON document. A stub has only key().
+  explicit KeyContent(const StoredKey& key);
 
   const StoredKey& key() const { return key_; }
   bool is_json() const { return static_cast<bool>(root_); }

@@ -16,6 +16,10 @@ class Batch::Editor {
     if (const auto old = next_.locate(id, keys_)) remove(*old);
   }
 
+  void set_expiry(KeyId id, int64_t expiry_ms) {
+    if (const auto at = next_.locate(id, keys_)) edit(*at).expiry_ms.set(expiry_ms);
+  }
+
   // False: the key's published document differs in more than its expiry.
   bool renew(const Document& document) {
     const auto old = next_.locate(document.id, keys_);
@@ -116,6 +120,7 @@ void Batch::apply(Contents& next, KeyTable& keys) {
     editor.add(segment, additions);
     additions = additions.subspan(segment->size());
   }
+  for (const auto& [id, expiry_ms] : renewals) editor.set_expiry(id, expiry_ms);
   for (Contents::Vectors& field : next.vectors) field.pin = field.store->commit();
   next.last_published = next.last_serial;
   next.drop_dead_parts();

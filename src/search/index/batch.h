@@ -28,6 +28,7 @@ class Batch {
   void apply(Contents& next, KeyTable& keys);
 
   std::shared_ptr<const void> ticket;
+  Renewals renewals;  // they take effect after the other changes
 
  private:
   struct Code {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -37,6 +38,8 @@ struct Location {
   Ordinal ordinal;
 };
 
+using Renewals = std::map<KeyId, int64_t>;  // new expiry times of documents that stay
+
 struct Contents {
   struct Vectors {
     std::shared_ptr<VectorStore> store;
@@ -56,6 +59,10 @@ struct Contents {
     return !record.is_dead_at(version) && (hidden.empty() || !hides(record));
   }
   bool hides(const DocumentRecord& record) const;
+  int64_t expiry_ms_of(const DocumentRecord& record) const {
+    const auto renewal = renewals.empty() ? renewals.end() : renewals.find(record.id());
+    return renewal == renewals.end() ? record.expiry_ms.get() : renewal->second;
+  }
   std::optional<Location> locate(Serial serial) const;
   std::optional<Location> locate(KeyId id, const KeyTable& keys) const;
   IndexStats stats() const;
@@ -70,6 +77,7 @@ struct Contents {
   std::vector<Part> parts = {};       // by serial
   std::vector<Vectors> vectors = {};  // as Layout::vectors
   std::vector<Hidden> hidden = {};    // by id; of equal ones the latest comes first
+  Renewals renewals = {};             // of an overlay
   Serial last_serial = 0;
   Serial last_published = 0;  // Later documents are private, and no store has their vectors.
   uint64_t documents = 0;     // live ones that have not failed
@@ -81,7 +89,7 @@ struct Contents {
 struct Visibility {
   bool admits(const DocumentRecord& record) const { return !record.failed && has(record); }
   bool has(const DocumentRecord& record) const {
-    return contents.is_live(record) && now_ms <= record.expiry_ms.get() &&
+    return contents.is_live(record) && now_ms <= contents.expiry_ms_of(record) &&
            (slots == nullptr || (*slots)[slot_of(record.position)]);
   }
 

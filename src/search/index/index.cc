@@ -18,6 +18,18 @@ bool is_removal(const KeyChange& change) {
   return change.document->kind == Document::Kind::kRemoved;
 }
 
+// Any later document of a key ends its renewal.
+void add_renewals(std::span<const Document> documents, Renewals& renewals, Budget& budget) {
+  for (const Document& document : documents) {
+    if (document.kind == Document::Kind::kRenewed) {
+      renewals[document.id] = document.expiry_ms;
+    } else {
+      renewals.erase(document.id);
+    }
+    if (!renewals.empty() && !budget.step(kStepsPerLookup)) return;
+  }
+}
+
 }  // namespace
 
 Index::Index(std::shared_ptr<const Definition> definition)
@@ -53,6 +65,7 @@ Built Index::build(std::span<const Document> documents, Budget& budget) {
       to_build.push_back(change);
     }
   }
+  add_renewals(documents, batch->renewals, budget);
   batch->build(*snapshot(), to_build, budget);
   return budget.ok() ? batch : nullptr;
 }
@@ -76,6 +89,7 @@ Snapshot Index::overlay(const Snapshot& base, std::span<const Document> document
                         Budget& budget) const {
   if (documents.empty()) return base;
   Contents next = *base;
+  add_renewals(documents, next.renewals, budget);
   std::vector<KeyChange> changes = net_changes(documents, budget);
   for (const KeyChange& change : changes) {
     if (!budget.step(kStepsPerLookup)) return base;

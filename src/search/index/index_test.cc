@@ -52,6 +52,29 @@ TEST_CASE("removals and new expiry times add no segment") {
   CHECK(!index.contains(IndexFixture::id(9)));
 }
 
+TEST_CASE("a renewal changes the expiry of the document before it, and privately in an overlay") {
+  const auto renewal = [](uint32_t key) {
+    return Document{.id = IndexFixture::id(key), .kind = Document::Kind::kRenewed, .expiry_ms = 5};
+  };
+  IndexFixture index("t TAG");
+  const std::vector<Document> all = tagged(0, 4);
+  index.write(tagged(0, 3));
+  const std::vector<Document> changes = {renewal(0), renewal(1), all[1],
+                                         all[3],     renewal(3), renewal(9)};
+  Budget budget;
+  const Snapshot overlay = index.overlay(index.snapshot(), changes, budget);
+  std::set<KeyId> left;
+  Matcher(overlay, index.parse("*").root, {6}, budget).for_each([&](const Match& match) {
+    left.insert(match.id());
+  });
+  CHECK(left == std::set{all[1].id, all[2].id});
+  CHECK(count(index, "*", 6) == 3);
+  index.write(changes);
+  CHECK(count(index, "*", 5) == 4);
+  CHECK(count(index, "*", 6) == 2);
+  CHECK(count(index, "@t:{k1 | k2}", 6) == 2);
+}
+
 TEST_CASE("a document that seemed unchanged is indexed if an earlier batch replaces it") {
   IndexFixture index("t TAG");
   Budget budget;

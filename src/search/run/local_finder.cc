@@ -224,7 +224,8 @@ class Finding {
       const auto batch = page.first(std::min<uint64_t>({page.size(), rows_missing(), kBatchKeys}));
       page = page.subspan(batch.size());
       std::vector<Reading> readings(batch.size());
-      read_keys(batch, &Ranked::match, Keys::Purpose::kUse,
+      read_keys(batch, &Ranked::match,
+                loader_.needs_value() ? Keys::Purpose::kUse : Keys::Purpose::kName,
                 [&](size_t i, const StoredKey& key, bool may_differ) {
                   read_row(batch[i], key, may_differ, readings[i]);
                 });

@@ -81,6 +81,13 @@ RowLoader::RowLoader(const Definition& definition, const Selection& selection,
   if (const Status paths = locators_.status(); !paths) budget.fail(paths.error());
 }
 
+bool RowLoader::needs_value() const {
+  const auto is_stored = [](const Column& column) {
+    return column.kind != Column::Kind::kDistance && column.kind != Column::Kind::kKey;
+  };
+  return sort_field_ != nullptr || selection_.load_all || std::ranges::any_of(columns_, is_stored);
+}
+
 RowValue RowLoader::sort_value(KeyContent& content) const {
   const std::optional<Bytes> text = content.first_text(sort_locator_);
   charge_path(sort_locator_, content);

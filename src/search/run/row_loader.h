@@ -25,6 +25,8 @@ class RowLoader {
   const Field* sort_field() const { return sort_field_; }
   std::optional<size_t> sort_distance() const { return sort_distance_; }
 
+  bool needs_value() const;  // False: a row has only the key's name and distances
+
   // REQUIRES: sort_field(). ENSURES: the text's size is taken from the budget.
   RowValue sort_value(KeyContent& content) const;
   // `distances` belong to the constructor's names; NaN stands for none.

@@ -85,7 +85,7 @@ class TestIndex final : public Keys {
   void read(std::span<const KeyId> ids, Purpose purpose, const Visit& visit) override {
     for (size_t i = ids.size(); i-- > 0;) {
       const Key key(names_.at(ids[i]));
-      (purpose == Purpose::kUse ? uses : looks)++;
+      (purpose != Purpose::kLook ? uses : looks)++;
       if (const Found found = keyspace.peek(0, key))
         visit(i, {key, *found.entry, kNow}, !changed_.empty());
     }

@@ -154,6 +154,7 @@ std::vector<KeyChange> net_changes(std::span<const Document> documents, Budget& 
   };
   for (const Document& document : documents) {
     if (!budget.step(2)) break;
+    if (document.kind == Document::Kind::kRenewed) continue;
     size_t& slot = slot_for(document.id);
     if (slot != kFree) {
       const Document*& earlier = changes[slot].document;

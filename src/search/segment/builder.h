@@ -18,7 +18,8 @@ struct KeyChange {
   bool is_rewrite = false;
 };
 
-// One change for each key, in the order in which the keys got their final values.
+// One change for each key, in the order in which the keys got their final values. It passes
+// over the documents of Kind::kRenewed.
 std::vector<KeyChange> net_changes(std::span<const Document> documents, Budget& budget);
 
 // The segments have a record for each change, in order, and no serials yet. Vectors are left to the
