@@ -128,8 +128,8 @@ def test_mget_of_everything(stage: Stage) -> None:
 
 def test_compressed_values(stage: Stage) -> None:
     """they go down as plain text, keep no dictionary there, and are compressed again when they come up"""
-    node = stage.server("--maxmemory", "64mb")
-    compression.turn_on(node)
+    node = stage.server("--maxmemory", "64mb", maps=["key:* tier yes compression yes"])
+    node.order("CONFIG", "SET", "compression-sample", compression.TINY_SAMPLE)
     write(node, records := {f"key:{number}": compression.record(number) for number in range(50)})
     until("all are compressed", lambda: compression.figure(node, "compressed_values") == len(records))
     node.make_cold(*records)
@@ -140,6 +140,6 @@ def test_compressed_values(stage: Stage) -> None:
 
     node.make_cold(*records)
     with node.reading(0):
-        node.order("CONFIG", "SET", "compression", "no")
+        node.order("MAP.SET", "key:*", "compression", "no")
         until("no dictionary is left", lambda: compression.figure(node, "compression_dictionaries") == 0)
     check_values(node, records)

@@ -108,7 +108,9 @@ class TierNode(Node):
     def demote(self, *keys: str, db: int = 0) -> None:
         """The values may still be in a write buffer afterwards."""
         with self.forced():
-            assert all(send(self, (("EXISTS", key) for key in keys), db)), "a key is missing"
+            # A plain read may share its shard, and then demotes nothing.
+            replies = send(self, (words for key in keys for words in (["MULTI"], ["EXISTS", key], ["EXEC"])), db)
+        assert replies[2::3] == [[1]] * len(keys), "a key is missing"
 
     def push_buffer(self, master: Node | None = None) -> bytes:
         """Ends the open write buffer with two values that come and go. Returns the first of them."""
