@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
+#include "executor/admission/access_check.h"
 #include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction.h"
 #include "executor/admission/request_keys.h"
@@ -33,6 +34,14 @@ bool is_reachable(const AdmissionRequest& q, const KeyAccess& access, const Key&
          (q.keys->held() == nullptr || q.keys->holds(q.keys->shard_index(key.position)));
 }
 
+// EXEC judges its queue only when it runs. What it will refuse must neither be read nor evicted.
+bool is_refused_in_queue(const AdmissionRequest& q, const KeyAccess& access) {
+  if (q.request.spec->route != Route::kQueued) return false;
+  if (q.request.session->transaction->failed()) return true;
+  return q.client.judged && q.client.info->user != nullptr &&
+         denial_of(*q.client.info->user, access.spec, access.args.words()).has_value();
+}
+
 // The outbox of a store, and a log that may lack the key, get the whole value with a new TTL.
 bool records_whole_value(const Server& server, const KeyAccess& access) {
   if (!access.writes()) return false;
@@ -46,13 +55,17 @@ bool records_whole_value(const Server& server, const KeyAccess& access) {
 // request needs.
 template <typename F>
 void for_each_needed_stub(const AdmissionRequest& q, F f) {
+  const Args* judged = nullptr;  // once for all keys of a command
+  bool is_refused = false;
   for_each_access(q, [&](const KeyAccess& access) {
     const Key key = access.key();
     if (!is_reachable(q, access, key)) return;
     const Keyspace& keyspace = q.server.shards.of(key.position).keyspace;
     const Entry* const entry = keyspace.reader(access.db).find(key);
-    if (entry != nullptr && entry->is_cold() &&
-        (access.needs_value() || records_whole_value(q.server, access)))
+    if (entry == nullptr || !entry->is_cold()) return;
+    if (std::exchange(judged, &access.args) != &access.args)
+      is_refused = is_refused_in_queue(q, access);
+    if (!is_refused && (access.needs_value() || records_whole_value(q.server, access)))
       f(access, key, keyspace, *entry);
   });
 }
