@@ -11,6 +11,15 @@ namespace cobnut::indexing {
 
 using search::Document;
 
+namespace {
+
+bool keeps_value(const Effects::Change& change) {
+  return change.kind == Mutation::Kind::kExpiry || change.event == Event::kBless ||
+         change.event == Event::kUnbless;
+}
+
+}  // namespace
+
 LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
                      search::Extractor its_extractor, Start its_start)
     : server_(server),
@@ -42,7 +51,7 @@ LiveIndex::Changes LiveIndex::covered_changes(const Effects& effects) const {
   for (const Effects::Change& change : effects.changes()) {
     if (change.db == 0 && change.kind != Mutation::Kind::kNotice &&
         definition_->covers(change.key.bytes))
-      covered.push_back({&change, change.kind == Mutation::Kind::kExpiry});
+      covered.push_back({&change, keeps_value(change)});
   }
   if (covered.size() < 2) return covered;
   const auto key_of = [](const ChangedKey& at) {
