@@ -148,12 +148,13 @@ def test_collector_meets_damage(stage: Stage) -> None:
     with tier_file(node.pid) as file:
         [address] = addresses_of(file, cold["header"])
         flip_bit(file, address - 3)  # the highest byte of the value's length
-    # The damaged segment is the emptiest, since each of the others keeps some larger values.
+    # The damaged segment is the emptiest, since each of the later ones keeps some larger values.
     with node.forced():
-        for number in range(10):
-            written = list(node.fill(1, f"{number}:", size=LARGE).items())
-            cold.update(written[::5] if number else [])
-            node.ask("DEL", *(key for key, _ in written if key not in cold))
+        node.ask("DEL", *node.fill(0.1, "gap:", size=LARGE))
+    written = node.fill(6, size=LARGE)
+    cold.update(list(written.items())[::3])
+    node.ask("DEL", *(written.keys() - cold.keys()))
+    cold |= node.fill(4, "new:", size=LARGE)
     until("the collector has copied", lambda: node.figure("copied_bytes") > 0)
     check_values(node, cold)
     assert is_error(node.ask("GET", "bad"), "TIER")

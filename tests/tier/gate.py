@@ -11,16 +11,17 @@ from .stage import VALUE_BYTES, Stage, TierNode, value_of, values
 
 LATE = 4_000_000_000  # Unix time
 # The commands that need no value, with a pattern of their replies. Each key has a TTL until LATE.
-CHANGES_OF_TTL = {"EXPIRE {} 9000": "1", "PEXPIRE {} 9000000": "1", f"EXPIREAT {{}} {LATE + 1}": "1",
-                  f"PEXPIREAT {{}} {LATE}001": "1", "PERSIST {}": "1"}
-WITHOUT_VALUE = CHANGES_OF_TTL | {
-    "SET {} new": "OK", "SET {} new XX": "OK", "SET {} new NX": "None", "SET {} new KEEPTTL": "OK", "SETNX {} new": "0",
-    "SETEX {} 9000 new": "OK", "PSETEX {} 9000000 new": "OK", "MSET {} new": "OK", "MSETNX {} new": "0", "DEL {}": "1",
+WRITES_THAT_LOOK = {  # in a map that writes to a store they do read, since the store gets the whole row with a new TTL
+    "EXPIRE {} 9000": "1", "PEXPIRE {} 9000000": "1", f"EXPIREAT {{}} {LATE + 1}": "1", "PERSIST {}": "1",
+    f"PEXPIREAT {{}} {LATE}001": "1", "SET {} new XX": "OK", "SET {} new NX": "None", "SET {} new KEEPTTL": "OK",
+    "SETNX {} new": "0", "MSETNX {} new": "0", "MSETEX 1 {} new XX": "1", "STICK {}": "1", "BLESS SET {} NO-EVICT": "1",
+    "BLESS CLEAR {} NO-EVICT": "0"}
+WITHOUT_VALUE = WRITES_THAT_LOOK | {
+    "SET {} new": "OK", "SETEX {} 9000 new": "OK", "PSETEX {} 9000000 new": "OK", "MSET {} new": "OK", "DEL {}": "1",
     "UNLINK {}": "1", "EXISTS {}": "1", "TOUCH {}": "1", "TYPE {}": "{type}", "STRLEN {}": "{length}",
     "OBJECT ENCODING {}": "{encoding}", "OBJECT REFCOUNT {}": "1", "OBJECT IDLETIME {}": "*", "OBJECT FREQ {}": "*LFU*",
     "TTL {}": "?????????*", "PTTL {}": "????????????*", "EXPIRETIME {}": f"{LATE}", "PEXPIRETIME {}": f"{LATE}000",
-    "WATCH {}": "OK", "MAP.ENTRY {}": "*cold*", "STICK {}": "1", "BLESS GET {}": "[]", "BLESS SET {} NO-EVICT": "1",
-    "BLESS CLEAR {} NO-EVICT": "0"}
+    "WATCH {}": "OK", "MAP.ENTRY {}": "*cold*", "BLESS GET {}": "[]"}
 STRING = {"type": "string", "length": str(VALUE_BYTES), "encoding": "raw"}
 KINDS = {"string": STRING, "row": STRING, "hash": {"type": "hash", "length": "WRONGTYPE*", "encoding": "listpack"}}
 
@@ -51,16 +52,16 @@ def test_commands_without_value(stage: Stage) -> None:
     before = digest(node)
     node.make_cold(*cases)
 
-    # The store gets the whole row with a new TTL.
-    reading = [key for key, (kind, line) in cases.items() if kind == "row" and line in CHANGES_OF_TTL]
+    def run_cases(reading: bool) -> None:
+        for key, (kind, line) in cases.items():
+            if reading == (kind == "row" and line in WRITES_THAT_LOOK):
+                client.expect(line.format(key), WITHOUT_VALUE[line].format(**KINDS[kind]))
+
     with node.disk.having(Fault.READS_HANG):  # it stops the snapshot, and any command that reads
         client.expect("BGSAVE", "Background saving started")
         node.disk.await_hits()
-        for key, (kind, line) in cases.items():
-            if key not in reading:
-                client.expect(line.format(key), WITHOUT_VALUE[line].format(**KINDS[kind]))
-    for key in reading:
-        client.expect(cases[key][1].format(key), "1")
+        run_cases(reading=False)
+    run_cases(reading=True)
 
     hashes = sum(client.call("TYPE", key) == b"hash" for key in cases)
     client.expect("FT.SEARCH index @tag:{nut} LIMIT 0 0", f"[{hashes}]")

@@ -43,6 +43,11 @@ def values(count: int, prefix: str = "key:", version: int = 0, size: int = VALUE
     return {f"{prefix}{number}": value_of(f"{prefix}{number}", version, size) for number in range(count)}
 
 
+def says_cold(entry: list[object]) -> bool:
+    """Takes a reply of MAP.ENTRY."""
+    return bool(dict(zip(entry[::2], entry[1::2])).get(b"cold"))
+
+
 class TierNode(Node):
     disk: FaultyDisk  # if it has started with `faulty`
 
@@ -64,8 +69,7 @@ class TierNode(Node):
         return int(self.info("stats")["evicted_keys"])
 
     def is_cold(self, key: str, db: int = 0) -> bool:
-        [reply] = send(self, [("MAP.ENTRY", key)], db)
-        return bool(dict(zip(reply[::2], reply[1::2])).get(b"cold"))
+        return says_cold(send(self, [("MAP.ENTRY", key)], db)[0])
 
     def fill(self, times: float = 2, prefix: str = "key:", version: int = 0, size: int = VALUE_BYTES,
              db: int = 0) -> dict[str, bytes]:
@@ -105,23 +109,37 @@ class TierNode(Node):
         yield
         self.order("DEBUG", "TIER", "NO")
 
-    def demote(self, *keys: str, db: int = 0) -> None:
-        """The values may still be in a write buffer afterwards."""
+    def demote(self, *keys: str, db: int = 0) -> list[str]:
+        """The values may still be in a write buffer afterwards. Returns the keys that have stayed hot."""
         with self.forced():
             # A plain read may share its shard, and then demotes nothing.
-            replies = send(self, (words for key in keys for words in (["MULTI"], ["EXISTS", key], ["EXEC"])), db)
-        assert replies[2::3] == [[1]] * len(keys), "a key is missing"
+            replies = send(self, (words for key in keys
+                                  for words in (["MULTI"], ["EXISTS", key], ["MAP.ENTRY", key], ["EXEC"])), db)[3::4]
+        assert all(exists for exists, _ in replies), "a key is missing"
+        return [key for key, (_, entry) in zip(keys, replies) if not says_cold(entry)]
 
     def push_buffer(self, master: Node | None = None) -> bytes:
         """Ends the open write buffer with two values that come and go. Returns the first of them."""
         writer, first = master or self, os.urandom(BUFFER_BYTES)
         is_clustered = writer.info("cluster")["cluster_enabled"] == "1"
         key = (tag_of(int(writer.entry().slots[0].partition("-")[0])) if is_clustered else "") + "filler"
+
+        def run(*request: object) -> None:
+            send(writer, [request])
+            if master:
+                await_sync(master, self)
+
+        def goes_down(value: bytes) -> bool:
+            run("SET", key, value)
+            with self.connect() as client:
+                if is_clustered:
+                    client.ok("READONLY")
+                return says_cold(client.call("MAP.ENTRY", key))
+
         with self.forced():
-            for request in ("SET", key, first), ("SET", key, bytes(BUFFER_BYTES)), ("DEL", key):
-                send(writer, [request])
-                if master:
-                    await_sync(master, self)
+            for value in first, bytes(BUFFER_BYTES):
+                until(f"{self.name} has a free write buffer", lambda: goes_down(value) or self.state() == "write-error")
+        run("DEL", key)
         return first
 
     def flush(self, master: Node | None = None) -> None:
@@ -132,8 +150,11 @@ class TierNode(Node):
 
     def make_cold(self, *keys: str, db: int = 0, master: Node | None = None) -> None:
         """The next read of each value goes to the disk, whatever its size and its map."""
-        self.demote(*keys, db=db)
+        hot = self.demote(*keys, db=db)
         self.flush(master)
+        while hot and (still_hot := self.demote(*hot, db=db)) != hot:  # the write buffers were full
+            hot = still_hot
+            self.flush(master)
 
     def write_cold(self, *keys: str) -> dict[str, bytes]:
         write(self, written := {key: value_of(key) for key in keys})
