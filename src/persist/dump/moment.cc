@@ -89,7 +89,7 @@ void MomentOfShard::put_aside_stub(int db, const Entry& stub) {
 }
 
 ColdKeys MomentOfShard::take_cold() {
-  if (cold_bytes_ != 0) buffers_->values -= std::exchange(cold_bytes_, 0);
+  if (has_stubs_aside()) buffers_->values -= cold_bytes_.exchange(0);
   return std::exchange(cold_, {});
 }
 

@@ -20,6 +20,7 @@
 // Owner of a part: the thread that holds its shard.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -52,6 +53,7 @@ class MomentOfShard final : private MutationListener {
   bool walk(int64_t budget_us, int* db, rdb::KeyRecords* records);
   // The cold keys that were put aside, or that walk() has met, since the last call.
   ColdKeys take_cold();
+  bool has_stubs_aside() const { return cold_bytes_.load() != 0; }  // needs no shard
 
   struct Names {
     // With std::hash, libstdc++ would compare a name with all others in a small set.
@@ -90,7 +92,7 @@ class MomentOfShard final : private MutationListener {
   std::unique_ptr<rdb::SlicedRecord> begun_;  // the record whose slices are being given
   int begun_db_ = 0;
   ColdKeys cold_;
-  uint64_t cold_bytes_ = 0;  // that are charged for these
+  std::atomic<uint64_t> cold_bytes_{0};  // that are charged for these
 };
 
 }  // namespace cobnut

@@ -27,6 +27,7 @@ struct MomentWalk::Target {
   rdb::FileWriter& file;
   const std::function<Status()>& goes_on;
   ColdKeyWriter& cold;
+  int64_t stubs_written_ms = 0;  // monotonic: the last write_kept_stubs()
 };
 
 void MomentWalk::begin(const rdb::FileForm& form) {
@@ -95,6 +96,7 @@ Status MomentWalk::write_shard(size_t index, Target& to) {
 
 // This ends even if clients go on writing, since each key is put aside at most once.
 Status MomentWalk::write_put_aside(Target& to) {
+  if (Status written = write_kept_stubs(to); !written.ok()) return written;
   while (server_.saving.buffers.values.load() >= kPutAsideFirstBytes) {
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     const size_t index = next_put_aside_;
@@ -133,6 +135,24 @@ Status MomentWalk::write_cold(ColdKeys& keys, Target& to) {
     if (Status written = to.cold.take_some(keys); !written.ok()) return written;
   }
   return delay_.load() == 0 ? Ok{} : to.cold.flush();  // delay() counts the keys in the file
+}
+
+// Each stub keeps a whole segment of the tier from being reused (T2). So even a few of them must
+// wait neither for the walk to reach their shard, nor for a full batch.
+Status MomentWalk::write_kept_stubs(Target& to) {
+  constexpr int64_t kPeriodMs = 100;
+  if (server_.tier == nullptr || monotonic_clock_ms() < to.stubs_written_ms + kPeriodMs)
+    return Ok{};
+  ColdKeys keys;
+  for (size_t i = 0; i < moments_.size(); i++) {
+    if (moments_[i].has_stubs_aside())
+      with_shard(server_, i, [&] { keys.splice(keys.end(), moments_[i].take_cold()); });
+  }
+  Status written = write_cold(keys, to);
+  if (written.ok()) written = to.cold.flush();
+  resume_writers();
+  to.stubs_written_ms = monotonic_clock_ms();
+  return written;
 }
 
 Status MomentWalk::leave_out(const ColdKey& key, tier::Fault fault) {

@@ -42,6 +42,7 @@ class MomentWalk {
   Status write_put_aside(Target& to);
   Status write_records(size_t index, int db, rdb::KeyRecords& records, Target& to);
   Status write_cold(ColdKeys& keys, Target& to);
+  Status write_kept_stubs(Target& to);
   Status leave_out(const ColdKey& key, tier::Fault fault);
   Status delay(uint64_t keys_before, Target& to);
   void hold_writers();

@@ -181,6 +181,7 @@ void LogWalk::visit(const Name& name) {
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
   if (found->is_cold() && batch_ == Batch::kGathers) {
+    if (cold_.empty()) gathers_since_ms_ = monotonic_clock_ms();
     cold_.insert(name);
     gathered_.add(home(), *found.entry);
     if (gathered_.is_full()) batch_ = Batch::kAwaitsRead;
@@ -193,9 +194,13 @@ void LogWalk::visit(const Name& name) {
 
 // ---- cold values (K6)
 
+// A batch does not wait long to fill up, since each load keeps a segment of the tier (T2).
 void LogWalk::read_ahead() {
-  if (batch_ != Batch::kIsRead) read_.clear();
-  if (batch_ != Batch::kAwaitsRead) return;
+  constexpr int64_t kGatherMsMax = 100;
+  if (batch_ == Batch::kIsRead) return;
+  read_.clear();
+  if (cold_.empty()) return;
+  if (batch_ == Batch::kGathers && monotonic_clock_ms() < gathers_since_ms_ + kGatherMsMax) return;
   read_ = std::exchange(gathered_, {});
   read_.load();
   batch_ = Batch::kIsRead;

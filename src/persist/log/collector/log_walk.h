@@ -148,6 +148,7 @@ class LogWalk {
   Batch batch_ = Batch::kGathers;
   std::set<Name> cold_;  // the keys of that batch
   ReadAhead gathered_, read_;
+  int64_t gathers_since_ms_ = 0;  // monotonic
 
   // of this slice
   int64_t now_ms_ = 0;  // Unix
