@@ -4,11 +4,11 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction_round.h"
 #include "executor/held_shards.h"
 #include "indexing/install.h"
 #include "search/run/candidates.h"
-#include "tier/tier.h"
 
 namespace cobnut::indexing {
 namespace {
@@ -16,14 +16,6 @@ namespace {
 size_t search_threads(const Server& server) {
   const auto asked = static_cast<size_t>(server.options.current().search_threads);
   return asked > 0 ? asked : std::max<size_t>(server.counters.size() / 2, 1);
-}
-
-bool has_values_to_demote(const Server& server) {
-  const auto has_some = [](const Shard* shard) {
-    return shard->keyspace.maps().tierable_keys.get() > 0;
-  };
-  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
-         std::ranges::any_of(server.shards, has_some);
 }
 
 bool only_adds_fields(const search::Definition& before, search::Definition after) {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command/request.h"
 #include "command/table.h"
+#include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction_round.h"
 #include "executor/background/background_eviction.h"
 #include "executor/cold/loading.h"
@@ -14,20 +15,12 @@
 #include "keyspace/maps/shard_maps.h"
 #include "replication/converter.h"
 #include "resp/parser.h"
-#include "tier/tier.h"
 
 namespace cobnut::cluster {
 namespace {
 
 constexpr size_t kShownBytes = 128;         // of the source's words, in errors
 constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for so long has failed
-
-bool has_values_to_demote(const Server& server) {
-  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
-         std::ranges::any_of(server.shards.all(), [](const Shard* shard) {
-           return shard->keyspace.maps().tierable_keys.get() > 0;
-         });
-}
 
 // Whether the keys take more than maxmemory, and nothing can change that. REQUIRES: a loop.
 bool is_out_of_memory(const Server& server) {

@@ -20,6 +20,14 @@ DemotionRound::End end_at(tier::Room room) {
 
 }  // namespace
 
+bool has_values_to_demote(const Server& server) {
+  const auto has_some = [](const Shard* shard) {
+    return shard->keyspace.maps().tierable_keys.get() > 0;
+  };
+  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
+         std::ranges::any_of(server.shards, has_some);
+}
+
 DemotionRound::DemotionRound(Server& server, int64_t budget_us)
     : server_(server),
       maps_(server.maps.tiered()),

@@ -17,6 +17,8 @@
 
 namespace cobnut {
 
+bool has_values_to_demote(const Server& server);  // and the tier is not full. Any thread
+
 class DemotionRound {
  public:
   // For maxmemory. REQUIRES: there is one.
