@@ -33,6 +33,11 @@ persistence:
   size: 8Gi
   storageClass: ""  # empty: the default class
 
+# A local volume for cold values, which ends with its pod. Maps use it with `tier: true`.
+tier:
+  # size: ""  # at least 3Gi, of which the server takes 90 %; empty: no tier
+  storageClass: ""  # a class of local SSDs; empty: an emptyDir on the machine's own disk
+
 # You create the Secrets. So no password stands in the values, which Helm keeps with each release.
 password:
   enabled: true  # false lets in everybody who reaches a pod

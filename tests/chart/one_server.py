@@ -99,6 +99,17 @@ def upgraded(kube: Kubernetes) -> None:
     check_keys(kube)
 
 
+def tier(kube: Kubernetes) -> None:
+    """a map's cold values go to the tier's emptyDir, whose size the pod requests"""
+    config = {"memory": {"tier-segment-size": "256kb"}, "map": {"*": {"tier": True, "max-size": "200kb"}}}
+    kube.release(manifests.render({"tier": {"size": "40Mi"}, "config": config}))
+    assert kube.pods[0].container["resources"]["requests"]["ephemeral-storage"] == "40Mi"
+    assert kube.ask(0, "CONFIG", "GET", "tier-dir") == [b"tier-dir", bytes(kube.pods[0].mounts["/var/cache/cobnut"])]
+    with contextlib.closing(kube.log_in(kube.pods[0].address)) as client:
+        assert client.call_all([("SET", n, b"%2000d" % n) for n in range(KEYS)]) == [b"OK"] * KEYS
+        assert client.call("GET", 0) == b"%2000d" % 0
+
+
 def open_cache(kube: Kubernetes) -> None:
     """without a password and a volume the server needs no Secret, and a new pod is empty"""
     kube.around.secrets.clear()

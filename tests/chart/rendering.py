@@ -21,7 +21,8 @@ EVERYTHING: Values = {
     "serviceAccount": {"name": "own", "mountToken": True}, "priorityClassName": "high", "commonLabels": {"c": "d"},
     "podSecurityContext": {"runAsUser": 1000680000}, "securityContext": {"privileged": False},
     "jobResources": {"limits": {"cpu": "1"}}, "initContainers": [{"name": "before"}], "sidecars": [{"name": "beside"}],
-    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}]}
+    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
+    "tier": {"size": "100Gi", "storageClass": "local"}}
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
                        {"cluster": {"enabled": True}, "stores": None}, EVERYTHING]
 # Values, and what the error must say.
@@ -42,6 +43,8 @@ REFUSED: list[tuple[Values, str]] = [
     ({"config": {"memory": {"maxmemory": 2 ** 60}}}, "rounds larger numbers"),
     ({"config": {"memory": {"maxmemory": {"a": 1}}}}, "maxmemory"),
     ({"config": {"map": {"page:*": "ttl 5m"}}}, "page:*"),
+    ({"config": {"memory": {"tier-dir": "/ssd"}}}, "tier.size sets it"),
+    ({"tier": {"size": "3Gi}"}}, "size"),
     ({"memory": "1Gi}\n"}, "memory"),
     ({"password": {"secret": "a\nb: c"}}, "secret"),
     ({"stores": {"secret": "a}\nb: c"}}, "secret")]
@@ -83,6 +86,17 @@ def tables(_: Kubernetes) -> None:
         manifests = parse(render({**EVERYTHING, "config": {table: {name: "ip"}}}))
         read = tomllib.loads(configuration_in(manifests))
         assert {title: options[name] for title, options in read.items() if name in options} == {table: "ip"}, read
+
+
+def tier_volumes(_: Kubernetes) -> None:
+    """with a storage class, each server claims a volume for its tier, and the check does not"""
+    manifests = parse(render({"tier": {"size": "10Gi", "storageClass": "local"}, "standby": {"replicas": 1}}))
+    assert tomllib.loads(configuration_in(manifests))["memory"]["tier-size"] == "9216mb"
+    check, master, standby = [volume for one in of_kind(manifests, "Job") + of_kind(manifests, "StatefulSet")
+                              for volume in one["spec"]["template"]["spec"]["volumes"] if volume["name"] == "tier"]
+    claim = master["ephemeral"]["volumeClaimTemplate"]["spec"]
+    assert claim["storageClassName"] == "local" and claim["resources"]["requests"] == {"storage": "10Gi"}, claim
+    assert standby == master and "emptyDir" in check
 
 
 def refusals(_: Kubernetes) -> None:

@@ -23,7 +23,7 @@ WITHOUT_HELM: list[Scenario] = [one_server.loading, one_server.killed, one_serve
 QUICK: list[Scenario] = [*WITHOUT_HELM, one_server.upgraded, one_server.open_cache, one_server.users,
                          one_server.encrypted, one_server.store, rendering.lint, rendering.refusals, rendering.tables,
                          rendering.literals, rendering.maps, rendering.nulls, rendering.sidecars, checks.job,
-                         clusters.silent_pods]
+                         clusters.silent_pods, one_server.tier, rendering.tier_volumes]
 REAL: list[Scenario] = [releases.helm_new_cluster, releases.helm_old_cluster, releases.helm_one_server,
                         releases.helm_subchart, releases.helm_standbys, releases.helm_standbys_first,
                         releases.helm_cluster_0_1_0, mistakes.helm_forgotten_values, mistakes.helm_typos,

@@ -13,6 +13,11 @@ process:
   dir: /var/lib/cobnut
 persistence:
   appendonly: {{ .Values.persistence.enabled }}
+{{- with (.Values.tier).size }}
+memory:
+  tier-dir: /var/cache/cobnut
+  tier-size: {{ div (mul (include "cobnut.bytes" .) 9) 10485760 }}mb  # 90 %: the file system needs some of the volume
+{{- end }}
 security:
   protected-mode: {{ .Values.password.enabled }}
 redis:

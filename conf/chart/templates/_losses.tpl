@@ -1,6 +1,6 @@
 {{/*
-Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys or stores away only if its values
-name them. values.yaml leaves these values out, so that a value that is there comes from the user.
+Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys, stores or the tier away only if its
+values name them. values.yaml leaves these values out, so that a value that is there comes from the user.
 */}}
 {{- define "cobnut.refuseLosses" -}}
 {{- $values := .root.Values -}}
@@ -22,6 +22,7 @@ name them. values.yaml leaves these values out, so that a value that is there co
 {{- if ((lookup "apps/v1" "StatefulSet" $namespace (print (include "cobnut.name" .root) "-standby")).spec).replicas -}}
 {{- $inUse = append $inUse "standby.replicas=0" -}}
 {{- end -}}
+{{- if contains "\ntier-dir = " $toml }}{{ $inUse = append $inUse "tier.size=" }}{{ end -}}
 {{- $lost := list -}}
 {{- range $inUse -}}
 {{- $path := regexSplit "[.=]" . -1 -}}

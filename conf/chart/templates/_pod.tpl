@@ -101,13 +101,16 @@ securityContext:
 - {name: config, mountPath: /etc/cobnut, readOnly: true}
 - {name: secrets, mountPath: /run/secrets/cobnut, readOnly: true}
 - {name: data, mountPath: /var/lib/cobnut}
+{{- if (.Values.tier).size }}
+- {name: tier, mountPath: /var/cache/cobnut}
+{{- end }}
 {{- if (.Values.stores).secret }}
 - {name: stores, mountPath: /run/secrets/stores, readOnly: true}
 {{- end }}
 {{- include "cobnut.items" .Values.extraVolumeMounts }}
 {{- end -}}
 
-{{/* The volumes of those mounts, except `data`. */}}
+{{/* The volumes of those mounts, except `data`. Without `tierClass`, the tier gets an emptyDir. */}}
 {{- define "cobnut.serverVolumes" -}}
 - name: config
   configMap: {name: {{ .configMap }}}
@@ -115,6 +118,20 @@ securityContext:
 {{- with (.root.Values.stores).secret }}
 - name: stores
   secret: {secretName: {{ quote . }}, defaultMode: 288}  # 0440
+{{- end }}
+{{- with (.root.Values.tier).size }}
+- name: tier
+  {{- if $.tierClass }}
+  ephemeral:
+    volumeClaimTemplate:
+      spec:
+        accessModes: [ReadWriteOnce]
+        storageClassName: {{ quote $.tierClass }}
+        resources:
+          requests: {storage: {{ . }}}
+  {{- else }}
+  emptyDir: {}
+  {{- end }}
 {{- end }}
 {{- include "cobnut.items" .root.Values.extraVolumes }}
 {{- end -}}

@@ -120,7 +120,8 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
-            requests: {cpu: {{ (.Values.requests).cpu | default .Values.cpu | quote }}, memory: {{ (.Values.requests).memory | default .Values.memory }}}
+            requests: {cpu: {{ (.Values.requests).cpu | default .Values.cpu | quote }}, memory: {{ (.Values.requests).memory | default .Values.memory }}
+              {{- if and (.Values.tier).size (not (.Values.tier).storageClass) }}, ephemeral-storage: {{ .Values.tier.size }}{{ end }}}
             limits: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
           volumeMounts:
             {{- include "cobnut.serverMounts" . | nindent 12 }}
@@ -128,7 +129,7 @@ spec:
         {{- include "cobnut.items" . | trim | nindent 8 }}
         {{- end }}
       volumes:
-        {{- include "cobnut.serverVolumes" (dict "root" . "configMap" (include "cobnut.configMapName" .)) | nindent 8 }}
+        {{- include "cobnut.serverVolumes" (dict "root" . "configMap" (include "cobnut.configMapName" .) "tierClass" (.Values.tier).storageClass) | nindent 8 }}
   {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
