@@ -79,8 +79,8 @@ Finding check_tier(const Symptoms& now) {
                "If the server's log names a key whose cold value is lost, set or delete that key.");
   }
   if (now.history.last_minute("tier_read_errors") > 0) {
-    return bad("Cold values could not be read in the last minute.",
-               "Their keys are evicted, or give the error TIER. Check the drive.");
+    return bad("Cold reads have failed in the last minute.",
+               "A key whose value is lost is evicted, or gives the error TIER. Check the drive.");
   }
   if (tier.state != TierState::kFull) return std::nullopt;
   return warning(

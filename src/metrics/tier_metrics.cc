@@ -35,7 +35,7 @@ const Metric kTierMetrics[] = {
     {"Tier", "tier_copied_bytes", kCounter, of_tier<&TierFacts::copied_bytes>,
      "the part of that which was copied to free segments"},
     {"Tier", "tier_read_errors", kCounter, of_tier<&TierFacts::read_errors>,
-     "reads that failed twice, or had a wrong checksum"},
+     "reads that failed or had a wrong checksum; a value is tried twice"},
     {"Tier", "tier_read_timeouts", kCounter, of_tier<&TierFacts::read_timeouts>,
      "reads that the disk did not answer in time"},
     {"Tier", "tier_write_errors", kCounter, of_tier<&TierFacts::write_errors>,
