@@ -304,8 +304,8 @@ void Executor::run_again_alone(const Request& request) {
   home_.sessions.ready(session);
 }
 
-// The request has to wait for a store or the tier, so it travels. The loads of the requests after it
-// begin now, so that the misses of a pipeline make one question, and its reads overlap.
+// The request has to wait for a store or the tier, so it travels. The loads of the requests after
+// it begin now, so that the misses of a pipeline make one question, and its reads overlap.
 void Executor::send_to_wait(const Request& request) {
   Session& session = *request.session;
   const std::span<Request> later = requests_after(request);

@@ -1,5 +1,5 @@
-// One round of demotions: until maxmemory or the max-size of a map holds, or the time is up. Where a
-// limit is reached, memory is freed in this order:
+// One round of demotions: until maxmemory or the max-size of a map holds, or the time is up. Where
+// a limit is reached, memory is freed in this order:
 //
 //   1. Values go down, while the tierable ones take more than a tenth of the limit.
 //   2. Keys are evicted.
@@ -28,8 +28,8 @@ class DemotionRound {
 
   // Enters the shard and calls the function. False: the shard is busy.
   using Enter = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
-  // The three steps. `written`: a shard that gives first if it has enough; nullptr: none. `evict` is
-  // step 2. It and this function return false if they can free nothing.
+  // The three steps. `written`: a shard that gives first if it has enough; nullptr: none. `evict`
+  // is step 2. It and this function return false if they can free nothing.
   bool run(Shard* written, const Enter& enter, const std::function<bool()>& evict);
 
   enum class End : uint8_t {

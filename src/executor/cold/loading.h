@@ -1,5 +1,5 @@
-// What threads owe to the tier that store keys without admission: a start, a replica, and the target
-// of a slot migration. Without a tier each call tests one pointer.
+// What threads owe to the tier that store keys without admission: a start, a replica, and the
+// target of a slot migration. Without a tier each call tests one pointer.
 //
 // REQUIRES (all): the thread reads options (I21), and holds `held`, which is in ascending order.
 #pragma once

@@ -51,8 +51,8 @@ bool records_whole_value(const Server& server, const KeyAccess& access) {
   return store != nullptr && store->writes() && access.needs_old();
 }
 
-// Calls f(const KeyAccess&, const Key&, const Keyspace&, const Entry&) for each stub whose value the
-// request needs.
+// Calls f(const KeyAccess&, const Key&, const Keyspace&, const Entry&) for each stub whose value
+// the request needs.
 template <typename F>
 void for_each_needed_stub(const AdmissionRequest& q, F f) {
   const Args* judged = nullptr;  // once for all keys of a command

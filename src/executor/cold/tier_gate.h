@@ -1,5 +1,5 @@
-// Stands between admission and a command whose keys may be cold, so that no command needs to know of
-// the tier.
+// Stands between admission and a command whose keys may be cold, so that no command needs to know
+// of the tier.
 //
 //   open       finds the stubs whose values the request needs. It waits for them as for a store
 //              (waits/fetch.h): it has not run, and is tried again from its beginning. After two
@@ -8,8 +8,8 @@
 //   the end    A value that the command has changed stays in memory. So does one that was read
 //              recently, or for which memory is free. All others become stubs again.
 //
-// EXEC and scripts only open: they wait for the keys of their queue and for their KEYS, and keep the
-// loads. Each command inside has a gate of its own, which finds those.
+// EXEC and scripts only open: they wait for the keys of their queue and for their KEYS, and keep
+// the loads. Each command inside has a gate of its own, which finds those.
 //
 // Owner: the thread that holds the shards of the request.
 #pragma once

@@ -1,6 +1,6 @@
 // An entry with its value, whether that is hot or cold. For a stub it is a temporary entry outside
-// of the keyspace, so nothing is promoted. The value is read in place (T6), unless a ReadAhead keeps
-// its load. A hot entry costs one test.
+// of the keyspace, so nothing is promoted. The value is read in place (T6), unless a ReadAhead
+// keeps its load. A hot entry costs one test.
 //
 // Owner: a thread that holds or shares the shard. The entry of a KeptStub needs no shard.
 #pragma once
@@ -26,8 +26,8 @@ class WholeEntry {
 
   tier::Fault fault() const { return fault_; }
   explicit operator bool() const { return fault_ == tier::Fault::kNone; }
-  // REQUIRES: there is no fault. For a stub, it lives as long as this object. It is only to be read:
-  // its block can be neither lent nor taken over.
+  // REQUIRES: there is no fault. For a stub, it lives as long as this object. It is only to be
+  // read: its block can be neither lent nor taken over.
   const Entry& operator*() const { return *entry_; }
   const Entry* operator->() const { return entry_; }
 
