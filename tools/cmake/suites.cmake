@@ -129,11 +129,13 @@ set_tests_properties(compressed_values compressed_caches differ_with_compression
 
 # Cold values, and the same random commands to valkey-server and to a server that demotes every value.
 # Sanitizers run the first of these; longer: `make tier`.
-set(sanitized_tier model_always_cold commands_without_value exec_and_scripts changes_during_a_read
+set(sanitized_tier replica_reads_ahead replica_promoted_in_wait move_damage
+    model_always_cold commands_without_value exec_and_scripts changes_during_a_read
     disconnect_during_a_read shutdown_during_a_read damage_evicts reads_time_out writes_time_out)
+set(long_tier move_target_disk replica_failing_writes replica_torn_transaction store_load_limits)
 add_test(NAME cold_values COMMAND ${suite} tier ${sanitized_tier}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:tier_faults>)
-add_test(NAME tiered_servers COMMAND ${suite} tier --except ${sanitized_tier}
+add_test(NAME tiered_servers COMMAND ${suite} tier --except ${sanitized_tier} ${long_tier}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:tier_faults>)
 add_test(NAME differ_with_tier COMMAND env COBNUT_TEST_TIER=always python3 -m tools.differ --binary $<TARGET_FILE:cobnut>
          --count 20000 --resp 2 --types string,key,hash,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
