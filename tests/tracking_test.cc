@@ -138,7 +138,7 @@ TEST_CASE("tracking: beyond the limit of the table a client forgets other keys")
   CHECK(told > 200);
 }
 
-// T1 and T2: what a client has kept is as new as the last PONG.
+// J1 and J2: what a client has kept is as new as the last PONG.
 TEST_CASE("tracking: no copy is old after a PING, whatever goes on") {
   ServerProcess server;
   REQUIRE(server.ok());

@@ -251,7 +251,7 @@ void Tracking::hear(const Effects& effects) {
   const size_t next = effects.changes().empty() ? 0 : tell_changes(effects);
   note_reads(effects, next, effects.changes().size());
   if (effects.reads().empty() || !is_over_limit()) return;
-  std::set<Bytes> just_read;  // these stay, since their replies may not be on their way yet (T1)
+  std::set<Bytes> just_read;  // these stay, since their replies may not be on their way yet (J1)
   for (const Effects::Read& read : effects.reads()) just_read.insert(read.key.bytes);
   const auto make_room_in = [&](const Shard* shard) {
     make_room(tables_[shard->lock.id()], just_read, 16 * just_read.size());

@@ -5,13 +5,13 @@
 // forgets them. Both happen before the shards are left. With BCAST nothing is noted: a client is
 // told of all keys with its prefixes.
 //
-//  T1  A client is told after the reply that made it know the key: the message takes the way of the
+//  J1  A client is told after the reply that made it know the key: the message takes the way of the
 //      reply, and later. For the same reason a full table drops only keys of a shard that is held
 //      or shared. A thread that shares it has written its replies before it notes their keys.
-//  T2  Once the reply to a change is out, the messages about it wait at the loops of their clients,
+//  J2  Once the reply to a change is out, the messages about it wait at the loops of their clients,
 //      in front of what these send from then on. So after a PING nothing old is left, unless more
 //      than LoopPort::kDeliverMax messages waited there.
-//  T3  Messages on their way count as those of Channels do (C3): above that limit writers wait.
+//  J3  Messages on their way count as those of Channels do (C3): above that limit writers wait.
 //
 // Keys are known by name, whatever their database, as on Redis. A client that reads a key after a
 // change in the same batch is not told of that change.
