@@ -58,6 +58,7 @@ cobnut_folder(http HEADERS server DEPS commands PkgConfig::MICROHTTPD)
 cobnut_folder(server HEADERS server DEPS net http commands persist replication store)
 cobnut_folder(store_program DEPS resp PkgConfig::STORE_DRIVERS)
 cobnut_unity(36 ${FOLDERS})
+cobnut_compile_quickly(config cluster store http server store_program)
 
 target_link_libraries(server PRIVATE stack_traces)
 target_link_libraries(types_json PRIVATE PkgConfig::JSON)

@@ -55,6 +55,16 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" 
   add_compile_options(-flto $<$<BOOL:${BUILD_TESTING}>:-ffat-lto-objects>)
 endif()
 
+# For folders whose code no GET or SET runs. It shortens the build.
+# With LTO, their less optimised copy of an inline function could replace that of the hot path.
+function(cobnut_compile_quickly)
+  if(LTO)
+    foreach(target ${ARGN})
+      target_compile_options(${target} PRIVATE -O1 -fno-lto)
+    endforeach()
+  endif()
+endfunction()
+
 function(cobnut_link_with_lto program)
   if(LTO)
     # Each partition has a fixed cost, and g++ would make 128. A fixed number gives every machine the same program.
