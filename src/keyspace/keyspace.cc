@@ -34,6 +34,11 @@ namespace {
           .block_bytes = value.block_bytes};
 }
 
+bool changes_shape(Found old, const Value& value) {
+  return old && !old->is_cold() &&
+         (old->type() != value.type || old->stored().size() != value.bytes.size());
+}
+
 }  // namespace
 
 Value string_value(Bytes bytes) {
@@ -438,7 +443,7 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
   content.has_map_ttl |= final_ms != expiry_ms;
   TextBuffer compressed;
   if (compresses_) compress_content(db, found.entry, content, compressed);
-  const Handle old = found && tier() != nullptr ? *found.slot : kNoHandle;
+  const Handle old = tier() != nullptr && changes_shape(found, value) ? *found.slot : kNoHandle;
   const bool was_tierable = old != kNoHandle && parts_->entries.is_tierable(*found.entry);
   const Written written = store(db, key, found, content, event);
   if (old != kNoHandle && *found.slot == old) reweigh_in_place(db, found, was_tierable);

@@ -19,7 +19,9 @@ enum class WriteGuard : uint8_t {
 
 class WriteGuards {
  public:
-  bool any() const { return word_.load(std::memory_order_relaxed) != 0; }
+  bool any() const {
+    return (word_.load(std::memory_order_relaxed) & ~bit_of(WriteGuard::kTier)) != 0;
+  }
   // Whether a request may have to wait for a value.
   bool has_gates() const {
     return (word_.load() & (bit_of(WriteGuard::kStores) | bit_of(WriteGuard::kTier))) != 0;
