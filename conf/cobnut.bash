@@ -88,6 +88,8 @@ _cobnut_flags="
   --active-defrag-cycle-min
   --active-defrag-cycle-max
   --active-defrag-cycle-us
+  --tier-dir
+  --tier-size
   --busy-reply-threshold
   --lua-time-limit
   --script-keys
@@ -372,6 +374,7 @@ _cobnut() {
     --active-defrag-cycle-min) words="1" ;;
     --active-defrag-cycle-max) words="25" ;;
     --active-defrag-cycle-us) words="50" ;;
+    --tier-size) words="0" ;;
     --busy-reply-threshold) words="5000" ;;
     --lua-time-limit) words="5000" ;;
     --script-keys) words="all declared" ;;
@@ -531,7 +534,7 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags

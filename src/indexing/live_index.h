@@ -70,7 +70,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   class QueuedSlice;
   struct ChangedKey {
     const Effects::Change* last;
-    bool keeps_value;  // only its expiry has changed
+    bool keeps_value;  // only its expiry or its flag against eviction has changed
   };
   using Changes = std::vector<ChangedKey>;
   Changes covered_changes(const Effects& effects) const;

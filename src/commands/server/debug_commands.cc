@@ -454,7 +454,7 @@ void debug_help(Context& cx, Args) {
       "SLEEP <seconds>",
       "    Keeps all keys locked for so long.",
       "TIER <ALWAYS|IN-PLACE|NO>",
-      "    Whether each command moves the values of its keys to the tier. IN-PLACE: it also reads",
+      "    Whether commands move all values that they use to the tier. IN-PLACE: it also reads",
       "    them while their keys are locked.",
       "TIER TIMEOUT <milliseconds>",
       "    Sets how long a read or a write of the tier may take.",
