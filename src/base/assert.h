@@ -8,9 +8,12 @@
 
 namespace cobnut {
 
-[[noreturn, gnu::cold]] void assertion_failed(const char* file, int line, const char* expression);
-[[noreturn, gnu::cold]] void assertion_failed(const char* file, int line, const char* expression,
-                                              int64_t left, int64_t right);
+// Without noinline, a flattened function would get a copy of the whole logger for each assertion.
+[[noreturn, gnu::cold, gnu::noinline]] void assertion_failed(const char* file, int line,
+                                                             const char* expression);
+[[noreturn, gnu::cold, gnu::noinline]] void assertion_failed(const char* file, int line,
+                                                             const char* expression, int64_t left,
+                                                             int64_t right);
 
 namespace internal {
 template <typename T>

@@ -149,9 +149,11 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
   parts_->maps.add(map, difference);
 }
 
-void Keyspace::begin_reweighing(const Found& found) { parts_->weight_before = weight_of(found); }
+[[gnu::noinline]] void Keyspace::begin_reweighing(const Found& found) {
+  parts_->weight_before = weight_of(found);
+}
 
-void Keyspace::end_reweighing(Table& t, const Found& found) {
+[[gnu::noinline]] void Keyspace::end_reweighing(Table& t, const Found& found) {
   const MapWeight weight = weight_of(found);
   add_weight(t, found->map(), weight - parts_->weight_before);
   if (weight.cold != parts_->weight_before.cold &&
