@@ -66,6 +66,12 @@ Outcome Call::perform_command() {
   });
 }
 
+[[gnu::always_inline]] inline Outcome Call::perform_plain() {
+  Context cx = context();
+  cx.spec.run(cx, request_.args);
+  return Outcome::kRan;
+}
+
 // `tier`: nullptr if no value is cold.
 Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   if (tier == nullptr || tier->bring_up()) return perform_command();
@@ -105,15 +111,14 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   if (!server_.write_guards.has_gates() || keys.reading() != nullptr) return perform_command();
   if (server_.tier != nullptr && !needs_no_tier(request_, keys, server_))
     return perform_with_tier(script, wait);
-  return needs_stores() ? perform_with_stores(script, wait, nullptr) : perform_command();
+  if (needs_stores()) return perform_with_stores(script, wait, nullptr);
+  return keys.effects() != nullptr ? perform_command() : perform_plain();
 }
 
 [[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, StoreWait* wait) {
   if (keys.effects() != nullptr || server_.write_guards.has_gates()) [[unlikely]]
     return perform_watched(script, wait);
-  Context cx = context();
-  cx.spec.run(cx, request_.args);
-  return Outcome::kRan;
+  return perform_plain();
 }
 
 // A reader needs no scope, since it runs alone if it meets something that has expired.

@@ -75,6 +75,7 @@ class Call {
   bool read_needs_gate(const Key& key, bool is_there) const;
   Outcome perform_importing(const ScriptRights* script, StoreWait* wait);
   Outcome perform_command();
+  Outcome perform_plain();  // the same while nobody listens
   Awaits awaits_of_keys(const Effects& effects) const;
   Context context();
   void add_own_shards(ModeScope& scope);

@@ -73,7 +73,7 @@ void for_each_needed_stub(const AdmissionRequest& q, F f) {
 }  // namespace
 
 // The table keeps the result of the lookup for the command.
-bool needs_no_tier(const Request& request, Keys& keys, const Server& server) {
+[[gnu::flatten]] bool needs_no_tier(const Request& request, Keys& keys, const Server& server) {
   const CommandSpec& spec = *request.spec;
   if (spec.route == Route::kLoop) return true;
   if (request.args.key_count() != 1 || spec.route != Route::kKeys || !spec.key_uses.empty() ||
