@@ -8,7 +8,6 @@
 #include "executor/admission/demotion_round.h"
 #include "executor/admission/eviction.h"
 #include "executor/admission/request_keys.h"
-#include "executor/cold/loading.h"
 #include "executor/cold/loop_reads.h"
 #include "executor/home_loop.h"
 #include "keyspace/cold/cold_values.h"
@@ -246,7 +245,7 @@ TierGate::~TierGate() {
   if (!has_run_ || q_.server.tier->forced() == tier::Forced::kNo) return;
   for_each_access(q_, [this](const KeyAccess& access) {
     const Key key = access.key();
-    if (is_reachable(q_, access, key)) demote_if_forced(q_.keys->at(key), access.db, key);
+    if (is_reachable(q_, access, key)) q_.keys->at(key).cold_values().demote_anyway(access.db, key);
   });
 }
 
