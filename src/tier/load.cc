@@ -79,10 +79,6 @@ bool Load::add_waiter(const LoadGroupPointer& group) {
 
 // ---- groups
 
-LoadGroup::~LoadGroup() {
-  if (table_ != nullptr) table_->released_ += bytes_;
-}
-
 void LoadGroup::add(LoadPointer load) {
   DEBUG_ASSERT(table_ == nullptr);
   bytes_ += load->weight();

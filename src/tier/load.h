@@ -97,7 +97,9 @@ class Load : public std::enable_shared_from_this<Load> {
 // the order in which they came. A group keeps its share until it is destroyed.
 class LoadGroup {
  public:
-  virtual ~LoadGroup();
+  virtual ~LoadGroup() {
+    if (table_ != nullptr) table_->released_ += bytes_;
+  }
 
   // -- one thread, before a Reader gets the group
   void add(LoadPointer load);
