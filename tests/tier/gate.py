@@ -205,6 +205,19 @@ def test_changes_during_a_read(stage: Stage) -> None:
     assert user.read() == b"OK" and is_error(user.read(), "NOPERM")
 
 
+def test_pause_during_a_read(stage: Stage) -> None:
+    """a write whose value arrives during CLIENT PAUSE waits for its end"""
+    node = stage.server(faulty=True)
+    node.write_cold("key")
+    with node.disk.having(Fault.READS_HANG):
+        writer = waiting_client(stage, node, "APPEND key +")
+        node.order("CLIENT", "PAUSE", 600_000, "WRITE")
+    for _ in range(3):
+        assert node.ask("GET", "key") == value_of("key")
+    node.order("CLIENT", "UNPAUSE")
+    assert writer.read() == VALUE_BYTES + 1
+
+
 def test_disconnect_during_a_read(stage: Stage) -> None:
     """clients that leave or are killed give their loads back, and the other waiters get the values"""
     node = stage.server(faulty=True)
