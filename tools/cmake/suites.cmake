@@ -132,7 +132,8 @@ set_tests_properties(compressed_values compressed_caches differ_with_compression
 set(sanitized_tier replica_reads_ahead replica_promoted_in_wait move_damage
     model_always_cold commands_without_value exec_and_scripts changes_during_a_read
     disconnect_during_a_read shutdown_during_a_read damage_evicts reads_time_out writes_time_out)
-set(long_tier move_target_disk replica_failing_writes replica_torn_transaction store_load_limits)
+set(long_tier move_target_disk replica_failing_writes replica_torn_transaction store_load_limits
+    log_of_ten_times_the_memory start_with_one_busy_thread import_demotes tenfold_one_loop)
 add_test(NAME cold_values COMMAND ${suite} tier ${sanitized_tier}
          --binary $<TARGET_FILE:cobnut> --libraries $<TARGET_FILE_DIR:tier_faults>)
 add_test(NAME tiered_servers COMMAND ${suite} tier --except ${sanitized_tier} ${long_tier}
