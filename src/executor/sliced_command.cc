@@ -10,6 +10,7 @@
 #include "executor/shard_entry.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/wait_reason.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 
 namespace cobnut {
@@ -153,8 +154,8 @@ void SlicedCommand::visit_next(Keyspace& keyspace) {
   if (!needs_value(*found.entry)) return visit(db, key, *found.entry);
   const WholeEntry whole(keyspace, *found.entry);
   if (whole) return visit(db, key, *whole);
-  if (const std::string error = evict_or_blame(keyspace, db, key, whole.fault()); !error.empty())
-    fail(error);
+  if (const UnreadValue unread(key.bytes, whole.fault()); !unread.evict(keyspace, db))
+    fail(unread.error());
 }
 
 // False: the shard has no more keys.

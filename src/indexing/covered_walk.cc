@@ -1,6 +1,7 @@
 #include "indexing/covered_walk.h"
 
 #include "base/clock.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 
 namespace cobnut::indexing {
@@ -50,12 +51,11 @@ Result<bool> CoveredWalk::visit_next(Keyspace& keyspace, const Visit& visit) {
   if (entry != nullptr && is_wanted(*entry)) {
     if (const WholeEntry whole(keyspace, *entry); whole) {
       goes_on = visit({key, *whole, keyspace.now_ms()});
-    } else if (reads_ == ColdReads::kInPlace) {
-      return Error{blame_key(key.bytes, whole.fault())};
-    } else if (std::string error = evict_or_blame(keyspace, 0, key, whole.fault());
-               !error.empty()) {
+    } else if (const UnreadValue unread(key.bytes, whole.fault()); reads_ == ColdReads::kInPlace) {
+      return Error{unread.error()};
+    } else if (!unread.evict(keyspace, 0)) {
       chosen_.look_again();
-      return Error{std::move(error)};
+      return Error{unread.error()};
     }
   }
   chosen_.pop();

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 #include "search/match/listings.h"
 #include "search/run/local_finder.h"
@@ -237,7 +238,7 @@ void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& ke
   } else if (whole.fault() == tier::Fault::kDamaged && task_.may_rest()) {
     reads.damaged.emplace_back(key.key.bytes);
   } else {
-    task_.fail(blame_key(key.key.bytes, whole.fault()));
+    task_.fail(UnreadValue(key.key.bytes, whole.fault()).error());
   }
 }
 
@@ -247,9 +248,10 @@ void IndexView::evict_damaged(Keyspace& keyspace, const Key& key) {
   const Entry* const entry = keyspace.reader(0).find(key);
   if (entry == nullptr) return;
   const tier::Fault fault = WholeEntry(keyspace, *entry).fault();
-  if (fault == tier::Fault::kNone) return task_.fail(blame_key(key.bytes, tier::Fault::kDamaged));
-  if (std::string error = evict_or_blame(keyspace, 0, key, fault); !error.empty())
-    task_.fail(std::move(error));
+  if (fault == tier::Fault::kNone)
+    return task_.fail(UnreadValue(key.bytes, tier::Fault::kDamaged).error());
+  if (const UnreadValue unread(key.bytes, fault); !unread.evict(keyspace, 0))
+    task_.fail(unread.error());
 }
 
 // O10: a row waits until the store has the write that it shows.

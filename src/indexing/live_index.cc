@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "executor/held_shards.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 #include "search/document/key_content.h"
 
@@ -83,7 +84,7 @@ Result<Document> LiveIndex::document_of(const ChangedKey& changed) const {
                     .expiry_ms = entry->has_expiry() ? entry->expiry_ms() : Document::kNoExpiry};
   }
   const WholeEntry whole(keyspace, *entry);
-  if (!whole) return Error{blame_key(key.bytes, whole.fault())};
+  if (!whole) return Error{UnreadValue(key.bytes, whole.fault()).error()};
   return extractor.extract({key, *whole, keyspace.now_ms()});
 }
 

@@ -259,7 +259,7 @@ def test_migrate_faults(stage: Stage) -> None:
     assert target.ask("TTL", "key:0") > 0
     source.damage(value_of("bad"))
     reply = migrate(source, target, ["bad", "other"])
-    assert is_error(reply, "TIER") and "(key bad)" in str(reply), reply
+    assert is_error(reply, "TIER") and "(key 'bad')" in str(reply), reply
     assert sorted(source.ask("KEYS", "*")) == [b"bad", b"slow"]
     source.order("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     assert migrate(source, target, ["bad"]) == b"OK"
@@ -276,7 +276,7 @@ def test_move_damage(stage: Stage) -> None:
     write(source, model := values(100, TAG))
     source.make_cold(*model)
     source.damage(model.pop(bad := f"{TAG}7"))
-    assert f"(key {bad})" in fail_move(stage, source, target)
+    assert f"(key '{bad}')" in fail_move(stage, source, target)
     assert moves.owns(source) and source.ask("EXISTS", bad) == 1
     source.order("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     moves.move(stage, source, target)

@@ -12,10 +12,10 @@
 #include "cluster/migrate/migrate_link.h"
 #include "cluster/migrate/migrator.h"
 #include "cluster/migrate/slot_control.h"
-#include "cluster/migrate/unread_value.h"
 #include "executor/cold/read_ahead.h"
 #include "executor/held_shards.h"
 #include "executor/remove_key.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 #include "process/cluster_errors.h"
 #include "rdb/codec.h"
@@ -235,7 +235,7 @@ class Transfer {
         if (!found) continue;
         const WholeEntry whole(keyspace, *found.entry);
         if (!whole) {
-          const UnreadValue unread{std::string(left.front().bytes), whole.fault()};
+          const UnreadValue unread(left.front().bytes, whole.fault());
           if (!unread.evict(keyspace, order_.db)) fail(unread.error());
         } else if (std::optional<Copy> copy = copy_to_migrate(left.front(), *whole, now_ms)) {
           bytes += copy->payload.size();

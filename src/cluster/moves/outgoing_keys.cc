@@ -5,10 +5,10 @@
 
 #include "base/clock.h"
 #include "cluster/migrate/slot_control.h"
-#include "cluster/migrate/unread_value.h"
 #include "command/record_content.h"
 #include "command/value_record.h"
 #include "executor/held_shards.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 #include "keyspace/scopes.h"
 #include "persist/dump/dump_file.h"
@@ -27,7 +27,7 @@ void append_words(std::string& to, std::initializer_list<Bytes> words) {
 std::optional<UnreadValue> append_key(std::string& to, const Keyspace& home, Bytes name,
                                       const Entry& entry) {
   const WholeEntry whole(home, entry);
-  if (!whole) return UnreadValue{std::string(name), whole.fault()};
+  if (!whole) return UnreadValue(name, whole.fault());
   append_value_record(to, record_of_key(home, home.now_ms(), 0, name, entry), *whole);
   if (entry.stays()) append_words(to, {"stick", name});
   return std::nullopt;
@@ -112,7 +112,7 @@ void OutgoingKeys::walk() {
     }
     walk.is_over = is_over;
     for (const UnreadValue& value : unread) {
-      if (!value.evict(keyspace, 0)) fail(value.error());
+      if (!value.evict(keyspace, 0)) fail(value.logged_error());
     }
     add(records);
   });
@@ -128,7 +128,7 @@ void OutgoingKeys::add_key(Bytes name) {
   Keyspace& keyspace = server_.shards.of(key.position).keyspace;
   std::string records;
   if (const std::optional<UnreadValue> unread = append_key_or_del(records, keyspace, key)) {
-    if (!unread->evict(keyspace, 0)) return fail(unread->error());
+    if (!unread->evict(keyspace, 0)) return fail(unread->logged_error());
     append_words(records, {"del", name});
   }
   add(records);
@@ -194,7 +194,7 @@ void OutgoingKeys::hear(const Effects& effects) {
     const Key key(name);
     Keyspace& home = server_.shards.of(key.position).keyspace;
     const NothingDue still(home);  // a listener may remove no key
-    if (const auto unread = append_key_or_del(records, home, key)) fail(unread->error());
+    if (const auto unread = append_key_or_del(records, home, key)) fail(unread->logged_error());
   }
   if (!records.empty()) add(records);
 }

@@ -19,8 +19,9 @@
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
-#include "executor/cold/chosen_keys.h"
 #include "executor/cold/loading.h"
+#include "executor/cold/read_ahead.h"
+#include "keyspace/cold/unread_value.h"
 #include "keyspace/cold/whole_entry.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/scopes.h"
@@ -58,7 +59,7 @@ Status for_each_whole(const Keyspace& keyspace, int db, const KeyReader::Visit& 
     bytes = 0;
     for (const Entry* stub : std::exchange(stubs, {})) {
       const WholeEntry whole(keyspace, *stub);
-      if (!whole) return Error{blame_key(stub->key(), whole.fault())};
+      if (!whole) return Error{UnreadValue(stub->key(), whole.fault()).error()};
       visit(stub->key(), *whole);
     }
     return Ok{};
@@ -100,7 +101,7 @@ void debug_digest_value(Context& cx, Args args) {
     rdb::Digest digest;
     if (const Found found = cx.keys.peek(key)) {
       const WholeEntry whole(cx.keys.at(key), *found.entry);
-      if (!whole) return cx.reply.error(blame_key(word, whole.fault()));
+      if (!whole) return cx.reply.error(UnreadValue(word, whole.fault()).error());
       digest = rdb::value_digest(*whole, cx.keys.now_ms());
     }
     digests.push_back(digest.hex());

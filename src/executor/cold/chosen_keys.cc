@@ -1,9 +1,7 @@
 #include "executor/cold/chosen_keys.h"
 
-#include "base/text.h"
 #include "executor/cold/loop_reads.h"
 #include "executor/home_loop.h"
-#include "keyspace/eviction/evictor.h"
 #include "tier/load.h"
 
 namespace cobnut {
@@ -34,16 +32,6 @@ bool ChosenKeys::await_reads(HomeLoop& home, std::function<void()> goes_on) {
     then();
   });
   return true;
-}
-
-std::string evict_or_blame(Keyspace& keyspace, int db, const Key& key, tier::Fault fault) {
-  if (fault == tier::Fault::kDamaged && keyspace.evictor().evict_if_allowed(db, key)) return {};
-  return blame_key(key.bytes, fault);
-}
-
-std::string blame_key(Bytes key, tier::Fault fault) {
-  constexpr size_t kKeyBytesShown = 128;
-  return std::string(tier::error_of(fault)) + " (key '" + printable(key, kKeyBytesShown) + "')";
 }
 
 }  // namespace cobnut

@@ -45,9 +45,4 @@ class ChosenKeys {
   std::vector<std::shared_ptr<tier::Load>> batch_;
 };
 
-// For a key whose value cannot be read. Evicts it if the value is lost and its policy allows that.
-// Otherwise it returns the error, which names the key. REQUIRES: changes are recorded (I19).
-std::string evict_or_blame(Keyspace& keyspace, int db, const Key& key, tier::Fault fault);
-std::string blame_key(Bytes key, tier::Fault fault);
-
 }  // namespace cobnut
