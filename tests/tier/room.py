@@ -109,6 +109,26 @@ def test_tier_turned_off(stage: Stage) -> None:
     assert node.ask("DBSIZE") == len(stored)
 
 
+def test_promoting_writes_need_memory(stage: Stage) -> None:
+    """HDEL of a cold hash gets -OOM in full memory, also as a script's first write; deleting the key still works"""
+    node = stage.server()
+    keys = [f"hash:{number}" for number in range(4)]
+    send(node, [("HSET", key, "a", 1, "b", 2) for key in ("hot", *keys)])
+    node.make_cold(*keys)
+    node.order("MAP.SET", "*", "tier", "no")
+    node.order("CONFIG", "SET", "maxmemory", 1)
+    hdel = "return redis.call('HDEL', KEYS[1], 'a')"
+    assert is_error(node.ask("HDEL", keys[0], "a"), "OOM")
+    assert is_error(node.ask("EVAL", hdel, 1, keys[0]), "OOM")
+    caught = "redis.pcall('HDEL', KEYS[1], 'a'); return redis.call('DEL', KEYS[1])"
+    assert is_error(node.ask("EVAL", caught, 1, keys[0]), "OOM")
+    assert node.ask("EVAL", "return redis.call('HLEN', KEYS[1])", 1, keys[0]) == 2 and node.is_cold(keys[0])
+
+    assert node.ask("EVAL", hdel, 1, "hot") == 1
+    assert node.ask("EVAL", f"#!lua flags=allow-oom\n{hdel}", 1, keys[1]) == 1
+    assert node.ask("EVAL", f"redis.call('DEL', KEYS[2]); {hdel}", 2, keys[2], keys[3]) == 1  # I36
+
+
 def test_mget_of_everything(stage: Stage) -> None:
     """a request that needs more than the loads may take gets -OOM, and smaller ones take turns"""
     node = stage.server()

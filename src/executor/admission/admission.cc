@@ -16,6 +16,7 @@
 #include "executor/admission/map_limits.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
+#include "executor/cold/tier_gate.h"
 #include "rdb/format.h"
 
 namespace cobnut {
@@ -152,6 +153,12 @@ Bytes slots_are_here(const AdmissionRequest& q) {
 [[gnu::always_inline]] inline Bytes has_memory(const AdmissionRequest& q) {
   if (!(q.flags() & kDenyOom) || q.client.over_limit) return {};
   if (q.server.options.current().maxmemory == 0) return {};
+  return memory_admits(q.request, q.keys, q.server) ? Bytes() : err::kOutOfMemory;
+}
+
+// TierGate judges this for a command and for EXEC. A script's writes are not known that early.
+Bytes script_may_promote(const AdmissionRequest& q) {
+  if (q.client.over_limit || q.server.tier == nullptr || !grows_by_promotion(q)) return {};
   return memory_admits(q.request, q.keys, q.server) ? Bytes() : err::kOutOfMemory;
 }
 
@@ -292,6 +299,7 @@ constexpr Check kChecks[] = {
     {kEachCommand, ways({kScript}), slots_are_here},
     {kEachCommand, ways({kScript}), script_declared_keys},
     {kOnce, kNeedingMemory, has_memory},
+    {kOnce, ways({kScript}), script_may_promote},
     {kOnce, ways({kQueue}), queue_has_memory},
     {kOnce, kWriting, takes_writes},
     {kOnce, ways({kQueue, kTransaction}), replicas_know_type},

@@ -50,6 +50,12 @@ bool records_whole_value(const Server& server, const KeyAccess& access) {
   return store != nullptr && store->writes() && access.needs_old();
 }
 
+// Such a write, as HDEL, needs memory only if its value is cold.
+bool grows_if_cold(const Server& server, const KeyAccess& access) {
+  return (access.spec.flags & (kWrite | kDenyOom)) == kWrite && access.needs_value() &&
+         server.tier->forced() == tier::Forced::kNo;
+}
+
 // Calls f(const KeyAccess&, const Key&, const Keyspace&, const Entry&) for each stub whose value
 // the request needs.
 template <typename F>
@@ -81,6 +87,14 @@ void for_each_needed_stub(const AdmissionRequest& q, F f) {
   const Key key = request.args.key();
   const Found found = keys.at(key).stored(keys.db(), key);
   return !found || !found->is_cold();
+}
+
+bool grows_by_promotion(const AdmissionRequest& question) {
+  bool grows = false;
+  for_each_needed_stub(question, [&](const KeyAccess& access, const auto&...) {
+    grows |= grows_if_cold(question.server, access);
+  });
+  return grows;
 }
 
 void add_cold_values(const AdmissionRequest& question, size_t bytes_max, ReadAhead& ahead) {
@@ -124,14 +138,12 @@ TierGate::Verdict TierGate::open() {
 // Each stub once, in the order of addresses. The loads of an earlier call stay until it has ended.
 void TierGate::find_stubs() {
   const std::vector<Cold> before = std::exchange(cold_, {});
-  const bool is_admitted_once = q_.client.never_waits || q_.client.over_limit ||  // I36
-                                q_.server.tier->forced() != tier::Forced::kNo;
+  const bool is_admitted_once = q_.client.never_waits || q_.client.over_limit;  // I36
   for_each_needed_stub(
       q_, [&](const KeyAccess& access, const Key& key, const Keyspace&, const Entry& entry) {
         const tier::Stub stub = entry.stub();
         cold_.push_back({q_.server.tier->loads.join(stub), key, access.db, stub, entry.type()});
-        needs_admission_ |= (access.spec.flags & (kWrite | kDenyOom)) == kWrite &&
-                            !is_admitted_once && access.needs_value();
+        needs_admission_ |= !is_admitted_once && grows_if_cold(q_.server, access);
       });
   if (cold_.size() < 2) return;
   std::ranges::sort(cold_, {}, &Cold::address);

@@ -26,6 +26,9 @@ namespace cobnut {
 // The usual case, in a few instructions: a request for one key that is not cold.
 bool needs_no_tier(const Request& request, Keys& keys, const Server& server);
 
+// Whether a write without kDenyOom needs memory all the same, because it promotes a cold value.
+bool grows_by_promotion(const AdmissionRequest& question);
+
 // For a request in a batch, which cannot wait there: adds the loads that it will need, while
 // `ahead` stays below so many bytes.
 void add_cold_values(const AdmissionRequest& question, size_t bytes_max, ReadAhead& ahead);
