@@ -199,7 +199,8 @@ def test_import_demotes(stage: Stage) -> None:
 def test_fault_fails_a_start(stage: Stage) -> None:
     """Neither log-corrupt nor the eviction policy lets it lose the change."""
     for change in ("APPEND", "victim", "!"), ("RENAME", "victim", "other"):
-        node = stage.server(*LOGGED, "--log-corrupt", "skip", "--maxmemory-policy", "allkeys-lru",
+        # A second thread could fill the write buffers first, and the victim would stay in memory.
+        node = stage.server(*LOGGED, "--threads", 1, "--log-corrupt", "skip", "--maxmemory-policy", "allkeys-lru",
                             "--tier-debug", "always", faulty=True)
         write(node, {"victim": value_of("victim", size=20_000)})
         node.fill(2, size=LONG_BYTES)

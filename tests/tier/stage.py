@@ -125,7 +125,7 @@ class TierNode(Node):
         key = (tag_of(int(writer.entry().slots[0].partition("-")[0])) if is_clustered else "") + "filler"
 
         def run(*request: object) -> None:
-            send(writer, [request])
+            send(writer, [request, ("WAIT", 1, 0)] if master else [request])  # INFO counts a write only later
             if master:
                 await_sync(master, self)
 
