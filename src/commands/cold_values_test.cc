@@ -5,7 +5,6 @@
 #include <deque>
 #include <map>
 #include <random>
-#include <set>
 
 #include "commands/test_requests.h"
 #include "commands/test_views.h"
@@ -182,7 +181,7 @@ class ColdWalk : TieredServer {
     next_shard_.reset();
   }
 
-  // T2. Beside the loads, the collector and the open buffer of each lane have a pin.
+  // T2. Kept stubs, reads under way, the collector and the open buffer of each lane have a pin.
   void check_counts() {
     const tier::Geometry& geometry = tier->geometry;
     std::vector<size_t> named(geometry.segments), counted;
@@ -201,12 +200,13 @@ class ColdWalk : TieredServer {
       pins += tier->segments.pins_of(i);
       unused += counted.back() + tier->segments.pins_of(i) == 0;
     }
-    std::set<uint64_t> loads;
-    for (const Kept& kept : kept_) loads.insert(kept.stub.entry().stub().address);
+    size_t reads = 0;  // some may not have begun
+    for (const Kept& kept : kept_)
+      reads += !kept.ahead.empty() && !kept.ahead.signal()->has_fired();
     const size_t lanes = size_t{unused < geometry.segments} + size_t{tier->stats.copied_bytes > 0};
     REQUIRE(counted == named);
-    REQUIRE(pins >= loads.size() + lanes + size_t{next_shard_.has_value()});
-    REQUIRE(pins <= kept_.size() + lanes + size_t{next_shard_.has_value()});
+    REQUIRE(pins >= kept_.size() + lanes + size_t{next_shard_.has_value()});
+    REQUIRE(pins <= kept_.size() + reads + lanes + size_t{next_shard_.has_value()});
     REQUIRE(unused == tier->segments.free_count());
   }
 

@@ -12,14 +12,15 @@ LoadPointer LoadTable::join(const Stub& stub) {
   Stripe& stripe = stripe_of(stub);
   const MutexLock lock(stripe.mutex);
   Load*& listed = stripe.loads[stub.address];
-  LoadPointer load = listed == nullptr ? nullptr : listed->weak_from_this().lock();
-  if (load == nullptr) load = std::make_shared<Load>(*this, stub, segments_.pin(stub.address));
+  LoadPointer load =
+      listed != nullptr && listed->is_of(stub) ? listed->weak_from_this().lock() : nullptr;
+  if (load == nullptr) load = std::make_shared<Load>(*this, stub);
   listed = load.get();
   return load;
 }
 
 LoadPointer LoadTable::replace(const Stub& stub) {
-  LoadPointer load = std::make_shared<Load>(*this, stub, segments_.pin(stub.address));
+  LoadPointer load = std::make_shared<Load>(*this, stub);
   Stripe& stripe = stripe_of(stub);
   const MutexLock lock(stripe.mutex);
   stripe.loads[stub.address] = load.get();
@@ -40,9 +41,18 @@ void Load::leave_table(LoadTable::Stripe& stripe) {
   if (listed != stripe.loads.end() && listed->second == this) stripe.loads.erase(listed);
 }
 
+bool Load::is_of(const Stub& stub) const {
+  return stub.address == stub_.address && table_.segments_.generation(stub.address) == generation_;
+}
+
 Bytes Load::value() const {
   ASSERT(has_value());
   return {value_data(), stub_.value_bytes};
+}
+
+bool Load::pin() {
+  pin_ = table_.segments_.try_pin(stub_.address, generation_);
+  return static_cast<bool>(pin_);
 }
 
 bool Load::prepare(size_t block_bytes) {
@@ -61,6 +71,7 @@ bool Load::is_intact() const {
 
 void Load::end(Fault fault) {
   ASSERT(!has_ended());
+  pin_ = {};
   LoadTable::Stripe& stripe = table_.stripe_of(stub_);
   MutexLock lock(stripe.mutex);
   fault_ = fault;

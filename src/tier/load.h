@@ -3,6 +3,9 @@
 // hands nothing over: it only keeps the loads until they were used. A record never changes, so no
 // write has to cancel a load (T1).
 //
+// A load pins its segment only while it is read (T2). So whoever keeps one may wait for a free
+// segment. A load whose segment was freed is never found again, since no stub names its record.
+//
 // Any thread.
 #pragma once
 
@@ -28,8 +31,8 @@ class LoadTable {
   explicit LoadTable(Segments& segments) : segments_(segments) {}
 
   // -- REQUIRES: the stub is that of an entry, or its segment is pinned
-  // The load of this value, which may be new. Until a Reader begins it, it has no buffer, and only
-  // keeps the record. A load that has failed is not found again.
+  // The load of this value, which may be new. Until a Reader begins it, it has no buffer. A load
+  // that has failed is not found again.
   LoadPointer join(const Stub& stub);
   LoadPointer replace(const Stub& stub);  // a new one in any case
 
@@ -54,11 +57,15 @@ class LoadTable {
 class Load : public std::enable_shared_from_this<Load> {
  public:
   // `is_value`: false for the bytes from the stub's address on, which have no checksum.
-  Load(LoadTable& table, const Stub& stub, Pin pin, bool is_value = true)
-      : table_(table), stub_(stub), pin_(std::move(pin)), is_value_(is_value) {}
+  Load(LoadTable& table, const Stub& stub, bool is_value = true)
+      : table_(table),
+        stub_(stub),
+        generation_(table.segments_.generation(stub.address)),
+        is_value_(is_value) {}
   ~Load();
 
   const Stub& stub() const { return stub_; }
+  bool is_of(const Stub& stub) const;  // REQUIRES: as LoadTable::join()
   bool has_ended() const { return has_ended_.load(std::memory_order_acquire); }
   Fault fault() const { return has_ended() ? fault_ : Fault::kNone; }
   bool has_value() const { return has_ended() && fault_ == Fault::kNone; }
@@ -72,6 +79,7 @@ class Load : public std::enable_shared_from_this<Load> {
 
   // -- for the Reader that has claimed it
   bool claim() { return !is_claimed_.exchange(true); }
+  bool pin();                        // until end(). False: the record is gone
   bool prepare(size_t block_bytes);  // False: no memory
   uint64_t value_address() const { return stub_.address + (is_value_ ? kRecordHeaderBytes : 0); }
   char* value_data() const { return read_.buffer + (value_address() - read_.offset); }
@@ -83,11 +91,12 @@ class Load : public std::enable_shared_from_this<Load> {
 
   LoadTable& table_;
   const Stub stub_;
-  const Pin pin_;
+  const uint64_t generation_;  // of its segment
   const bool is_value_;
   std::atomic<bool> is_claimed_{false}, has_ended_{false};
   Fault fault_ = Fault::kNone;
   uint8_t failures_ = 0;
+  Pin pin_;
   Blocks blocks_;
   DiskRead read_;
   std::vector<LoadGroupPointer> waiters_;  // the mutex of its stripe guards them

@@ -70,7 +70,9 @@ void Reader::claim(std::span<const LoadPointer> loads) {
 
 // False: it has ended.
 bool Reader::needs_disk(Load& load) {
-  if (!load.prepare(tier_.disk_->block_bytes())) {
+  if (load.is_value_ && !load.pin()) {
+    load.end(Fault::kGone);
+  } else if (!load.prepare(tier_.disk_->block_bytes())) {
     load.end(Fault::kNoMemory);
   } else if (load.is_value_ && tier_.writer.copy_if_buffered(load.stub_, load.value_data())) {
     load.end(Fault::kNone);

@@ -40,6 +40,11 @@ Pin Segments::pin(uint64_t address) {
   return {*this, index_of(address)};
 }
 
+Pin Segments::try_pin(uint64_t address, uint64_t generation) {
+  Pin pin = pin_unless_free(index_of(address));
+  return this->generation(address) == generation ? std::move(pin) : Pin();
+}
+
 Pin Segments::pin_unless_free(size_t index) {
   for (uint64_t count = all_[index].count.load(); count != 0;) {
     if (all_[index].count.compare_exchange_weak(count, count + kPin)) return {*this, index};
@@ -66,6 +71,7 @@ Pin Segments::open(size_t spared) {
   const size_t index = free_.back();
   free_.pop_back();
   free_count_--;
+  all_[index].generation++;  // before try_pin() can succeed
   all_[index].count.store(kPin);
   return {*this, index};
 }

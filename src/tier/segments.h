@@ -1,7 +1,7 @@
 // Which parts of the file are in use. A segment is free, open or sealed. It counts the bytes that
 // stubs name, and its pins. It is free again at the moment at which both reach zero (T2).
 //
-// Any thread. Cost: 40 bytes a segment.
+// Any thread. Cost: 48 bytes a segment.
 #pragma once
 
 #include <atomic>
@@ -51,6 +51,10 @@ class Segments {
   void add_stub(const Stub& stub);
   void remove_stub(const Stub& stub);
   Pin pin(uint64_t address);
+  // How often the segment was opened. Together with an address, it names one record for ever.
+  uint64_t generation(uint64_t address) const { return all_[index_of(address)].generation.load(); }
+
+  Pin try_pin(uint64_t address, uint64_t generation);  // nothing: the segment was freed since then
 
   // -- for the writer
   Pin open(size_t spared);  // nothing, if only `spared` segments are free
@@ -76,6 +80,7 @@ class Segments {
 
   struct Segment {
     std::atomic<uint64_t> count{0};  // bytes of stubs, and kPin for each pin
+    std::atomic<uint64_t> generation{0};
     // mutex_ guards the others.
     uint64_t sealed_as = 0;  // its place among all that were sealed; 0: it is not sealed
     uint32_t end = 0, record_bytes = 0;

@@ -6,7 +6,7 @@
 namespace cobnut::tier {
 
 Bytes error_of(Fault fault) {
-  ASSERT(fault != Fault::kNone);
+  ASSERT(fault != Fault::kNone && fault != Fault::kGone);
   if (fault == Fault::kNoMemory) return err::kTierNoMemory;
   return fault == Fault::kDamaged ? err::kTierDamaged : err::kTierTimeout;
 }

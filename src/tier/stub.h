@@ -61,6 +61,7 @@ enum class Fault : uint8_t {
   kDamaged,   // two reads have failed, or their checksums have. The value is lost
   kTimeout,   // the disk does not answer. The value may come back
   kNoMemory,  // for the value
+  kGone,      // no stub names the record any more, so no reader of a key sees this
 };
 
 Bytes error_of(Fault fault);  // the reply to a client. REQUIRES: there is a fault

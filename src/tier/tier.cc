@@ -62,7 +62,7 @@ LoadPointer Tier::read_in_place(const Stub& stub) {
 
 LoadPointer Tier::read_bytes(uint64_t address, size_t bytes) {
   const Stub range{.address = address, .value_bytes = static_cast<uint32_t>(bytes)};
-  LoadPointer load = std::make_shared<Load>(loads, range, Pin(), false);
+  LoadPointer load = std::make_shared<Load>(loads, range, false);
   read({&load, 1});
   return load;
 }

@@ -87,17 +87,39 @@ TEST_CASE("tier: values of each size come back from the buffer and from the disk
   CHECK(rig.tier->loads.memory_bytes() == 0);
 }
 
-TEST_CASE("tier: a segment is free when its last stub and its last load have gone") {
+TEST_CASE("tier: a segment is free when its last stub has gone and its last read has ended") {
   Rig rig;
   rig.put(40);
-  LoadPointer load = rig.tier->loads.join(rig.stubs[3]);
+  const auto group = rig.begin(*rig.reader, 3, 1);
   for (size_t i = 0; i < 32; i++) rig.tier->segments.remove_stub(rig.stubs[i]);
   CHECK(rig.tier->segments.free_count() == 30);
   rig.put(64);
-  CHECK(rig.read(3) == value_of(3));
-  load.reset();
+  Rig::finish(*rig.reader, *group);
+  CHECK(group->loads()[0]->value() == value_of(3));
   CHECK(rig.tier->segments.free_count() == 29);
   CHECK(rig.tier->segments.live_bytes() == 72 * 512);
+}
+
+TEST_CASE(
+    "tier: a kept load keeps no segment, and is not found for the next record at its address") {
+  Rig rig;
+  rig.put(40);
+  const LoadPointer ended = rig.tier->read_in_place(rig.stubs[3]);
+  const LoadPointer freed = rig.tier->loads.join(rig.stubs[4]);
+  const LoadPointer reused = rig.tier->loads.join(rig.stubs[5]);
+  for (size_t i = 0; i < 32; i++) rig.tier->segments.remove_stub(rig.stubs[i]);
+  rig.tier->read({&freed, 1});
+  CHECK(freed->fault() == Fault::kGone);
+
+  // Equal checksums put both loads into one stripe of the table.
+  rig.put(27);
+  const Stub twin = *rig.try_put(value_of(3));
+  REQUIRE(twin.address == rig.stubs[3].address);
+  CHECK(rig.tier->loads.join(twin) != ended);
+  rig.put(10);
+  rig.tier->read({&reused, 1});
+  CHECK(reused->fault() == Fault::kGone);
+  CHECK(rig.tier->stats.read_errors == 0);
 }
 
 TEST_CASE("tier: the collector gets the emptiest or the oldest segment, each once") {
@@ -129,6 +151,7 @@ TEST_CASE("tier: it is full at 90 %, and keeps two segments for the collector") 
   CHECK(large.tier->writer.room() == Room::kNo);
   CHECK(small.tier->segments.free_count() == 2);
   CHECK(small.tier->writer.room() == Room::kSoon);
+  CHECK(!small.tier->writer.await_buffer());
   CHECK(small.try_put("copy", Lane::kCopied).has_value());
   small.tier->settings.timeout_ms.store(1);
   CHECK(!small.tier->writer.await_room());

@@ -136,13 +136,20 @@ Room Writer::room(Lane lane) {
 Room Writer::room_locked(Lane lane) {
   if (is_failing() || segments_.live_bytes() * 100 > geometry_.file_bytes() * kFullPercent)
     return Room::kNo;
-  const size_t largest = round_up_to(
-      geometry_.page_bytes(), kRecordHeaderBytes + geometry_.value_bytes_max() + kKeyBytesMax);
-  if (buffered_bytes_ + largest > geometry_.buffered_bytes_max()) return Room::kSoon;
-  if (rest_of_segment(tails_[static_cast<size_t>(lane)]) >= largest ||
+  if (!has_buffer()) return Room::kSoon;
+  if (rest_of_segment(tails_[static_cast<size_t>(lane)]) >= largest_buffer() ||
       segments_.free_count() > spared_by(lane))
     return Room::kYes;
   return has_starved() ? Room::kNo : Room::kSoon;
+}
+
+size_t Writer::largest_buffer() const {
+  return round_up_to(geometry_.page_bytes(),
+                     kRecordHeaderBytes + geometry_.value_bytes_max() + kKeyBytesMax);
+}
+
+bool Writer::has_buffer() {
+  return buffered_bytes_ + largest_buffer() <= geometry_.buffered_bytes_max();
 }
 
 // No segment has become free for the timeout. Snapshots or damaged records may keep them all.
@@ -163,6 +170,13 @@ bool Writer::await_room(Lane lane) {
   Room now;
   while ((now = room(lane)) == Room::kSoon) await_write(1);
   return now == Room::kYes;
+}
+
+bool Writer::await_buffer() {
+  const MutexLock lock(mutex_);
+  while (!has_buffer() && !is_failing())
+    has_written_.wait_for(mutex_, std::chrono::milliseconds(1));
+  return room_locked(Lane::kDemoted) == Room::kYes;
 }
 
 void Writer::await_write(int64_t most_ms) {

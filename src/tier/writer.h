@@ -2,7 +2,7 @@
 // One thread writes the full buffers in order. Until then they serve reads. A buffer whose write
 // fails stays, and is tried again each second.
 //
-// Any thread. Only await_room() and await_write() wait.
+// Any thread. Only the functions named await wait.
 #pragma once
 
 #include <array>
@@ -42,6 +42,7 @@ class Writer {
   std::optional<Appended> append(Lane lane, Bytes key, Bytes value);
   Room room(Lane lane = Lane::kDemoted);        // for a value of any size
   bool await_room(Lane lane = Lane::kDemoted);  // while it is kSoon. False: it is kNo
+  bool await_buffer();                          // the same, but false if a free segment is missing
   void await_write(int64_t most_ms);            // until the next write has ended
   bool is_idle();                               // all full buffers are on the disk
 
@@ -69,6 +70,8 @@ class Writer {
   };
 
   Room room_locked(Lane lane) NEEDS(mutex_);
+  size_t largest_buffer() const;
+  bool has_buffer() NEEDS(mutex_);
   bool has_starved() NEEDS(mutex_);
   bool begin_buffer(Lane lane, size_t record_bytes) NEEDS(mutex_);
   size_t rest_of_segment(const Tail& tail) const;

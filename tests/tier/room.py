@@ -1,11 +1,12 @@
 """Which values go down and come up, and what happens when memory, a map or the tier is full."""
+import random
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import compression, until
 from tests.harness.resp import is_error
 from tests.harness.values import check_values, fields_of, send, used_memory, write
 
-from .disk import SEGMENT_BYTES
+from .disk import SEGMENT_BYTES, Fault
 from .stage import MAXMEMORY, Stage, value_of, values
 
 SMALLEST_TIER = 128 * SEGMENT_BYTES
@@ -58,6 +59,24 @@ def test_full_tier_refuses(stage: Stage) -> None:
     node.await_state("ok")
     check_values(node, dict(list(stored.items())[1::2]) | node.fill(2, "new:", size=LARGE))
     assert node.figure("copied_bytes") > 0 and node.evicted() == 0
+
+
+def test_writers_await_the_collector(stage: Stage) -> None:
+    """clients, scripts and a replica change cold values faster than segments become free, and none waits for itself"""
+    master = stage.server("--tier-size", SMALLEST_TIER, faulty=True)  # no timeout ends a wait
+    stored = master.fill(6.5, size=LARGE)
+    replica = stage.replica(master, "--tier-size", SMALLEST_TIER, faulty=True)
+    keys, clients = random.Random(stage.seed).sample(list(stored), len(stored)), 32
+    with replica.disk.having(Fault.READS_HANG), ThreadPoolExecutor(clients) as pool:  # the replica falls behind
+        list(pool.map(lambda first: send(master, (("APPEND", key, "a") for key in keys[first::clients])),
+                      range(clients)))
+    script = "for _, key in ipairs(ARGV) do redis.call('APPEND', key, 'b') end"
+    scripts = [("EVAL", script, 0, *keys[first::clients]) for first in range(clients)]
+    send(master, [*scripts, ("WAIT", 1, 0)])
+    for node in master, replica:
+        check_values(node, {key: value + b"ab" for key, value in stored.items()})
+        assert node.figure("copied_bytes") > 0 and node.evicted() == 0
+        until("the memory is within its limit", lambda: used_memory(node) < 1.1 * MAXMEMORY)
 
 
 def test_max_size_demotes(stage: Stage) -> None:

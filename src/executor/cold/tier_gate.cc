@@ -172,7 +172,7 @@ bool TierGate::take_faults_of_wait() {
     if (load->fault() == tier::Fault::kNone) continue;
     const uint64_t address = load->stub().address;
     const auto cold = std::ranges::lower_bound(cold_, address, {}, &Cold::address);
-    if (cold != cold_.end() && cold->address() == address) cold->load = load;
+    if (cold != cold_.end() && load->is_of(cold->stub)) cold->load = load;
   }
   return true;
 }
@@ -228,6 +228,7 @@ bool TierGate::bring_up() {
   }
   for (Cold& cold : cold_) {
     Keyspace& keyspace = q_.keys->at(cold.key);
+    cold.pin = q_.server.tier->segments.pin(cold.address());
     cold.is_up =
         keyspace.cold_values().bring_up(cold.db, keyspace.stored(cold.db, cold.key), *cold.load);
     if (!cold.is_up) return refuse(err::kTierNoMemory);
@@ -282,6 +283,7 @@ bool TierGate::promotes(const Cold& cold, MapNumber map, int64_t promoted_bytes)
 
 // Other values of the shard go down for a promoted one. Inside EXEC they might be those of the next
 // command, so there the loops do it later. No hold stops a script, so it waits for the disk here.
+// It never waits for a free segment, since the collector needs the script's shards for that.
 void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   constexpr int64_t kBudgetUs = 10'000;
   Server& server = q_.server;
@@ -291,8 +293,8 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   const auto run = [&](DemotionRound round) {
     const auto bytes = static_cast<int64_t>(cold.load->weight());
     while (round.free_in_held(shard, bytes) == DemotionRound::End::kAwaitsDisk &&
-           q_.script != nullptr)
-      server.tier->writer.await_room();
+           q_.script != nullptr && server.tier->writer.await_buffer()) {
+    }
   };
   const MapTable& table = server.maps.in_force();
   if (table[map].max_bytes > 0) run({server, table, map, kBudgetUs});

@@ -20,6 +20,7 @@
 #include "command/key_access.h"
 #include "executor/admission/admission_request.h"
 #include "executor/waits/fetch.h"
+#include "tier/segments.h"
 
 namespace cobnut {
 
@@ -58,6 +59,7 @@ class TierGate {
     tier::Stub stub;
     Type type;
     bool is_up = false;
+    tier::Pin pin = {};  // keeps the record while the entry is no stub
     uint64_t address() const { return stub.address; }
   };
 

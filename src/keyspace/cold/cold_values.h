@@ -37,7 +37,7 @@ class ColdValues {
   tier::Fault promote_in_place(int db, const Key& key);       // the key may be hot or absent
   // The key, if it still has the value that bring_up() gave it.
   Found find_unchanged(int db, const Key& key, Type type, const tier::Load& load);
-  // One of these two follows for such a key.
+  // One of these two follows for such a key. put_back() REQUIRES a pin from before bring_up().
   void put_back(int db, Found found, const tier::Load& load);
   void keep(int db, Found found);
 

@@ -15,6 +15,6 @@ void WholeEntry::read(const Keyspace& keyspace, const Entry& stub) {
 }
 
 KeptStub::KeptStub(const Keyspace& keyspace, const Entry& stub)
-    : load_(keyspace.tier()->loads.join(stub.stub())), block_(EntryStore::detach(stub)) {}
+    : pin_(keyspace.tier()->segments.pin(stub.stub().address)), block_(EntryStore::detach(stub)) {}
 
 }  // namespace cobnut

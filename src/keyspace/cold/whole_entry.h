@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "keyspace/values/entry.h"
+#include "tier/segments.h"
 #include "tier/stub.h"
 
 namespace cobnut {
@@ -48,7 +49,7 @@ class KeptStub {
   const Entry& entry() const { return block_[0]; }
 
  private:
-  std::shared_ptr<tier::Load> load_;
+  tier::Pin pin_;
   std::unique_ptr<Entry[]> block_;
 };
 

@@ -194,7 +194,7 @@ void LogWalk::visit(const Name& name) {
 
 // ---- cold values (K6)
 
-// A batch does not wait long to fill up, since each load keeps a segment of the tier (T2).
+// A batch does not wait long to fill up, since a value that moves meanwhile is read in place.
 void LogWalk::read_ahead() {
   constexpr int64_t kGatherMsMax = 100;
   if (batch_ == Batch::kIsRead) return;
