@@ -53,7 +53,8 @@ std::string many_gets() {
 
 const Stay kStays[] = {
     {.what = "a script runs",
-     .sent = request({"EVAL", "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end", "0"}),
+     .sent =
+         request({"EVAL", "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end", "1", "a"}),
      .prepare = nothing,
      .has_begun =
          [](Scene& s) {
