@@ -234,7 +234,7 @@ Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item
     if (item.home != nullptr && item.record.db < item.home->databases())
       demote_if_forced(*item.home, item.record.db, item.key);
   }
-  ahead.clear();  // its loads keep segments, for which the demotion may wait
+  ahead.clear();  // frees the values before the demotion waits
   demote_loaded(server_, shards_);
   return Ok{};
 }
