@@ -242,11 +242,11 @@ class Unpacker {
 int unpack_from(lua_State* lua, int limit, double at) {
   size_t size = 0;
   const char* data = luaL_checklstring(lua, 1, &size);
-  if (at < 0 || limit < 0)
-    return luaL_error(lua, "Invalid request to unpack with offset of %d and limit of %d.",
-                      static_cast<int>(at), limit);
+  if (std::isnan(at) || at < 0 || limit < 0)
+    return luaL_error(lua, "Invalid request to unpack with offset of %f and limit of %d.", at,
+                      limit);
   if (at > static_cast<double>(size))
-    return luaL_error(lua, "Start offset %d greater than input length %d.", static_cast<int>(at),
+    return luaL_error(lua, "Start offset %f greater than input length %d.", at,
                       static_cast<int>(size));
   Unpacker unpacker(lua, data, size, static_cast<size_t>(at));
   const bool all = limit == 0;

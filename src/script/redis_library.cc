@@ -48,7 +48,7 @@ constexpr int kReplicate = 3;  // REPL_ALL: to the log and to replicas
 // Everything is kept and replicated, which a script can't change here.
 int set_repl(lua_State* lua) {
   if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.set_repl() requires one argument.");
-  const auto flags = static_cast<int>(lua_tonumber(lua, 1));
+  const lua_Integer flags = lua_tointeger(lua, 1);
   if ((flags & ~kReplicate) != 0)
     return raise_error(
         lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");

@@ -122,6 +122,17 @@ TEST_CASE("scripts stay in their sandbox") {
 }
 
 // Earlier versions accepted `goto`, which Lua 5.1 does not know.
+TEST_CASE("scripts: cmsgpack refuses each offset outside of its input") {
+  TestServer t;
+  const auto error_at = [&](const std::string& offset) {
+    return t.run("eval \"return cmsgpack.unpack_one('abc', " + offset + ")\" 0");
+  };
+  for (const char* offset : {"-1", "-1/0", "0/0"})
+    CHECK(error_at(offset).find("Invalid request to unpack") != std::string::npos);
+  CHECK(error_at("4").find("Start offset 4 greater than input length 3.") != std::string::npos);
+  CHECK(error_at("1/0").find("Start offset inf greater") != std::string::npos);
+}
+
 TEST_CASE("functions: a stored library that does not load keeps its code, a client's is refused") {
   TestServer server;
   const std::string old =
