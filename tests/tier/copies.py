@@ -58,13 +58,13 @@ def is_linked(replica: TierNode) -> bool:
     return replica.info("replication")["master_link_status"] == "up"
 
 
-def check_copy(master: TierNode, replica: TierNode, full_syncs: int | None = 1) -> None:
+def check_copy(master: TierNode, replica: TierNode, full_syncs: int = 1, repeats: int = 0) -> None:
     with master.connect() as client:
         client.ok("SET last write")
         until("the replica has acknowledged all", lambda: client.call("WAIT", 1, 100) > 0)
     await_sync(master, replica)
     assert digest(replica) == digest(master)
-    assert full_syncs in (None, int(master.info("stats")["sync_full"]))
+    assert full_syncs <= int(master.info("stats")["sync_full"]) <= full_syncs + repeats
     assert "CRITICAL" not in replica.log()
 
 
@@ -154,7 +154,7 @@ def test_replica_promoted_in_wait(stage: Stage) -> None:
         replica.disk.await_hits()
         replica.order("REPLICAOF", "NO", "ONE")
     master.order("REPLICAOF", HOST, replica.port)
-    check_copy(replica, master, full_syncs=None)  # a sync that begins before the read has ended is repeated
+    check_copy(replica, master, repeats=1)  # a sync that begins before the read has ended is repeated
     assert replica.ask("MGET", "inside", key) == [None, value_of(key)]
 
 
