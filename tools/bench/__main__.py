@@ -1,6 +1,7 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search, compression and the tier. The peer is
-Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names. The tier's is memcached.
+on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search, compression, the tier and large hosts.
+The peer is Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names.
+The tier's is memcached.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
@@ -30,9 +31,12 @@ from . import (backups, bloom_rows, cluster, compression, cores, exchanges, foll
 from .compare import comparison
 from .compare.run import Run
 from .figures import Table
+from .hosts import rows as host_rows
+from .hosts.setting import Setting as HostSetting
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .log_writes import Writer
+from .placed_rows import PlacedRows
 from .search import rows as search_rows
 from .search.setting import Setting
 from .tier import rows as tier_rows
@@ -79,7 +83,8 @@ def row_names() -> list[str]:
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES)
+            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
+            list(host_rows.ROWS))
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -91,15 +96,32 @@ def amount_of(options: argparse.Namespace, operations: int) -> int:
     return options.requests or max(1, operations // (10 if options.quick else 1))
 
 
+def is_wanted(options: argparse.Namespace, name: str) -> bool:
+    return not options.rows or any(name == word or name.startswith(word + "_") for word in options.rows.split(","))
+
+
+def has_only(options: argparse.Namespace, *prefixes: str) -> bool:
+    return all(word.startswith(prefixes) for word in options.rows.split(","))
+
+
+def ours_of(options: argparse.Namespace) -> Kind:
+    ours = cobnut(options.binary)
+    return Kind(ours.program, ours.default_shards(options.host_cores)) if options.host_cores else ours
+
+
+def placed_rows(options: argparse.Namespace) -> PlacedRows:
+    return PlacedRows(functools.partial(is_wanted, options), options.write_docs, functools.partial(command_of, options))
+
+
 class Bench:
     def __init__(self, options: argparse.Namespace, ours: Kind, peer: Kind) -> None:
         self.options, self.ours, self.peer = options, ours, peer
         self.keys, self.amount = keys_of(options), functools.partial(amount_of, options)
         self.alone = Run([ours], options.rounds, self.keys, self.amount, options.steady_writes)
+        self.beside_peer = self.alone._replace(kinds=[ours, peer])
 
     def wanted(self, name: str) -> bool:
-        return not self.options.rows or any(
-            name == word or name.startswith(word + "_") for word in self.options.rows.split(","))
+        return is_wanted(self.options, name)
 
     def say(self, text: str) -> None:
         print(text, file=sys.stderr, flush=True)
@@ -237,12 +259,13 @@ class Bench:
         if self.ours.is_cobnut:
             search_rows.run(self.wanted, Setting(self.alone, self.options.scale, self.options.pgvector),
                             self.options.write_docs, functools.partial(command_of, self.options))
-            tier_rows.run(self.wanted, TierSetting(self.alone, self.options.quick, self.options.tier_floor),
-                          self.options.write_docs, functools.partial(command_of, self.options))
+            placed = placed_rows(self.options)
+            placed.run(tier_rows.PAGE, tier_rows.ROWS,
+                       TierSetting(self.alone, self.options.quick, self.options.tier_floor))
+            placed.run(host_rows.PAGE, host_rows.ROWS, HostSetting(self.beside_peer, self.options.earlier))
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
-        cores.print_rows(self.wanted, Run([self.ours, self.peer], self.options.rounds, self.keys, self.amount,
-                                          self.options.steady_writes))
+        cores.print_rows(self.wanted, self.beside_peer)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))
 
@@ -256,6 +279,7 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
               for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
     words += ["--pgvector /path/to/bin"] if options.pgvector else []
     words += ["--tier-floor /path/to/floor"] if options.tier_floor else []
+    words += [f"--host-cores {options.host_cores}"] if options.host_cores else []
     words += [f"--scale {options.scale:g}"] if options.scale != 1 else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
     words += [f"--requests {options.requests}"] if options.requests else []
@@ -264,8 +288,11 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
 
 
 def compare(options: argparse.Namespace) -> None:
-    kinds = [cobnut(options.binary), *map(Kind, options.compare)]
+    kinds = [ours_of(options), *map(Kind, options.compare)]
     run = Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options), options.steady_writes)
+    if has_only(options, "hosts"):
+        placed_rows(options).run(host_rows.PAGE, host_rows.ROWS, HostSetting(run, options.earlier))
+        return
     result = comparison.measure(run, command_of(options), is_whole=not options.rows)
     caption = pages.caption(result) if result.is_whole else pages.cores_caption(result)
     print(f"{caption}\n\n{pages.for_terminal(result.tables, result.servers)}")
@@ -286,12 +313,16 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--scale", type=float, default=1, help="multiplies the documents of the rows search")
     parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
+    parser.add_argument("--earlier", default="", metavar="FOLDER",
+                        help="has cobnut and cores of another version, to judge hosts_model and hosts_threads")
+    parser.add_argument("--host-cores", type=int, default=0, metavar="N",
+                        help="gives our one thread the default shards of N cores, in place of 16 shards")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores` too: rewrite only the section on several cores;\n"
-                             "with `--rows follow`, `--rows json,bloom`, search or tier rows: rewrite their sections")
+                             "with `--rows follow`, `--rows json,bloom`, search, tier or hosts: rewrite their sections")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -308,17 +339,19 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
     options = parser.parse_args()
-    have_places = all(word.startswith(("search", "tier")) for word in options.rows.split(","))
+    have_places = has_only(options, "search", "tier", "hosts")
     if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search and tier rows")
+        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search, tier and hosts")
     if options.tier_floor and not os.path.isfile(options.tier_floor):
         parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):
         parser.error("--pgvector needs the folder that has the program postgres")
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
-    if options.compare and (options.peer or options.rows not in ("", "cores")):
-        parser.error("--compare takes no --peer, and no other rows than `--rows cores`")
+    if options.compare and (options.peer or not (options.rows in ("", "cores") or has_only(options, "hosts"))):
+        parser.error("--compare takes no --peer, and no other rows than `--rows cores` or those of hosts")
+    if options.earlier and not all(Path(options.earlier, name).is_file() for name in ("cobnut", "cores")):
+        parser.error("--earlier needs a folder with the programs cobnut and cores")
     return options
 
 
@@ -333,7 +366,7 @@ def main() -> int:
         else:
             peer = Kind(options.peer or "redis")
             report.peer_name, report.judges_ratios = peer.name, not options.peer
-            Bench(options, cobnut(options.binary), peer).run()
+            Bench(options, ours_of(options), peer).run()
     except (AssertionError, RuntimeError, OSError) as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1

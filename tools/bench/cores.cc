@@ -1,6 +1,7 @@
 // How many commands the server's executors run in a second on several threads, without sockets.
 //
 //   cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]
+//   cores costs KEYS MILLISECONDS [options of cobnut]
 //   cores handover
 //
 // LOAD is one of these:
@@ -19,11 +20,18 @@
 //
 // Prints the commands of a second, and the percentage of all commands that were queued at a busy
 // shard. `handover` prints the nanoseconds that a cache line takes from one core to another.
+//
+// `costs` reads lines such as `get zipf`, and prints for each the nanoseconds of CPU for a command.
+// Only the first thread has a load. So nothing contends, but with `--threads 2` the commands take
+// the way that they take beside other loops.
 #include <atomic>
 #include <chrono>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
+#include <iostream>
+#include <map>
 #include <numeric>
 #include <random>
 
@@ -53,8 +61,10 @@ constexpr int64_t kKeysMax = 100'000'000;
 constexpr Bytes kKeyPrefix = "key:";
 constexpr Bytes kScript = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
 constexpr char kUsage[] =
-    "usage: cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut], or cores "
-    "handover\nLOAD: get, set, mget, mget100, get+set, mget+set, mget100+set, mset, multi, script, "
+    "usage: cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]\n"
+    "       cores costs KEYS MILLISECONDS [options of cobnut]\n"
+    "       cores handover\n"
+    "LOAD: get, set, mget, mget100, get+set, mget+set, mget100+set, mset, multi, script, "
     "get-beside-scripts";
 
 [[noreturn]] void fail(const std::string& what) {
@@ -195,6 +205,10 @@ class Process {
     return commands;
   }
 
+  uint64_t run_first_loop(const Load& load, int64_t until_ms) {
+    return loops_[0]->send(load, UINT64_MAX, until_ms).get();
+  }
+
   uint64_t waited() const {
     return server_.sum(&LoopCounters::commands_queued) +
            server_.sum(&LoopCounters::transactions_queued);
@@ -208,28 +222,36 @@ class Process {
   std::optional<data_log::LogKeeper> keeper_;
 };
 
-void measure(std::span<const char* const> words) {
-  constexpr size_t kOwnWords = 5;
-  if (words.size() < kOwnWords) fail(kUsage);
-  const int64_t keys = parse_int(words[2]).value_or(0), run_ms = parse_int(words[3]).value_or(0);
-  if (keys <= 0 || keys > kKeysMax || run_ms <= 0 || run_ms > INT32_MAX) fail(kUsage);
-  const int64_t socket_us = parse_int(words[4]).value_or(-1);
-  if (socket_us < 0 || socket_us > INT32_MAX) fail(kUsage);
-  const bool is_beside = Bytes(words[0]) == "get-beside-scripts";
-  Load load = load_of(is_beside ? "get" : words[0]), scripts = load_of("script");
-  load.socket_us = scripts.socket_us = socket_us;
-  load.keys = draw_keys(words[1], static_cast<size_t>(keys));
-  if (is_beside) scripts.keys = load.keys;
+int64_t number_in(Bytes word, int64_t least, int64_t most) {
+  const std::optional<int64_t> number = parse_int(word);
+  if (!number || *number < least || *number > most) fail(kUsage);
+  return *number;
+}
 
+Process start_process(std::span<const char* const> flags) {
   static const CommandTable table(command_families());
   set_command_table(&table);
   log::set_level(log::Level::kWarning);
-  CommandLine line = checked(parse_command_line(words.subspan(kOwnWords)));
+  CommandLine line = checked(parse_command_line(flags));
   Options& options = line.options;
   options.threads = std::max<int64_t>(options.threads, 1);
   if (options.dir.empty()) options.dir = ".";
-  Process process(options, checked(configured_users(table, options, line.users)));
-  process.fill(static_cast<size_t>(keys));
+  return {options, checked(configured_users(table, options, line.users))};
+}
+
+void measure(std::span<const char* const> words) {
+  constexpr size_t kOwnWords = 5;
+  if (words.size() < kOwnWords) fail(kUsage);
+  const auto keys = static_cast<size_t>(number_in(words[2], 1, kKeysMax));
+  const int64_t run_ms = number_in(words[3], 1, INT32_MAX);
+  const bool is_beside = Bytes(words[0]) == "get-beside-scripts";
+  Load load = load_of(is_beside ? "get" : words[0]), scripts = load_of("script");
+  load.socket_us = scripts.socket_us = number_in(words[4], 0, INT32_MAX);
+  load.keys = draw_keys(words[1], keys);
+  if (is_beside) scripts.keys = load.keys;
+
+  Process process = start_process(words.subspan(kOwnWords));
+  process.fill(keys);
 
   const uint64_t waited_before = process.waited();
   const int64_t began_us = monotonic_clock_us();
@@ -239,6 +261,27 @@ void measure(std::span<const char* const> words) {
   const double counted = is_beside ? static_cast<double>(commands[0]) : all;
   printf("%.0f %.1f\n", 1e6 * counted / static_cast<double>(monotonic_clock_us() - began_us),
          100 * static_cast<double>(process.waited() - waited_before) / all);
+}
+
+void measure_costs(std::span<const char* const> words) {
+  constexpr size_t kOwnWords = 2;
+  if (words.size() < kOwnWords) fail(kUsage);
+  const auto keys = static_cast<size_t>(number_in(words[0], 1, kKeysMax));
+  const int64_t run_ms = number_in(words[1], 1, INT32_MAX);
+  Process process = start_process(words.subspan(kOwnWords));
+  process.fill(keys);
+
+  std::map<std::string, std::vector<uint32_t>> drawn;
+  for (std::string name, choice; std::cin >> name >> choice;) {
+    if (!drawn.contains(choice)) drawn[choice] = draw_keys(choice, keys);
+    Load load = load_of(name);
+    load.keys = drawn[choice];
+    const std::clock_t began = std::clock();
+    const uint64_t commands = process.run_first_loop(load, monotonic_clock_ms() + run_ms);
+    const double seconds = static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
+    printf("%.1f\n", 1e9 * seconds / static_cast<double>(commands));
+    fflush(stdout);
+  }
 }
 
 // Two threads write one word in turns.
@@ -267,5 +310,7 @@ void measure_handover() {
 int main(int argc, char** argv) {
   if (argc == 2 && cobnut::Bytes(argv[1]) == "handover")
     return cobnut::bench::measure_handover(), 0;
+  if (argc >= 2 && cobnut::Bytes(argv[1]) == "costs")
+    return cobnut::bench::measure_costs({argv + 2, static_cast<size_t>(argc - 2)}), 0;
   cobnut::bench::measure({argv + 1, static_cast<size_t>(argc - 1)});
 }

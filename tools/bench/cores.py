@@ -102,10 +102,10 @@ def figure_of(words: Sequence[object]) -> float:
     return float(done.stdout.splitlines()[-1].split()[0])
 
 
-def per_second(run: Run, row: Row, has_sockets: bool, threads: int) -> float:
+def per_second(program: str, row: Row, keys: int, run_ms: int, has_sockets: bool, threads: int) -> float:
     with tempfile.TemporaryDirectory() as folder:
-        return figure_of([run.client("cores"), row.load, row.choice, run.keys, run.at_most(RUN_MS),
-                          SOCKET_US * has_sockets, "--threads", threads, "--dir", folder, *row.options])
+        return figure_of([program, row.load, row.choice, keys, run_ms, SOCKET_US * has_sockets,
+                          "--threads", threads, "--dir", folder, *row.options])
 
 
 def scaling_figure(row: Row, has_sockets: bool, rates: Sequence[float]) -> Figure:
@@ -128,7 +128,8 @@ def scaling(wanted: Callable[[str], bool], run: Run) -> list[Table]:
     def figure(row: Row, has_sockets: bool) -> Figure:
         say(row.full_name(has_sockets))
         handovers.append(figure_of([run.client("cores"), "handover"]) if len(counts) > 1 else NONE)
-        rates = load.medians(counts, run.rounds, lambda threads: per_second(run, row, has_sockets, threads))
+        rates = load.medians(counts, run.rounds, lambda threads: per_second(
+            run.client("cores"), row, run.keys, run.at_most(RUN_MS), has_sockets, threads))
         return scaling_figure(row, has_sockets, rates)
 
     without = [figure(row, False) for row in ROWS if wanted(row.full_name(False))]

@@ -1,79 +1,142 @@
-"""Prints what 16 and 64 cores gain over one by a model, as a Markdown table. cores_model.cc says what the model knows.
+"""Prints what 16 and 64 cores run by a model, for each number of shards. cores_model.cc says what the model knows.
 
-The model's costs are measured first, with `cores` on one thread. Its shards are the server's default for so many
-threads. It takes about a minute, and needs the machine for itself. `make build` builds the programs.
+The costs of commands are measured first, by `cores` with each number of shards. It takes about a minute, and needs the
+machine for itself. `make build` builds the programs. The row hosts_model of `make bench` has the default shards only,
+and can compare two builds.
 """
 import argparse
+import contextlib
 import os
-import statistics
+import subprocess
 import sys
+import tempfile
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import pages, report
-from .cores import RUN_MS, SOCKET_US, figure_of
-from .figures import NONE, Figure, Table
-from .kinds import Metered
+from . import load, pages, report
+from .cores import SOCKET_US
+from .figures import Figure, Table
 
 CORES = (16, 64)
+SHARDS = (256, 512, 1024, 2048, 4096)
 KEYS = 1_000_000  # as in the model
-HANDOVER_NS_MAX = 2000
-READS = {1: "get", 10: "mget", 100: "mget100"}  # the load of `cores` that reads so many keys
+RUN_MS = 40
+# What `cores handover` measures changes with the cores that the threads get. A fixed figure keeps runs comparable.
+HANDOVER_NS = 150
+KEYS_OF = {"get": 1, "mget": 10, "mget100": 100, "set": 1, "mset": 10}  # for the loads of `cores`
 
 
 class Load(NamedTuple):
     case: str
     choice: str  # of keys
-    read_keys: int
     write_percent: int
+    read: str = "get"
+    write: str = "set"
+
+    @property
+    def commands(self) -> list[str]:
+        """The lines for `cores costs`."""
+        return [f"{self.read} {self.choice}", f"{self.write} {self.choice}"]
 
 
-LOADS = [Load("SET, uniform keys", "uniform", 1, 100),
-         Load("GET, one hot key", "hot", 1, 0),
-         Load("GET with 10 % SET, Zipf 0.99", "zipf", 1, 10),
-         Load("MGET of 10 with 10 % SET, Zipf 0.99", "zipf", 10, 10),
-         Load("MGET of 100 with 10 % SET, uniform keys", "uniform", 100, 10)]
+LOADS = [Load("GET, uniform keys", "uniform", 0),
+         Load("SET, uniform keys", "uniform", 100),
+         Load("GET, one hot key", "hot", 0),
+         Load("GET with 10 % SET, Zipf 0.99", "zipf", 10),
+         Load("MGET of 10 with 10 % SET, Zipf 0.99", "zipf", 10, "mget"),
+         Load("MGET of 100 with 10 % SET, uniform keys", "uniform", 10, "mget100"),
+         Load("MSET of 10 uniform keys", "uniform", 100, write="mset")]
+COMMANDS = sorted({command for each in LOADS for command in each.commands})
 
 
-def default_shards(build: str, threads: int) -> int:
-    with Metered(os.path.join(build, "cobnut"), ["--threads", threads]) as server:
-        return server.number("server", "cobnut_shards")
+class Host(NamedTuple):
+    program: str  # `cores`
+    cores: int
+    shards: int
+
+    @property
+    def name(self) -> str:
+        return f"{self.cores} core{'s' * (self.cores > 1)}, {self.shards:,} shards"
+
+    @property
+    def measured(self) -> "Host":
+        """Commands take the same way with two threads as with more."""
+        return self._replace(cores=min(self.cores, 2))
 
 
-def measure(build: str, rounds: int, handover_ns: int) -> str:
-    def median_of(*words: object) -> float:
-        return statistics.median(figure_of([os.path.join(build, "cores"), *words]) for _ in range(rounds))
+class Outcome(NamedTuple):
+    per_second: float
+    queued_percent: float
 
-    def cost_ns(command: str, choice: str) -> int:
-        return round(1e9 / median_of(command, choice, KEYS, RUN_MS, 0, "--threads", 1))
 
-    shards = {threads: default_shards(build, threads) for threads in (1, *CORES)}
-    handover_ns = handover_ns or round(median_of("handover"))
-    if handover_ns > HANDOVER_NS_MAX:
-        raise RuntimeError(f"a cache line took {handover_ns} ns to another core, so other programs use the cores")
-    figures = []
-    for load in LOADS:
-        read_ns, write_ns = cost_ns(READS[load.read_keys], load.choice), cost_ns("set", load.choice)
-        one, *many = (figure_of([os.path.join(build, "cores_model"), load.choice, load.read_keys, load.write_percent,
-                                 threads, count, read_ns, write_ns, handover_ns, SOCKET_US])
-                      for threads, count in shards.items())
-        costs = [read_ns if load.write_percent < 100 else NONE, write_ns if load.write_percent > 0 else NONE]
-        figures.append(Figure(load.case, [*costs, *(rate / one for rate in many)]))
-    columns = ["a read, ns", "a write, ns", *(f"{cores} cores, {shards[cores]:,} shards" for cores in CORES)]
-    return (f"The costs are measured on {report.machine()}. A cache line takes {handover_ns} ns from one core\n"
-            f"to another. The model adds {SOCKET_US} µs for the sockets of each pipeline.\n\n"
-            + pages.markdown(Table("model", "times the commands of one core, by the model", figures, columns), ()))
+Costs = dict[tuple[Host, str], float]  # ns, for a measured host and one of COMMANDS
+
+
+def cost_ns(process: "subprocess.Popen[str]", command: str) -> float:
+    assert process.stdin and process.stdout
+    print(command, file=process.stdin, flush=True)
+    if not (line := process.stdout.readline()):
+        raise RuntimeError("`cores costs` has failed; an earlier build needs the cores.cc of this one")
+    return float(line)
+
+
+def measure_costs(hosts: Sequence[Host], turns: int, keys: int = KEYS) -> Costs:
+    measured = sorted({host.measured for host in hosts})
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        processes = []
+        for program, threads, shards in measured:
+            words = [program, "costs", keys, RUN_MS, "--threads", threads, "--shards", shards, "--dir", folder]
+            processes.append(stack.enter_context(
+                subprocess.Popen(list(map(str, words)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)))
+            cost_ns(processes[-1], COMMANDS[0])  # by then it has its keys
+        return {(host, command): ns for command in COMMANDS
+                for host, ns in zip(measured, load.medians(processes, turns, lambda each: cost_ns(each, command)))}
+
+
+def play(model: str, played: Load, host: Host, costs: Costs, handover_ns: int = HANDOVER_NS) -> Outcome:
+    words = [model, played.choice, KEYS_OF[played.read], KEYS_OF[played.write], played.write_percent, host.cores,
+             host.shards, *(round(costs[host.measured, command]) for command in played.commands), handover_ns,
+             SOCKET_US]
+    done = subprocess.run(list(map(str, words)), capture_output=True, check=False, text=True)
+    if done.returncode != 0:
+        raise RuntimeError(f"{model}: {done.stderr}")
+    return Outcome(*map(float, done.stdout.split()))
+
+
+def sweep(options: argparse.Namespace) -> list[Table]:
+    program, model = (os.path.join(options.build, name) for name in ("cores", "cores_model"))
+    hosts = [Host(program, 2, shards) for shards in options.shards]
+    costs = measure_costs(hosts, options.turns)
+    parts = {"ns for a command, measured": [Figure(command, [costs[host, command] for host in hosts])
+                                            for command in COMMANDS]}
+    for cores in options.cores:
+        rates = parts.setdefault(f"{cores} cores: commands per second, by the model", [])
+        for each in LOADS:
+            per_second, queued = zip(*(play(model, each, host._replace(cores=cores), costs, options.handover_ns)
+                                       for host in hosts))
+            rates.append(Figure(each.case, per_second))
+            if any(queued):
+                parts.setdefault(f"{cores} cores: % that a server would queue", []).append(Figure(each.case, queued))
+    columns = [f"{host.shards:,} shards" for host in hosts]
+    return [Table("", heading, figures, columns) for heading, figures in parts.items()]
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m tools.bench.cores_model", description=__doc__)
-    parser.add_argument("--build", default="build", help="has cobnut, cores and cores_model (default %(default)s)")
-    parser.add_argument("--rounds", type=int, default=3, help="a cost is the median of so many runs")
-    parser.add_argument("--handover-ns", type=int, default=0,
-                        help="what a cache line takes from one core to another (default: as measured)")
+    parser = argparse.ArgumentParser(prog="python3 -m tools.bench.cores_model", description=__doc__,
+                                     formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("--build", default="build", help="has cores and cores_model")
+    parser.add_argument("--cores", type=int, nargs="+", default=CORES, help="of the modelled hosts")
+    parser.add_argument("--shards", type=int, nargs="+", default=SHARDS, help="powers of two")
+    parser.add_argument("--turns", type=int, default=9, help="a cost is the median of so many runs")
+    parser.add_argument("--handover-ns", type=int, default=HANDOVER_NS,
+                        help="what a cache line takes from one core to another")
     options = parser.parse_args()
+    if min(options.cores) < 2:
+        parser.error("--cores must be at least 2")
     try:
-        print(measure(options.build, options.rounds, options.handover_ns))
-    except (AssertionError, RuntimeError, OSError) as error:
+        print(f"The costs are measured on {report.machine()}.",
+              *(pages.markdown(table, ()) for table in sweep(options)), sep="\n\n")
+    except (RuntimeError, OSError) as error:
         print(f"cores_model: {error}", file=sys.stderr)
         return 1
     return 0

@@ -41,6 +41,11 @@ class Table(NamedTuple):
         return [figure for figure in self.figures if figure.in_plot]
 
 
+class Result(NamedTuple):
+    table: Table
+    targets: list[Figure]  # these go only to the terminal
+
+
 class Comparison(NamedTuple):
     servers: list[str]  # names with versions; Cobnut is the first
     tables: list[Table]

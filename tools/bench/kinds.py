@@ -76,20 +76,26 @@ class Metered(Server):
 class Kind:
     """Cobnut, or a peer that takes the options of redis-server. Its name has the version that it reports."""
 
-    def __init__(self, program: str) -> None:
+    def __init__(self, program: str, shards: int = 16) -> None:
         """`program` is a path, a name on the PATH, or a name that `programs.program_of` knows."""
         self.program = programs.program_of(program)
+        self.shards = shards  # of Cobnut, unless a server asks for others
         if not os.path.isfile(self.program) or not os.access(self.program, os.X_OK):
             raise RuntimeError(f"there is no program {program}")
         self.is_cobnut = programs.is_cobnut(self.program)
         self.name = " ".join(programs.version(self.program).split()[:2]).capitalize()
 
-    def flags(self, threads: int = 1, shards: int = 16) -> list[str]:
+    def default_shards(self, threads: int) -> int:
+        """What Cobnut chooses for so many threads, without maxmemory."""
+        with Metered(self.program, ["--threads", threads]) as server:
+            return server.number("server", "cobnut_shards")
+
+    def flags(self, threads: int = 1, shards: int = 0) -> list[str]:
         if self.is_cobnut:
-            return ["--threads", str(threads), "--shards", str(shards)]
+            return ["--threads", str(threads), "--shards", str(shards or self.shards)]
         return ["--save", "", "--appendonly", "no"]
 
-    def server(self, threads: int = 1, shards: int = 16, core: int | None = None, wrapper: Sequence[str] = (),
+    def server(self, threads: int = 1, shards: int = 0, core: int | None = None, wrapper: Sequence[str] = (),
                options: Sequence[str] = ()) -> Metered:
         """For a `with` block. With `core`, the server is pinned to it."""
         pinned = [] if core is None else ["taskset", "-c", str(core)]

@@ -8,9 +8,9 @@ from tests.harness import until
 
 from .. import load
 from ..compare.run import TURNS_OF_ROUND
-from ..figures import NONE, Figure, Table, at_most
+from ..figures import NONE, Figure, Result, Table, at_most
 from .servers import Cobnut, Floor, Memcached, Tiered, tier_flags
-from .setting import MIB, PIPELINE, Result, Setting
+from .setting import MIB, PIPELINE, Setting
 
 Make = Callable[[Setting], Tiered]
 

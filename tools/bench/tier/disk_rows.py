@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from tests.harness import until
 
 from .. import load
-from ..figures import NONE, Figure, Table, at_least, at_most
+from ..figures import NONE, Figure, Result, Table, at_least, at_most
 from .servers import Cobnut, tier_flags
-from .setting import MIB, PIPELINE, VALUE_BYTES, Result, Setting, Work
+from .setting import MIB, PIPELINE, VALUE_BYTES, Setting, Work
 
 DEPTH = 64
 KEYS_PER_READ = 4

@@ -1,10 +1,9 @@
-"""The sizes of the work, and what a row returns."""
+"""The sizes of the work."""
 import subprocess
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..compare.run import Run
-from ..figures import Figure, Table
 
 MIB = 1 << 20
 VALUE_BYTES = 2000
@@ -43,11 +42,6 @@ class Setting(NamedTuple):
         if done.returncode != 0:
             raise RuntimeError(f"{' '.join(words)}: {done.stderr!r}")
         return [float(word) for word in done.stdout.split()]
-
-
-class Result(NamedTuple):
-    table: Table
-    targets: list[Figure]  # these go only to the terminal
 
 
 def pinned(core: int | None) -> list[str]:
