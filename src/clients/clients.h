@@ -124,6 +124,12 @@ class Clients {
   std::string user_name(const ClientInfo& info);
   // In the order of their ids. A listed client may disconnect any time; its facts stay readable.
   std::vector<std::shared_ptr<ClientInfo>> all();
+  // Calls f(const ClientInfo&) for each client, under the mutex.
+  template <typename F>
+  void each(F f) {
+    const MutexLock lock(mutex_);
+    for (const auto& [id, info] : clients_) f(*info);
+  }
 
  private:
   std::atomic<uint64_t> next_id_{1};

@@ -7,18 +7,12 @@
 namespace cobnut::http {
 namespace {
 
-bool has_any_key(const Server& server) {
-  for (const Shard* shard : server.shards) {
-    if (shard->keyspace.stats().keys.get() > 0) return true;
-  }
-  return false;
-}
-
 // A node of a cluster waits only while the keys arrive. Its master may be a node that Kubernetes
 // starts after it.
 bool awaits_first_sync(const Server& server, const ReplicationStats& facts) {
-  if (facts.link == LinkState::kNone || has_any_key(server)) return false;
+  if (facts.link == LinkState::kNone) return false;
   if (facts.link == LinkState::kConnected || facts.has_backlog) return false;  // it has synced
+  if (server.sums.sizes().keys > 0) return false;
   return !server.cluster.enabled() || facts.link == LinkState::kSync;
 }
 

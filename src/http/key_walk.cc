@@ -24,8 +24,7 @@ void KeyWalk::start() {
   found_ = {};
   shard_ = 0;
   walk_.reset();
-  keys_at_start_ = 0;
-  for (const Shard* shard : server_.shards) keys_at_start_ += shard->keyspace.stats().keys.get();
+  keys_at_start_ = server_.sums.sizes().keys;
 }
 
 int64_t KeyWalk::work(int64_t now_ms) {

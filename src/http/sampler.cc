@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "command/table.h"
 #include "commands/server/metric_facts.h"
 #include "config/option_table.h"
 
@@ -34,7 +33,7 @@ Sampler::Sampler(Server& server, History& history) : server_(server), history_(h
 }
 
 void Sampler::sample(int64_t now_ms) {
-  MetricFacts now = gather_metric_facts(server_);
+  MetricFacts now = gather_metric_facts(server_, info_section::kDefault);
   Sample sample{.time_ms = now.wall_us / 1000,
                 .seconds = static_cast<float>(std::max<int64_t>(now_ms - last_ms_, 1)) / 1000};
   for (size_t i = 0; i < kSeries.size(); i++) {
@@ -57,10 +56,12 @@ void Sampler::sample(int64_t now_ms) {
 // Only the histograms of commands that ran in this second are added up.
 void Sampler::add_commands(Sample& sample) {
   std::array<uint64_t, kRows> rows{};
-  for (const CommandSpec& spec : command_table().rows()) {
+  for (const CommandSpec* spec : used_commands(server_)) {
+    const auto number = static_cast<uint16_t>(spec->number);
     uint64_t calls = 0;
-    for (const LoopStats& loop : server_.stats) calls += loop.command(spec.number).calls.get();
-    const auto number = static_cast<uint16_t>(spec.number);
+    for (const LoopStats& loop : server_.stats) {
+      if (const CommandStats* const stats = loop.find(number)) calls += stats->calls.get();
+    }
     if (calls == 0) {
       commands_.erase(number);
       continue;
@@ -71,7 +72,7 @@ void Sampler::add_commands(Sample& sample) {
     sample.commands.emplace_back(number, static_cast<float>(calls - before.calls) / sample.seconds);
     before.calls = calls;
     DurationCounts counts;
-    gather_durations(server_, spec, counts);
+    gather_durations(server_, *spec, counts);
     for (size_t row = 0; row < kRows; row++) {
       uint64_t count = 0;
       for (size_t i = 0; i < kBucketsPerRow; i++) count += counts.count(row * kBucketsPerRow + i);

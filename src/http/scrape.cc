@@ -1,6 +1,5 @@
 #include "http/scrape.h"
 
-#include "command/table.h"
 #include "commands/cluster/view_commands.h"
 #include "commands/server/metric_facts.h"
 #include "metrics/prometheus.h"
@@ -17,10 +16,10 @@ ScrapeFacts gather_scrape_facts(Server& server) {
   for (LoggedCommand& last : server.command_logs.slow.latest(1))
     facts.last_slow_command = std::move(last);
   facts.latency_events = server.latency.events();
-  for (const CommandSpec& spec : command_table().rows()) {
+  for (const CommandSpec* spec : used_commands(server)) {
     DurationCounts counts;
-    if (gather_durations(server, spec, counts))
-      facts.durations.emplace(spec.name, DurationSteps(counts));
+    if (gather_durations(server, *spec, counts))
+      facts.durations.emplace(spec->name, DurationSteps(counts));
   }
   return facts;
 }
@@ -28,7 +27,8 @@ ScrapeFacts gather_scrape_facts(Server& server) {
 }  // namespace
 
 HttpAnswer answer_metrics(Server& server) {
-  return {.body = prometheus_text(gather_metric_facts(server), gather_scrape_facts(server)),
+  const MetricFacts facts = gather_metric_facts(server, info_section::kAll);
+  return {.body = prometheus_text(facts, gather_scrape_facts(server)),
           .type = "text/plain; version=0.0.4; charset=utf-8"};
 }
 

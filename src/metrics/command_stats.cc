@@ -2,7 +2,6 @@
 
 #include <cmath>
 #include <cstring>
-#include <span>
 
 namespace cobnut {
 
@@ -13,6 +12,8 @@ void DurationHistogram::clear() {
 void DurationCounts::add(const DurationHistogram& histogram) {
   for (size_t i = 0; i < counts_.size(); i++) {
     const uint64_t count = histogram.counts_[i].get();
+    if (count == 0) [[likely]]
+      continue;
     counts_[i] += count;
     total_ += count;
   }
@@ -64,26 +65,27 @@ void ErrorStats::clear() {
   for (size_t i = 0; i < used; i++) kinds_[i].count.clear();
 }
 
-uint64_t LoopStats::calls(size_t commands) const {
-  uint64_t calls = 0;
-  for (size_t i = 0; i < commands; i++) calls += commands_[i].calls.get();
-  return calls;
+LoopStats::~LoopStats() {
+  for (const size_t number : used()) delete find(number);
 }
 
 void LoopStats::clear() {
-  for (CommandStats& stats : std::span(commands_.get(), kCommandsMax)) {
+  calls_.clear();
+  for (const size_t number : used()) {
+    CommandStats& stats = *commands_[number].load();
     for (Counter* counter : {&stats.calls, &stats.nanoseconds, &stats.rejected, &stats.failed})
       counter->clear();
-    DurationHistogram* histogram = stats.histogram.load(std::memory_order_acquire);
-    if (histogram != nullptr) histogram->clear();
+    stats.histogram.clear();
   }
   errors.clear();
 }
 
-DurationHistogram& LoopStats::new_histogram(CommandStats& stats) {
-  auto* histogram = new DurationHistogram;
-  stats.histogram.store(histogram, std::memory_order_release);
-  return *histogram;
+CommandStats& LoopStats::add_command(size_t number) {
+  auto* const stats = new CommandStats;
+  commands_[number].store(stats);
+  used_[used_count_.load()] = static_cast<uint16_t>(number);
+  used_count_.fetch_add(1);
+  return *stats;
 }
 
 }  // namespace cobnut

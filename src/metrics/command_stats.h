@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <memory>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
@@ -69,15 +69,12 @@ class DurationCounts {
   uint64_t total_ = 0;
 };
 
-struct alignas(64) CommandStats {  // a line each: fewer instructions to get there
+struct alignas(64) CommandStats {
   Counter calls;
-  Counter nanoseconds;  // of all calls
-  Counter rejected;     // not run: arity, AUTH, memory ...
-  Counter failed;       // run, and answered by an error
-  // Made with the first call that is tracked.
-  std::atomic<DurationHistogram*> histogram{nullptr};
-
-  ~CommandStats() { delete histogram.load(std::memory_order_relaxed); }
+  Counter nanoseconds;          // of all calls
+  Counter rejected;             // not run: arity, AUTH, memory ...
+  Counter failed;               // run, and answered by an error
+  DurationHistogram histogram;  // of the calls that were tracked
 };
 
 // Error replies by their code ("ERR", "WRONGTYPE"). Codes beyond kKindsMax are not told apart: they
@@ -108,35 +105,41 @@ class ErrorStats {
   std::atomic<size_t> used_{0};
 };
 
-// All of one loop.
+// All of one loop. A command gets its CommandStats when the loop first meets it.
 class alignas(64) LoopStats {
  public:
-  LoopStats() : commands_(std::make_unique<CommandStats[]>(kCommandsMax)) {}
+  ~LoopStats();
 
   // -- the loop's thread
   // So many calls, which took ns each. REQUIRES: ns <= DurationHistogram::kMostNs.
-  [[gnu::always_inline]] void ran(size_t command, uint64_t ns, bool track, uint64_t calls = 1) {
-    CommandStats& stats = commands_[command];
+  [[gnu::always_inline]] void ran(size_t number, uint64_t ns, bool track, uint64_t calls = 1) {
+    CommandStats& stats = command(number);
+    calls_.add(calls);
     stats.calls.add(calls);
     stats.nanoseconds.add(ns * calls);
-    if (track) histogram(stats).add(ns, calls);
+    if (track) stats.histogram.add(ns, calls);
   }
-  CommandStats& command(size_t number) { return commands_[number]; }
-  ErrorStats errors;
+  [[gnu::always_inline]] CommandStats& command(size_t number) {
+    CommandStats* const stats = commands_[number].load(std::memory_order_relaxed);
+    return stats != nullptr ? *stats : add_command(number);
+  }
 
   // -- any thread
-  const CommandStats& command(size_t number) const { return commands_[number]; }
-  uint64_t calls(size_t commands) const;  // of the first so many commands together
-  void clear();                           // CONFIG RESETSTAT: may lose counts that race it
+  const CommandStats* find(size_t number) const { return commands_[number].load(); }
+  // The numbers of the commands that find() finds.
+  std::span<const uint16_t> used() const { return {used_.data(), used_count_.load()}; }
+  uint64_t calls() const { return calls_.get(); }  // of all commands
+  void clear();                                    // CONFIG RESETSTAT: may lose counts that race it
+
+  ErrorStats errors;
 
  private:
-  DurationHistogram& histogram(CommandStats& stats) {
-    DurationHistogram* histogram = stats.histogram.load(std::memory_order_relaxed);
-    return histogram != nullptr ? *histogram : new_histogram(stats);
-  }
-  [[gnu::cold, gnu::noinline]] static DurationHistogram& new_histogram(CommandStats& stats);
+  [[gnu::cold, gnu::noinline]] CommandStats& add_command(size_t number);
 
-  std::unique_ptr<CommandStats[]> commands_;
+  Counter calls_;
+  std::atomic<size_t> used_count_{0};
+  std::array<uint16_t, kCommandsMax> used_{};
+  std::array<std::atomic<CommandStats*>, kCommandsMax> commands_{};  // it owns them
 };
 
 }  // namespace cobnut

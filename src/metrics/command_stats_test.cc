@@ -101,20 +101,21 @@ TEST_CASE("a loop's statistics: calls, time, histograms only when tracked") {
   LoopStats stats;
   stats.ran(3, 1500, false);
   CHECK(stats.command(3).calls.get() == 1);
-  CHECK(stats.command(3).histogram.load() == nullptr);
+  CHECK(stats.find(2) == nullptr);
   stats.ran(3, 500, true);
   CHECK(stats.command(3).calls.get() == 2);
   CHECK(stats.command(3).nanoseconds.get() == 2000);
   stats.ran(2, 100, true);
-  CHECK(stats.calls(3) == 1);
-  CHECK(stats.calls(4) == 3);
+  CHECK(stats.calls() == 3);
+  CHECK(std::ranges::equal(stats.used(), std::array{3, 2}));
   DurationCounts counts;
-  counts.add(*stats.command(3).histogram.load());
+  counts.add(stats.command(3).histogram);
   CHECK(counts.total() == 1);
   stats.clear();
   CHECK(stats.command(3).calls.get() == 0);
+  CHECK(stats.calls() == 0);
   DurationCounts cleared;
-  cleared.add(*stats.command(3).histogram.load());
+  cleared.add(stats.command(3).histogram);
   CHECK(cleared.total() == 0);
 }
 

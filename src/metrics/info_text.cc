@@ -1,6 +1,7 @@
 // The text of INFO, from the table of metrics.
 #include <algorithm>
-#include <cstdio>
+#include <array>
+#include <charconv>
 #include <iterator>
 
 #include "base/modules.h"
@@ -18,8 +19,8 @@ using Facts = MetricFacts;
 // error, map or database.
 struct Section {
   std::string_view name;
+  InfoSections bit;
   std::string (*lines)(const Facts&) = nullptr;
-  bool usual = true;  // shown when no section is asked for
 };
 std::string hotkeys_lines(const Facts& facts);
 std::string module_lines(const Facts&);
@@ -31,42 +32,70 @@ std::string index_lines(const Facts& facts);
 std::string keyspace_lines(const Facts& facts);
 std::string replica_lines(const Facts& facts);
 constexpr Section kSections[] = {
-    {"Server"},
-    {"Clients"},
-    {"Memory"},
-    {"Persistence"},
-    {"Stats"},
-    {"Replication", replica_lines},
-    {"CPU"},
-    {"Hotkeys", hotkeys_lines},
-    {"Modules", module_lines},
-    {"Commandstats", command_lines, false},
-    {"Errorstats", error_lines},
-    {"Latencystats", latency_lines, false},
-    {"Cluster"},
-    {"Maps", map_lines},
-    {"Search", index_lines},
-    {"Tier"},
-    {"Keyspace", keyspace_lines},
+    {"Server", info_section::kServer},
+    {"Clients", info_section::kClients},
+    {"Memory", info_section::kMemory},
+    {"Persistence", info_section::kPersistence},
+    {"Stats", info_section::kStats},
+    {"Replication", info_section::kReplication, replica_lines},
+    {"CPU", info_section::kCpu},
+    {"Hotkeys", info_section::kHotkeys, hotkeys_lines},
+    {"Modules", info_section::kModules, module_lines},
+    {"Commandstats", info_section::kCommandstats, command_lines},
+    {"Errorstats", info_section::kErrorstats, error_lines},
+    {"Latencystats", info_section::kLatencystats, latency_lines},
+    {"Cluster", info_section::kCluster},
+    {"Maps", info_section::kMaps, map_lines},
+    {"Search", info_section::kSearch, index_lines},
+    {"Tier", info_section::kTier},
+    {"Keyspace", info_section::kKeyspace, keyspace_lines},
 };
 
-bool wanted(const Section& section, std::span<const std::string_view> asked) {
-  if (asked.empty()) return section.usual;
-  return std::ranges::any_of(asked, [&](std::string_view word) {
-    if (equal_ignore_case(word, "default")) return section.usual;
-    if (equal_ignore_case(word, "all") || equal_ignore_case(word, "everything")) return true;
-    return equal_ignore_case(word, section.name) ||
-           (section.name == "Modules" && equal_ignore_case(word, "module_list"));
-  });
+InfoSections sections_named(std::string_view name) {
+  for (const Section& section : kSections) {
+    if (equal_ignore_case(name, section.name)) return section.bit;
+  }
+  if (equal_ignore_case(name, "default")) return info_section::kDefault;
+  if (equal_ignore_case(name, "all") || equal_ignore_case(name, "everything"))
+    return info_section::kAll;
+  return equal_ignore_case(name, "module_list") ? info_section::kModules : 0;
 }
 
-std::string metric_text(const MetricValue& value, int digits) {
-  if (const auto* text = std::get_if<std::string>(&value)) return *text;
-  if (const auto* number = std::get_if<uint64_t>(&value)) return std::to_string(*number);
-  if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
-  char buffer[64];
-  const int size = snprintf(buffer, sizeof buffer, "%.*f", digits, std::get<double>(value));
-  return {buffer, static_cast<size_t>(size)};
+// By the index in kSections.
+const std::vector<const Metric*>& rows_of_section(size_t index) {
+  static const auto all = [] {
+    std::array<std::vector<const Metric*>, std::size(kSections)> rows;
+    for (size_t i = 0; i < rows.size(); i++) {
+      for (const Metric& metric : metric_table()) {
+        if (metric.section == kSections[i].name) rows[i].push_back(&metric);
+      }
+    }
+    return rows;
+  }();
+  return all[index];
+}
+
+void append_info_number(std::string& text, auto number) {
+  char digits[24];
+  const char* const end = std::to_chars(digits, std::end(digits), number).ptr;
+  text.append(digits, static_cast<size_t>(end - digits));
+}
+
+void append_info_line(std::string& text, const Metric& metric, const MetricValue& value) {
+  if (std::holds_alternative<std::monostate>(value)) return;
+  text += metric.name;
+  text += ':';
+  if (const auto* count = std::get_if<uint64_t>(&value)) {
+    append_info_number(text, *count);
+  } else if (const auto* number = std::get_if<int64_t>(&value)) {
+    append_info_number(text, *number);
+  } else if (const auto* real = std::get_if<double>(&value)) {
+    text += fixed_point_text(*real, metric.digits);
+  } else {
+    text += std::get<std::string>(value);
+  }
+  text += '\r';
+  text += '\n';
 }
 
 // These are no rows of the table, because Prometheus allows no hyphen in a name.
@@ -92,7 +121,7 @@ std::string command_lines(const Facts& facts) {
     const double each =
         command.calls == 0 ? 0 : static_cast<double>(usec) / static_cast<double>(command.calls);
     lines += "cmdstat_" + command.name + ":calls=" + std::to_string(command.calls) +
-             ",usec=" + std::to_string(usec) + ",usec_per_call=" + metric_text(each, 2) +
+             ",usec=" + std::to_string(usec) + ",usec_per_call=" + fixed_point_text(each, 2) +
              ",rejected_calls=" + std::to_string(command.rejected) +
              ",failed_calls=" + std::to_string(command.failed) + "\r\n";
   }
@@ -113,7 +142,7 @@ std::string latency_lines(const Facts& facts) {
     lines += "latency_percentiles_usec_" + command.name + ":";
     for (size_t i = 0; i < facts.percentiles.size(); i++) {
       lines += (i == 0 ? "p" : ",p") + format_double(facts.percentiles[i]) + "=" +
-               metric_text(command.percentiles_ns[i] / 1000, 3);
+               fixed_point_text(command.percentiles_ns[i] / 1000, 3);
     }
     lines += "\r\n";
   }
@@ -185,21 +214,30 @@ std::string keyspace_lines(const MetricFacts& facts) {
 
 }  // namespace
 
-std::string info_text(const MetricFacts& facts, std::span<const std::string_view> sections) {
+InfoSections info_sections(std::span<const std::string_view> names) {
+  InfoSections sections = names.empty() ? info_section::kDefault : 0;
+  for (const std::string_view name : names) sections |= sections_named(name);
+  return sections;
+}
+
+std::string info_text(const MetricFacts& facts, InfoSections sections) {
+  constexpr size_t kUsualBytes = 8000;
   std::string text;
-  for (const Section& section : kSections) {
-    if (!wanted(section, sections)) continue;
-    if (!text.empty()) text += "\r\n";
-    text += "# " + std::string(section.name) + "\r\n";
-    for (const Metric& metric : metric_table()) {
-      if (metric.section != section.name) continue;
-      const MetricValue value = metric.get(facts);
-      if (std::holds_alternative<std::monostate>(value)) continue;
-      text += std::string(metric.name) + ":" + metric_text(value, metric.digits) + "\r\n";
-    }
+  text.reserve(kUsualBytes);
+  for (size_t i = 0; i < std::size(kSections); i++) {
+    const Section& section = kSections[i];
+    if ((sections & section.bit) == 0) continue;
+    text.append(text.empty() ? "# " : "\r\n# ").append(section.name).append("\r\n");
+    for (const Metric* metric : rows_of_section(i))
+      append_info_line(text, *metric, metric->get(facts));
     if (section.lines != nullptr) text += section.lines(facts);
   }
   return text;
+}
+
+std::string fixed_point_text(double value, int digits) {
+  char text[400];  // the largest double has 309 digits before the point
+  return {text, std::to_chars(text, std::end(text), value, std::chars_format::fixed, digits).ptr};
 }
 
 std::string human_bytes(uint64_t bytes) {
@@ -208,9 +246,7 @@ std::string human_bytes(uint64_t bytes) {
   double value = static_cast<double>(bytes) / 1024;
   size_t unit = 0;
   for (; value >= 1024 && unit + 1 < std::size(kUnits); unit++) value /= 1024;
-  char buffer[64];
-  const int size = snprintf(buffer, sizeof buffer, "%.2f%s", value, kUnits[unit]);
-  return {buffer, static_cast<size_t>(size)};
+  return fixed_point_text(value, 2) + kUnits[unit];
 }
 
 }  // namespace cobnut

@@ -9,7 +9,7 @@ namespace {
 
 std::string maps_section(const MetricFacts& facts) {
   const std::string_view sections[] = {"maps"};
-  return info_text(facts, sections);
+  return info_text(facts, info_sections(sections));
 }
 
 TEST_CASE("map figures: INFO and /metrics have each figure of each map") {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
 #include <vector>
 
 #include "base/numbers.h"
@@ -29,10 +28,7 @@ Value human(const Facts& facts) {
   return human_bytes(facts.*kField);
 }
 
-std::string percent(uint64_t a, uint64_t b) {
-  char text[32];
-  return {text, static_cast<size_t>(snprintf(text, sizeof text, "%.2f%%", ratio(a, b) * 100))};
-}
+std::string percent(uint64_t a, uint64_t b) { return fixed_point_text(ratio(a, b) * 100, 2) + "%"; }
 
 // About what the log would hold if all keys were written anew: what the last cycle saw, in the
 // proportion in which the keys in memory have grown or shrunk since.

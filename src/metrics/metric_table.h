@@ -194,11 +194,25 @@ struct Metric {
 
 std::span<const Metric> metric_table();  // grouped by section, in INFO's order
 
-// The text of INFO for these sections ("server", "clients", ..., any case): "all" and "everything"
-// stand for all of them, "default", or no section at all, for all but commandstats and
-// latencystats. Unknown ones are ignored.
-std::string info_text(const MetricFacts& facts, std::span<const std::string_view> sections);
+// A set of sections of INFO.
+using InfoSections = uint32_t;
+namespace info_section {
+constexpr InfoSections kServer = 1 << 0, kClients = 1 << 1, kMemory = 1 << 2, kPersistence = 1 << 3,
+                       kStats = 1 << 4, kReplication = 1 << 5, kCpu = 1 << 6, kHotkeys = 1 << 7,
+                       kModules = 1 << 8, kCommandstats = 1 << 9, kErrorstats = 1 << 10,
+                       kLatencystats = 1 << 11, kCluster = 1 << 12, kMaps = 1 << 13,
+                       kSearch = 1 << 14, kTier = 1 << 15, kKeyspace = 1 << 16;
+constexpr InfoSections kAll = UINT32_MAX;
+constexpr InfoSections kDefault = kAll & ~(kCommandstats | kLatencystats);
+}  // namespace info_section
 
+// The sections with these names ("server", "clients", ..., any case). "all" and "everything" stand
+// for kAll. "default", or no name at all, stands for kDefault. Unknown names are ignored.
+InfoSections info_sections(std::span<const std::string_view> names);
+std::string info_text(const MetricFacts& facts, InfoSections sections);
+
+// As printf's "%.*f".
+std::string fixed_point_text(double value, int digits);
 // "1.50M", as Redis writes sizes for people.
 std::string human_bytes(uint64_t bytes);
 

@@ -24,7 +24,7 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
   MetricFacts facts{.replica = MetricFacts::Replica{.syncs = true}, .replicas_wanted = 1};
   facts.cluster_enabled = true;
   facts.stop_left_ms = 0;  // and one while the server stops
-  const std::string all = info_text(facts, {});
+  const std::string all = info_text(facts, info_sections({}));
   for (const Metric& metric : metric_table()) {
     const std::string line = "\r\n" + std::string(metric.name) + ":";
     const size_t at = all.find(line);
@@ -32,9 +32,9 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
     CHECK(at != std::string::npos);
     CHECK(all.find(line, at + 1) == std::string::npos);
     const std::string_view sections[] = {metric.section};
-    CHECK(info_text(facts, sections).find(line) != std::string::npos);
+    CHECK(info_text(facts, info_sections(sections)).find(line) != std::string::npos);
   }
-  CHECK(info_text(MetricFacts{}, {}).find("master_host") == std::string::npos);
+  CHECK(info_text(MetricFacts{}, info_sections({})).find("master_host") == std::string::npos);
 }
 
 TEST_CASE("sizes for people") {
@@ -49,7 +49,7 @@ TEST_CASE("sizes for people") {
 
 std::string persistence(const MetricFacts& facts) {
   const std::string_view sections[] = {"persistence"};
-  return info_text(facts, sections);
+  return info_text(facts, info_sections(sections));
 }
 
 TEST_CASE("INFO tells how far the start has read") {
@@ -97,7 +97,7 @@ TEST_CASE("numbers in INFO") {
   facts.log_waiting_bytes = 30;
   facts.databases = {{1, 0}, {0, 0}, {5, 2}};
   const std::string_view sections[] = {"cpu", "memory", "keyspace"};
-  const std::string text = info_text(facts, sections);
+  const std::string text = info_text(facts, info_sections(sections));
   CHECK(text.starts_with("# Memory\r\nused_memory:100\r\n"));
   CHECK(text.find("\r\nused_cpu_user:1.500000\r\n") != std::string::npos);
   CHECK(text.find("\r\nmem_fragmentation_ratio:2.50\r\n") != std::string::npos);

@@ -159,14 +159,8 @@ void Compression::squeeze(int level) {
 // ---- any thread
 
 CompressionFacts Compression::facts(std::optional<MapNumber> map) const {
-  CompressionFacts facts{.dictionaries = compression::count_dictionaries(map)};
-  for (const Shard* shard : server_.shards) {
-    const CompressedValues& values = shard->keyspace.compressed_values();
-    const CompressedValues::Counts& counts = map ? values.of(*map) : values.total();
-    facts.values += counts.values.get();
-    facts.stored_bytes += counts.stored_bytes.get();
-    facts.saved_bytes += counts.saved_bytes.get();
-  }
+  CompressionFacts facts = server_.sums.compressed(map);
+  facts.dictionaries = compression::count_dictionaries(map);
   return facts;
 }
 

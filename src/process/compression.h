@@ -1,5 +1,5 @@
 // What compression needs of the whole process: the thread that trains, the rules of maxmemory for
-// the walk, and the sums over all shards. compression/README.md describes the whole.
+// the walk, and its figures. compression/README.md describes the whole.
 #pragma once
 
 #include <atomic>

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/sha1.h"
 #include "base/text.h"
+#include "compression/dictionary.h"
 #include "compression/learner.h"
 #include "config/map_fields.h"
 #include "keyspace/eviction/evictor.h"
@@ -203,35 +204,30 @@ MapTablePointer Maps::table() const {
   return table_;
 }
 
-std::vector<MapFacts> Maps::facts() const {
+std::vector<MapFacts> Maps::facts(std::optional<Bytes> only) const {
   std::vector<MapFacts> all;
   const MutexLock lock(mutex_);
   for (const MapNumber map : order_) {
     const MapPolicy& policy = (*table_)[map];
+    if (only && policy.name != *only) continue;
+    const Sums::Map sum = server_.sums.of_map(map);
     MapFacts& facts = all.emplace_back(MapFacts{.name = policy.name,
+                                                .keys = sum.keys,
+                                                .bytes = sum.bytes,
                                                 .max_keys = policy.max_keys,
                                                 .max_bytes = policy.max_bytes,
-                                                .refused = refusals_[map].load()});
+                                                .hits = sum.hits,
+                                                .misses = sum.misses,
+                                                .evicted = sum.evicted,
+                                                .expired = sum.expired,
+                                                .refused = refusals_[map].load(),
+                                                .keys_to_sort = sum.keys_to_sort});
     if (const StorePointer store = server_.stores.find(policy.name))
       facts.store = server_.stores.facts(*store, map);
-    const CompressionFacts compressed = server_.compression.facts(map);
-    if (policy.learner != nullptr || compressed.dictionaries > 0) facts.compression = compressed;
-    MapTierFacts tier;
-    for (const Shard* shard : server_.shards) {
-      const ShardMaps& maps = shard->keyspace.maps();
-      facts.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final
-      const MapStats& stats = maps.stats(map);
-      facts.keys += stats.keys.get();
-      facts.bytes += stats.bytes.get();
-      facts.hits += stats.hits.get();
-      facts.misses += stats.misses.get();
-      facts.evicted += stats.evicted.get();
-      facts.expired += stats.expired.get();
-      tier.cold_keys += stats.cold_keys.get();
-      tier.cold_bytes += stats.cold_bytes.get();
-      if (policy.is_tiered) tier.tierable_bytes += stats.tierable_bytes.get();
-    }
-    if (policy.is_tiered || tier.cold_keys > 0) facts.tier = tier;
+    if (policy.learner != nullptr || compression::count_dictionaries(map) > 0)
+      facts.compression = server_.compression.facts(map);
+    if (policy.is_tiered || sum.cold_keys > 0)
+      facts.tier = {sum.cold_keys, sum.cold_bytes, policy.is_tiered ? sum.tierable_bytes : 0};
     for (const LoopCounters& loop : server_.counters) {
       facts.hits += loop.readers.of_maps[map].hits.get();
       facts.misses += loop.readers.of_maps[map].misses.get();

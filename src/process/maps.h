@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,9 +53,10 @@ class Maps {
   // Whether some map evicts at maxmemory, whatever the server's policy is.
   bool any_evicts() const { return any_evicts_.load(std::memory_order_relaxed); }
   MapSet tiered() const { return tiered_.load(std::memory_order_relaxed); }
-  std::vector<MapFacts> facts() const;  // in the order of the definitions
-  std::string digest() const;           // empty: there is no map
-  bool differ_from_master() const;      // false on a master
+  // In the order of the definitions. `only` is the name of a map.
+  std::vector<MapFacts> facts(std::optional<Bytes> only = std::nullopt) const;
+  std::string digest() const;       // empty: there is no map
+  bool differ_from_master() const;  // false on a master
   void count_refusal(MapNumber map) { refusals_[map].fetch_add(1, std::memory_order_relaxed); }
   void reset_stats();
 

@@ -1,6 +1,5 @@
 #include "process/server.h"
 
-#include "command/table.h"
 #include "process/cluster.h"
 
 namespace cobnut {
@@ -55,11 +54,7 @@ void Server::use_tier(std::shared_ptr<tier::Tier> opened) {
   write_guards.set(WriteGuard::kTier, true);
 }
 
-uint64_t Server::used_memory() const {
-  uint64_t bytes = budget.used();
-  for (const Shard* shard : shards) bytes += shard->unpublished_bytes.get();
-  return bytes;
-}
+uint64_t Server::used_memory() const { return budget.used() + sums.sizes().unpublished_bytes; }
 
 size_t Server::query_memory_limit() const {
   const Options& current = options.current();
@@ -80,7 +75,7 @@ void Server::follow_import_mode() {
 
 uint64_t Server::commands_run() const {
   uint64_t run = 0;
-  for (const LoopStats& loop : stats) run += loop.calls(command_table().rows().size());
+  for (const LoopStats& loop : stats) run += loop.calls();
   return run;
 }
 

@@ -46,6 +46,7 @@
 #include "process/set_dueling.h"
 #include "process/side_data.h"
 #include "process/stores.h"
+#include "process/sums.h"
 #include "process/users.h"
 #include "process/write_guards.h"
 #include "shard/shard_map.h"
@@ -75,6 +76,7 @@ struct Server {
   TierCollector* tier_collector = nullptr;
   const uint64_t machine_bytes = available_memory();  // or those of the container
   ShardMap shards;
+  Sums sums{shards};
   std::vector<LoopPort*> loops;
   std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
 
@@ -140,7 +142,7 @@ struct Server {
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   void use_tier(std::shared_ptr<tier::Tier> opened);  // REQUIRES: the shards have no key yet
-  // budget.used(), and what the shards have not published yet. It reads a counter of each shard.
+  // budget.used(), and what the shards have not published yet.
   uint64_t used_memory() const;
   size_t query_memory_limit() const;  // of query_budget. It reads the options (I21)
   // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.

@@ -20,7 +20,7 @@ bool ShardLock::try_upgrade() {
     interleave();
     if ((word & kTaken) != kReader) return false;
   }
-  holder_.set();
+  became_holder();
   return true;
 }
 

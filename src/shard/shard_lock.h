@@ -162,6 +162,14 @@ class ShardLock {
   // has_readers() is false, and must wait for that.
   bool try_claim();
 
+  // The next thread that gets the shard alone raises `version`, before it changes anything. False:
+  // the shard is held now. Any thread. REQUIRES: it is always the same `version` (shard_sum.h).
+  // This sets the pointer and reads the word, and a writer does the reverse. So one sees the other.
+  bool watch(std::atomic<uint64_t>& version) {
+    if (version_.load() == nullptr) version_.store(&version);
+    return (word_.load() & kHeld) == 0;
+  }
+
   // Between these two calls no new reader enters.
   void mark_writer() { word_.fetch_add(kWriter); }
   void unmark_writer() { word_.fetch_sub(kWriter); }
@@ -251,7 +259,12 @@ class ShardLock {
 
   void entered() {
     HeldCount::entered();
+    became_holder();
+  }
+  void became_holder() {
     holder_.set();
+    if (version_.load() != nullptr) [[unlikely]]
+      version_.exchange(nullptr)->fetch_add(1);
   }
   bool take();
   void leave_busy(LoopPort& me);
@@ -264,6 +277,8 @@ class ShardLock {
 
   std::atomic<uint32_t> word_{0};
   const uint32_t id_;
+  // See watch(). It shares the cache line of the word, and only the holder clears it.
+  std::atomic<std::atomic<uint64_t>*> version_{nullptr};
   MpscQueue queue_;   // of Job; any loop pushes, the holder pops (I15)
   MpscQueue grants_;  // of MultiShardJob::Link; pushed under the sequencer, popped by the holder
   Drain drain_;

@@ -21,9 +21,8 @@ void reply_figure(Reply& reply, Bytes name, uint64_t value) {
 
 // Nothing: the error is replied.
 std::optional<MapFacts> facts_of(Context& cx, Bytes name) {
-  for (MapFacts& facts : cx.server.maps.facts()) {
-    if (facts.name == name) return std::move(facts);
-  }
+  std::vector<MapFacts> found = cx.server.maps.facts(name);
+  if (!found.empty()) return std::move(found.front());
   cx.reply.error(err::kNoSuchMap);
   return std::nullopt;
 }

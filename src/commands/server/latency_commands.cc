@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "command/arguments.h"
-#include "command/table.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/metric_facts.h"
@@ -110,18 +109,15 @@ void cmd_latency_doctor(Context& cx, Args) {
 
 // The rows that are asked for: of a container all of its subcommands. Unknown names are passed
 // over.
-std::vector<const CommandSpec*> rows_named(Args args) {
+std::vector<const CommandSpec*> used_rows_named(const Server& server, Args args) {
+  std::vector<const CommandSpec*> used = used_commands(server);
+  if (args.size() == 2) return used;
   std::vector<const CommandSpec*> rows;
-  if (args.size() == 2) {
-    for (const CommandSpec& spec : command_table().rows()) rows.push_back(&spec);
-    return rows;
-  }
   for (const Bytes name : args.words().subspan(2)) {
-    for (const CommandSpec& spec : command_table().rows()) {
-      const Bytes full = spec.name;
+    for (const CommandSpec* spec : used) {
+      const Bytes full = spec->name;
       const Bytes container = full.substr(0, full.find('|'));
-      if (equal_ignore_case(full, name) || equal_ignore_case(container, name))
-        rows.push_back(&spec);
+      if (equal_ignore_case(full, name) || equal_ignore_case(container, name)) rows.push_back(spec);
     }
   }
   return rows;
@@ -129,7 +125,7 @@ std::vector<const CommandSpec*> rows_named(Args args) {
 
 void cmd_latency_histogram(Context& cx, Args args) {
   std::vector<std::pair<const CommandSpec*, DurationCounts>> found;
-  for (const CommandSpec* spec : rows_named(args)) {
+  for (const CommandSpec* spec : used_rows_named(cx.server, args)) {
     DurationCounts counts;
     if (gather_durations(cx.server, *spec, counts)) found.emplace_back(spec, counts);
   }

@@ -8,6 +8,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "commands/server/memory_sample.h"
 #include "commands/server/metric_facts.h"
 #include "memory/large.h"
 #include "process/server.h"
@@ -52,7 +53,8 @@ void reply_database(Context& cx, size_t db, uint64_t bytes) {
 }
 
 void cmd_memory_stats(Context& cx, Args) {
-  const MetricFacts facts = gather_metric_facts(cx.server);
+  const MetricFacts facts =
+      gather_metric_facts(cx.server, info_section::kMemory | info_section::kKeyspace);
   const uint64_t used = facts.keyspace_bytes;
   const uint64_t overhead = beyond(used, facts.entry_bytes);
   const uint64_t net = beyond(used, facts.memory_at_start);
@@ -166,7 +168,7 @@ std::string doctor_report(const MetricFacts& facts) {
 }
 
 void cmd_memory_doctor(Context& cx, Args) {
-  cx.reply.verbatim(doctor_report(gather_metric_facts(cx.server)), "txt");
+  cx.reply.verbatim(doctor_report(gather_metric_facts(cx.server, info_section::kMemory)), "txt");
 }
 
 // -- MEMORY MALLOC-STATS
@@ -210,6 +212,7 @@ void cmd_memory_malloc_stats(Context& cx, Args) {
 void cmd_memory_purge(Context& cx, Args) {
   purge_heap();
   cx.server.pages.trim();
+  forget_memory_sample();
   cx.reply.ok();
 }
 

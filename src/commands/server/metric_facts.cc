@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
+#include <bitset>
 
 #include "base/build_id.h"
 #include "base/clock.h"
@@ -14,17 +14,16 @@
 #include "base/text.h"
 #include "cluster/migrate/migrator.h"
 #include "command/table.h"
+#include "commands/server/memory_sample.h"
 #include "config/option_table.h"
-#include "keyspace/cold/cold_counts.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
-#include "memory/large.h"
-#include "memory/process_memory.h"
 #include "process/cluster.h"
 #include "process/hot_keys/tracker.h"
 #include "process/slot_migrations.h"
 #include "script/script_running.h"
+#include "shard/shard_sum.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -42,15 +41,17 @@ void gather_process(const Server& server, MetricFacts& facts) {
   facts.executable = program ? *program : server.executable;
   facts.config_file = server.config_source.path;
   facts.run_id = server.run_id;
-  facts.build_id = build_id();
+  static const std::string id = build_id();
+  facts.build_id = id;
   facts.supervised = server.supervised;
   facts.process_id = getpid();
-  facts.wall_us = wall_clock_us();
   facts.uptime_s = (monotonic_clock_ms() - server.started_ms) / 1000;
   facts.started_s = facts.wall_us / 1'000'000 - facts.uptime_s;
   facts.loops = server.loops.size();
   facts.shards = server.shards.size();
+}
 
+void gather_cpu(MetricFacts& facts) {
   rusage self{}, children{};
   getrusage(RUSAGE_SELF, &self);
   getrusage(RUSAGE_CHILDREN, &children);
@@ -184,7 +185,6 @@ void gather_backups(const Server& server, MetricFacts::Cluster& node) {
 
 void gather_cluster(const Server& server, MetricFacts& facts) {
   if (server.cluster.migrator != nullptr) facts.migrate_links = server.cluster.migrator->links();
-  facts.cluster_enabled = server.cluster.enabled();
   if (!facts.cluster_enabled) return;
   const BusStats bus = server.cluster.cluster->bus_stats();
   facts.cluster_links = bus.links.size();
@@ -215,23 +215,9 @@ void gather_pause(const Server& server, MetricFacts& facts) {
   facts.pause_left_ms = pause.left_ms;
 }
 
-// Not getrusage(), which also counts the program that has started this one.
-uint64_t resident_peak_bytes() {
-  FILE* file = fopen("/proc/self/status", "re");
-  if (file == nullptr) return 0;
-  unsigned long long kib = 0;
-  char line[256];
-  while (fgets(line, sizeof line, file) != nullptr && sscanf(line, "VmHWM: %llu kB", &kib) != 1) {
-  }
-  fclose(file);
-  return kib * 1024;
-}
-
 void gather_memory(Server& server, MetricFacts& facts) {
-  const HeapStats heap = heap_stats();
-  facts.keyspace_bytes = server.used_memory();
-  facts.indexes = server.search->facts();
-  facts.compression = server.compression.facts();
+  const MemorySample sample = sample_memory(facts.keyspace_bytes);
+  const HeapStats& heap = sample.heap;
   facts.compression_overhead = server.compression.overhead_bytes();
   facts.withheld_bytes = server.budget.withheld();
   facts.pages_mapped = server.pages.mapped_bytes();
@@ -243,18 +229,22 @@ void gather_memory(Server& server, MetricFacts& facts) {
   // Spans of tables are full.
   const uint64_t waste = facts.pool_held - std::min(facts.pool_held, facts.pool_used);
   facts.allocator_allocated = heap.allocated + in_spans - std::min(in_spans, waste);
-  facts.process_resident = resident_bytes();
-  // The kernel counts the two at different moments.
-  facts.process_resident_peak = std::max(resident_peak_bytes(), facts.process_resident);
+  facts.process_resident = sample.resident;
+  facts.process_resident_peak = sample.resident_peak;
+  facts.machine_bytes = sample.machine_bytes;
   facts.memory_at_start = server.memory_at_start;
   server.samples.note_memory(facts.keyspace_bytes);
-  facts.clients_evicted = server.samples.clients_evicted.load(std::memory_order_relaxed);
-  facts.exceeded_ms = server.samples.exceeded_ms.load(std::memory_order_relaxed);
-  facts.exceeded_total_ms =
-      facts.exceeded_ms + server.samples.exceeded_before_ms.load(std::memory_order_relaxed);
   facts.memory_peak = server.samples.memory_peak.load(std::memory_order_relaxed);
-  facts.machine_bytes =
-      static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+void gather_samples(const Samples& samples, MetricFacts& facts) {
+  facts.commands_per_s = samples.commands.per_second();
+  facts.input_bytes_per_s = samples.input_bytes.per_second();
+  facts.output_bytes_per_s = samples.output_bytes.per_second();
+  facts.clients_evicted = samples.clients_evicted.load(std::memory_order_relaxed);
+  facts.exceeded_ms = samples.exceeded_ms.load(std::memory_order_relaxed);
+  facts.exceeded_total_ms =
+      facts.exceeded_ms + samples.exceeded_before_ms.load(std::memory_order_relaxed);
 }
 
 void gather_query_memory(const Server& server, MetricFacts& facts) {
@@ -300,9 +290,6 @@ void gather_loops(const Server& server, MetricFacts& facts) {
       server.replication.counts.replicas_over_limit.load();
   facts.reads = server.sum(&LoopCounters::reads);
   facts.writes = server.sum(&LoopCounters::writes);
-  facts.commands_per_s = server.samples.commands.per_second();
-  facts.input_bytes_per_s = server.samples.input_bytes.per_second();
-  facts.output_bytes_per_s = server.samples.output_bytes.per_second();
   facts.turns = server.sum(&LoopCounters::turns);
   facts.batches = server.sum(&LoopCounters::batches);
 }
@@ -317,39 +304,42 @@ void gather_defrag(const Server& server, MetricFacts& facts) {
   }
 }
 
-// Published counters: no shard is entered.
-void gather_shards(const Server& server, MetricFacts& facts) {
+void gather_sizes(const Server& server, MetricFacts& facts) {
+  const Sums::Sizes sizes = server.sums.sizes();
+  facts.keyspace_bytes = server.budget.used() + sizes.unpublished_bytes;
+  facts.entry_bytes = sizes.entry_bytes;
+  facts.pool_used = sizes.pool_used;
+  facts.pool_held = sizes.pool_held;
+  facts.changes = sizes.changes;
+  facts.tier.cold_keys = sizes.cold_keys;
+  facts.tier.cold_bytes = sizes.cold_bytes;
+}
+
+void gather_activity(const Server& server, MetricFacts& facts) {
+  const Sums::Activity sum = server.sums.activity();
+  facts.keyspace_hits = sum.hits;
+  facts.keyspace_misses = sum.misses;
   for (const LoopCounters& loop : server.counters) {
     facts.keyspace_hits += loop.readers.hits.get();
     facts.keyspace_misses += loop.readers.misses.get();
   }
-  for (Shard* shard : server.shards) {
-    const KeyspaceStats& stats = shard->keyspace.stats();
-    facts.entry_bytes += shard->entry_bytes.get();
-    facts.shards_repacking += shard->repacker.is_running();
-    facts.pool_used += stats.pool_used.get();
-    facts.pool_held += stats.pool_held.get();
-    const DefragCounts& defrag = shard->keyspace.upkeep().defrag_counts();
-    facts.blocks_moved += defrag.moved.get();
-    facts.keys_not_moved += defrag.stayed.get();
-    facts.watches += shard->watches.size();
-    facts.keys_waited_for += shard->waits.keys();
-    facts.keys_waited_for_or_gone += shard->waits.keys_minding_absence();
-    facts.keyspace_hits += stats.hits.get();
-    facts.keyspace_misses += stats.misses.get();
-    facts.expired_keys += stats.expired.get();
-    facts.evicted_keys += stats.evicted.get();
-    facts.returned_keys += stats.returned.get();
-    const FreedInSlices& values = shard->keyspace.heap().freed_in_slices();
-    facts.values_waiting_to_be_freed += values.waiting.get();
-    facts.values_freed_in_slices += values.freed.get();
-    facts.changes += stats.dirty.get();
-    facts.databases.resize(stats.databases.size());
-    for (size_t db = 0; db < stats.databases.size(); db++) {
-      facts.databases[db].keys += stats.databases[db].keys.get();
-      facts.databases[db].expiring += stats.databases[db].expiring.get();
-    }
-  }
+  facts.expired_keys = sum.expired;
+  facts.evicted_keys = sum.evicted;
+  facts.returned_keys = sum.returned;
+  facts.blocks_moved = sum.blocks_moved;
+  facts.keys_not_moved = sum.keys_not_moved;
+  facts.shards_repacking = sum.shards_repacking;
+  facts.values_waiting_to_be_freed = sum.values_waiting_to_be_freed;
+  facts.values_freed_in_slices = sum.values_freed_in_slices;
+  facts.watches = sum.watches;
+  facts.keys_waited_for = sum.keys_waited_for;
+  facts.keys_waited_for_or_gone = sum.keys_waited_for_or_gone;
+}
+
+void gather_databases(const Server& server, MetricFacts& facts) {
+  for (const Sums::Database& database : server.sums.databases())
+    facts.databases.push_back({database.keys, database.expiring});
+  facts.databases.resize(static_cast<size_t>(server.shards[0]->keyspace.databases()));
 }
 
 void gather_maps(const Maps& maps, MetricFacts& facts) {
@@ -381,78 +371,97 @@ void gather_tier(const Server& server, TierFacts& facts) {
   facts.read_errors = tier.stats.read_errors.load();
   facts.read_timeouts = tier.stats.read_timeouts.load();
   facts.write_errors = tier.stats.write_errors.load();
-  for (const Shard* shard : server.shards) {
-    facts.cold_keys += shard->keyspace.cold_counts().keys.get();
-    facts.cold_bytes += shard->keyspace.cold_counts().bytes.get();
-  }
 }
 
 void gather_clients(Server& server, MetricFacts& facts) {
   facts.clients = server.clients.count();
-  for (const auto& client : server.clients.all()) {
-    const uint64_t input = client->input_bytes.load(std::memory_order_relaxed);
-    const uint64_t output = client->output_bytes.load(std::memory_order_relaxed);
+  facts.clients_blocked = server.clients.blocked();
+  server.clients.each([&facts](const ClientInfo& client) {
+    const uint64_t input = client.input_bytes.load(std::memory_order_relaxed);
+    const uint64_t output = client.output_bytes.load(std::memory_order_relaxed);
     facts.client_buffer_bytes += input + output;
     facts.client_input_most = std::max(facts.client_input_most, input);
     facts.client_output_most = std::max(facts.client_output_most, output);
-    facts.clients_watching += client->watching.load(std::memory_order_relaxed) > 0;
-  }
+    facts.clients_watching += client.watching.load(std::memory_order_relaxed) > 0;
+  });
 }
 
-void gather_commands(const Server& server, MetricFacts& facts) {
+void gather_commands(const Server& server, bool with_percentiles, MetricFacts& facts) {
   const Options& options = server.options.current();
   for (const std::string& word : split_words(options.latency_tracking_info_percentiles))
     facts.percentiles.push_back(parse_double(word).value_or(0));
-  for (const CommandSpec& spec : command_table().rows()) {
-    MetricFacts::Command command{.name = std::string(spec.name)};
+  for (const CommandSpec* spec : used_commands(server)) {
+    MetricFacts::Command command{.name = std::string(spec->name)};
     for (const LoopStats& loop : server.stats) {
-      const CommandStats& stats = loop.command(spec.number);
-      command.calls += stats.calls.get();
-      command.nanoseconds += stats.nanoseconds.get();
-      command.rejected += stats.rejected.get();
-      command.failed += stats.failed.get();
+      const CommandStats* const stats = loop.find(spec->number);
+      if (stats == nullptr) continue;
+      command.calls += stats->calls.get();
+      command.nanoseconds += stats->nanoseconds.get();
+      command.rejected += stats->rejected.get();
+      command.failed += stats->failed.get();
     }
     if (command.calls + command.rejected + command.failed == 0) continue;
     DurationCounts counts;
-    if (options.latency_tracking && gather_durations(server, spec, counts)) {
+    if (with_percentiles && options.latency_tracking && gather_durations(server, *spec, counts)) {
       for (const double percent : facts.percentiles)
         command.percentiles_ns.push_back(counts.percentile(percent));
     }
     facts.commands_run.push_back(std::move(command));
   }
   std::ranges::sort(facts.commands_run, {}, &MetricFacts::Command::name);
+}
+
+void gather_errors(const Server& server, MetricFacts& facts) {
   for (const LoopStats& loop : server.stats) {
     loop.errors.each(
         [&](Bytes code, uint64_t count) { facts.errors_by_code[std::string(code)] += count; });
   }
 }
 
-}  // namespace
-
-MetricFacts gather_metric_facts(Server& server) {
-  MetricFacts facts;
-  gather_process(server, facts);
-  gather_shards(server, facts);
-  gather_maps(server.maps, facts);
-  gather_memory(server, facts);
-  gather_tier(server, facts.tier);
-  gather_defrag(server, facts);
-  gather_options(server, facts);
-  gather_query_memory(server, facts);
-  gather_clients(server, facts);
-  gather_commands(server, facts);
-  facts.clients_blocked = server.clients.blocked();
-  gather_pause(server, facts);
-  gather_cluster(server, facts);
-  gather_channels(server, facts);
-  gather_loops(server, facts);
-  facts.loading = !server.lifecycle.has_data();
-  gather_saving(server.saving, facts);
-  gather_log(server.data_log, facts);
-  gather_replication(server, facts);
-  gather_scripts(facts);
+void gather_hot_keys(const Server& server, MetricFacts& facts) {
   facts.hotkeys_active = server.hot_keys.tracker->is_active();
   facts.hotkeys_overhead_ms = server.hot_keys.tracker->overhead_ms();
+}
+
+}  // namespace
+
+// The activity comes before the sizes. So a reply in which background work has ended shows the
+// result of that work.
+MetricFacts gather_metric_facts(Server& server, InfoSections sections) {
+  namespace in = info_section;
+  const auto shown = [sections](InfoSections any) { return (sections & any) != 0; };
+  MetricFacts facts;
+  facts.wall_us = wall_clock_us();
+  facts.cluster_enabled = server.cluster.enabled();
+  facts.loading = !server.lifecycle.has_data();
+  gather_options(server, facts);
+  if (shown(in::kServer)) gather_process(server, facts);
+  if (shown(in::kCpu)) gather_cpu(facts);
+  if (shown(in::kClients | in::kMemory | in::kStats)) gather_activity(server, facts);
+  if (shown(in::kMemory | in::kPersistence | in::kTier)) gather_sizes(server, facts);
+  if (shown(in::kPersistence | in::kKeyspace)) gather_databases(server, facts);
+  if (shown(in::kMaps)) gather_maps(server.maps, facts);
+  if (shown(in::kSearch)) facts.indexes = server.search->facts();
+  if (shown(in::kMemory | in::kPersistence)) facts.compression = server.compression.facts();
+  if (shown(in::kMemory)) gather_memory(server, facts);
+  if (shown(in::kMemory)) gather_query_memory(server, facts);
+  if (shown(in::kTier)) gather_tier(server, facts.tier);
+  if (shown(in::kMemory | in::kStats)) gather_defrag(server, facts);
+  if (shown(in::kClients | in::kMemory)) gather_clients(server, facts);
+  if (shown(in::kCommandstats | in::kLatencystats))
+    gather_commands(server, shown(in::kLatencystats), facts);
+  if (shown(in::kErrorstats)) gather_errors(server, facts);
+  if (shown(in::kClients)) gather_pause(server, facts);
+  if (shown(in::kClients | in::kMemory | in::kStats | in::kCluster)) gather_cluster(server, facts);
+  if (shown(in::kClients | in::kStats)) gather_channels(server, facts);
+  if (shown(in::kStats)) gather_loops(server, facts);
+  if (shown(in::kStats)) gather_samples(server.samples, facts);
+  if (shown(in::kMemory | in::kPersistence)) gather_saving(server.saving, facts);
+  if (shown(in::kMemory | in::kPersistence)) gather_log(server.data_log, facts);
+  if (shown(in::kServer | in::kMemory | in::kStats | in::kReplication))
+    gather_replication(server, facts);
+  if (shown(in::kMemory | in::kStats)) gather_scripts(facts);
+  if (shown(in::kHotkeys)) gather_hot_keys(server, facts);
   return facts;
 }
 
@@ -492,13 +501,25 @@ void reset_metrics(Server& server) {
     shard->keyspace.upkeep().defrag_counts().stayed.clear();
     shard->keyspace.heap().freed_in_slices().freed.clear();
   }
+  server.sums.versions().raise_all();
+}
+
+std::vector<const CommandSpec*> used_commands(const Server& server) {
+  std::bitset<kCommandsMax> is_used;
+  for (const LoopStats& loop : server.stats) {
+    for (const size_t number : loop.used()) is_used[number] = true;
+  }
+  std::vector<const CommandSpec*> used;
+  const auto rows = command_table().rows();
+  for (size_t number = 0; number < rows.size(); number++) {
+    if (is_used[number]) used.push_back(&rows[number]);
+  }
+  return used;
 }
 
 bool gather_durations(const Server& server, const CommandSpec& spec, DurationCounts& counts) {
   for (const LoopStats& loop : server.stats) {
-    const DurationHistogram* histogram =
-        loop.command(spec.number).histogram.load(std::memory_order_acquire);
-    if (histogram != nullptr) counts.add(*histogram);
+    if (const CommandStats* const stats = loop.find(spec.number)) counts.add(stats->histogram);
   }
   return counts.total() > 0;
 }

@@ -38,9 +38,10 @@ void cmd_time(Context& cx, Args) {
 // `all` leaves keysizes out: exporters ask for `all` at each scrape, and the section reads all
 // keys.
 void cmd_info(Context& cx, Args args) {
-  const std::span<const Bytes> sections = args.words().subspan(1);
-  std::string text = info_text(gather_metric_facts(cx.server), sections);
-  if (has_option(sections, {"keysizes"}) && !cx.client.never_waits &&
+  const std::span<const Bytes> names = args.words().subspan(1);
+  const InfoSections sections = info_sections(names);
+  std::string text = info_text(gather_metric_facts(cx.server, sections), sections);
+  if (has_option(names, {"keysizes"}) && !cx.client.never_waits &&
       cx.session->info().home != nullptr)
     return reply_with_keysizes(*cx.session, std::move(text));
   cx.reply.verbatim(text, "txt");
