@@ -37,7 +37,7 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& count
   if (mode == LockMode::kShared) return shared_.push_back(index);
   set_.add_shard(index);
   indexes_.push_back(index);
-  have_waiters_ |= !shard.waits.empty();
+  have_waiters_ |= shard.has_waiters();
 }
 
 [[gnu::noinline, gnu::flatten]] bool EnteredShards::enter(size_t index, LockMode mode) {

@@ -155,7 +155,7 @@ void Executor::begin_hold() {
 
 void Executor::run_gathered() {
   home_.counters.batches.add();
-  if (has_other_loops_) prefetcher_.fetch_roots({batch_, batch_size_});
+  if (are_shards_cold_) prefetcher_.fetch_roots({batch_, batch_size_});
   prefetcher_.warm({batch_, batch_size_}, batch_keys_, batch_shares_value_);
   begin_hold();
   home_.clock.begin_batch();

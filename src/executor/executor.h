@@ -125,7 +125,7 @@ class Executor final : private LoopWaker {
   bool enter_key(int db, Position position);
   bool enter_keys(Request& request);
   bool enter_known_keys(const Request& request);
-  Gathered gather_beside_loops(Session& session, Request& request);
+  Gathered gather_ahead(Session& session, Request& request);
   void expect_shards(const Args& args, LockMode mode) const;
   bool enter_until(size_t end);
   bool has_targets(const Request& request) {
@@ -172,7 +172,10 @@ class Executor final : private LoopWaker {
   // fixed after construction
   Server& server_;
   Flusher& flusher_;
-  const bool has_other_loops_ = server_.counters.size() > 1;
+  // A shard's fields are seldom in this core's cache: other loops use them, or there are too many.
+  static constexpr size_t kWarmShardsMax = 64;
+  const bool are_shards_cold_ = server_.counters.size() > 1 ||
+                                server_.shards.size() > kWarmShardsMax;
 
   // this loop
   HomeLoop home_;

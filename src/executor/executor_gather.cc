@@ -42,7 +42,7 @@ size_t long_request_bytes(const Session& session) {
   if (server_.holds.any() && server_.holds.refuse_requests()) session.set_may_be_refused(true);
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
   // Both may have to read a request again, which is impossible with long words.
-  enters_later_ = has_other_loops_ && !session.input.has_long_words();
+  enters_later_ = are_shards_cold_ && !session.input.has_long_words();
   shared_flag_ = enters_later_ && !session.reads_alone ? uint64_t{kShares} : 0;
   const size_t begin = entered_count_ = batch_size_;
   Gathered end = gather_requests(session);
@@ -180,7 +180,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     if (needs_solo(*request.spec) && !waits_never(request))
       return gather_apart(session, request, first);
     if (request.spec->route != Route::kKeys) return take_if_free(session, request, first, true);
-    if (enters_later_) return gather_beside_loops(session, request);
+    if (enters_later_) return gather_ahead(session, request);
     const bool entered = enter_keys(request);
     batch_shares_value_ |= request.same_key && request.spec->member != 0;
     return take_if_free(session, request, first, entered && has_targets(request));
@@ -296,7 +296,7 @@ void Executor::queue_at_once(const Request& request) {
   note_answered(request);
   const Bytes error = queue_request(request, home_);
   if (error.empty()) {
-    if (has_other_loops_)
+    if (are_shards_cold_)
       expect_shards(request.session->transaction->queued().back().args, LockMode::kAlone);
     owes_queued_++;
     return;
@@ -338,7 +338,7 @@ bool Executor::join_batch(const Request& exec) {
   }
   session.consume_request();
   batch_size_++;
-  batch_keys_ += session.transaction->key_count() * (has_other_loops_ ? kWrittenKeyWeight : 1);
+  batch_keys_ += session.transaction->key_count() * (are_shards_cold_ ? kWrittenKeyWeight : 1);
   return true;
 }
 
@@ -412,21 +412,23 @@ bool Executor::join_batch(const Request& exec) {
   return true;
 }
 
-// ---- beside other loops
+// ---- cold shards
 
 [[gnu::always_inline]] inline bool Executor::enter_known_keys(const Request& request) {
   const LockMode mode = mode_of(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
     const size_t index = server_.shards.index_of(request.args.key(i).position);
-    if (!home_.entered.has(index, mode) && !home_.entered.enter(index, mode)) return false;
+    if (home_.entered.has(index, mode)) continue;
+    if (!home_.entered.enter(index, mode)) return false;
+    server_.shards[index]->keyspace.prefetch_table(request.session->client.db);
   }
   return true;
 }
 
-// The lock of a shard may be in the cache of another core. So a request is taken before its shards
+// The lock of a shard is seldom in the cache of this core. So a request is taken before its shards
 // are entered, and their locks come while the next requests are parsed.
-[[gnu::noinline, gnu::flatten]] Executor::Gathered Executor::gather_beside_loops(Session& session,
-                                                                                 Request& request) {
+[[gnu::noinline, gnu::flatten]] Executor::Gathered Executor::gather_ahead(Session& session,
+                                                                          Request& request) {
   constexpr size_t kAhead = 4;  // requests that take as long to parse as a lock takes to come
   request.shares = (request.spec->flags & shared_flag_) != 0;
   is_key_first(*request.spec) ? fill_only_key(request, 1) : fill_keys(request);
@@ -444,7 +446,7 @@ bool Executor::join_batch(const Request& exec) {
   return Gathered::kBusy;
 }
 
-void Executor::expect_shards(const Args& args, LockMode mode) const {
+[[gnu::flatten]] void Executor::expect_shards(const Args& args, LockMode mode) const {
   for (size_t i = 0; i < args.key_count(); i++)
     home_.entered.expect(server_.shards.index_of(args.key(i).position), mode);
 }

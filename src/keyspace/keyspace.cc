@@ -13,6 +13,9 @@
 namespace cobnut {
 namespace {
 
+constexpr uint64_t kKeysPerLookAtSizes =
+    16;  // a shard may be filled at once, and then only be read
+
 [[gnu::always_inline]] inline EntryContent content_to_put(const Key& key, Found found,
                                                           const Value& value, int64_t expiry_ms) {
   bool has_map_ttl = false;
@@ -51,9 +54,14 @@ Value string_value(Bytes bytes) {
 
 Value integer_value(int64_t integer) { return {.encoding = Encoding::kInt, .integer = integer}; }
 
+// With many shards, nearly each visit brings a new time. Without maps the parts need only seconds.
 void Keyspace::change_time(const Moment& now) {
   now_ms_ = now.unix_ms;
   clock_ms_ = std::max(now.clock_ms, reader_clock_ms_.load(std::memory_order_relaxed));
+  if (has_maps_ || clock_ms_ / 1000 != parts_->entries.clock_s()) pass_time_to_parts();
+}
+
+[[gnu::noinline]] void Keyspace::pass_time_to_parts() {
   parts_->entries.look_at_sizes(stats_.keys.get());
   parts_->entries.set_clock_ms(clock_ms_);
   parts_->maps.set_time({.clock_ms = clock_ms_, .unix_ms = now_ms_});
@@ -118,8 +126,10 @@ void Keyspace::remove_due(int db, const Key& key) {
     const std::unordered_set<Position>& loaded = parts_->maps.just_loaded;
     const bool is_hit = loaded.empty() || !loaded.contains(Key(found->key()).position);
     (is_hit ? stats_.hits : stats_.misses).add(1);
-    MapStats& stats = parts_->maps.stats(map);
-    if (map != kNoMap) (is_hit ? stats.hits : stats.misses).add();
+    if (map != kNoMap) {
+      MapStats& stats = parts_->maps.own_stats(map);
+      (is_hit ? stats.hits : stats.misses).add();
+    }
   }
   if (parts_->entries.touch(found.entry)) note_hit(found, write);
 }
@@ -182,7 +192,7 @@ void Keyspace::tell_outdated(int db, const Key& key) {
 }
 
 void Keyspace::tell_miss(int db, const Key& key) {
-  if (has_maps_) parts_->maps.stats(map_table().match(db, key.bytes)).misses.add();
+  if (has_maps_) parts_->maps.own_stats(map_table().match(db, key.bytes)).misses.add();
   if (recorder_ == nullptr) return;
   recorder_->on_mutation(
       {Mutation::Kind::kNotice, Event::kKeymiss, static_cast<uint16_t>(db), key});
@@ -261,6 +271,24 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
 }
 
 Found Keyspace::peek(int db, const Key& key) { return live(db, key); }
+
+void Keyspace::prefetch_fields() const {
+  prefetch(&tables_);
+  prefetch(&parts_->entries);
+}
+
+void Keyspace::prefetch_counters() const {
+  prefetch_for_writing(&last_found_);
+  parts_->entries.prefetch_account();
+}
+
+void Keyspace::prefetch_table(int db) const {
+  const Table* t = table(db);
+  if (t == nullptr) return;
+  prefetch(t);
+  prefetch(parts_->entries.pool().at_hint());
+  if (!parts_->entries.only_times()) prefetch(&parts_->eviction);
+}
 
 void Keyspace::prefetch_root(int db, Position position) const {
   if (const Table* t = table(db)) t->prefetch_root(position);
@@ -372,6 +400,8 @@ Written Keyspace::insert_entry(int db, const Key& key, Found* found, const Entry
     return Written::kNoMemory;
   }
   stats_.keys.add(1);
+  if (stats_.keys.get() % kKeysPerLookAtSizes == 1)
+    parts_->entries.look_at_sizes(stats_.keys.get());
   if (heard_) [[unlikely]] {
     inserted_ = key.position;
     if (has_listeners_) tell_inserted(db, key);

@@ -27,6 +27,8 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/in_place.h"
+#include "base/inline_array.h"
 #include "base/prefetch.h"
 #include "keyspace/key_reader.h"
 #include "keyspace/mutation.h"
@@ -83,6 +85,8 @@ struct PastUse {
 
 enum class Written : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed; reply -OOM
 
+constexpr size_t kDatabasesInline = 16;  // the default of `databases`
+
 // Counters of one shard, written with it held, read by INFO from anywhere.
 struct KeyspaceStats {
   Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
@@ -90,13 +94,13 @@ struct KeyspaceStats {
   Counter hits, misses;  // of find(). Readers count theirs in ReaderCounters
   Counter expired;       // keys removed because they were due, lazily or by the wheel
   Counter evicted;       // keys removed by the Evictor
+  Counter returned;      // new keys that found the tag which they had left (Table::first_age())
   struct Database {
     Counter keys;      // Keyspace::size()
     Counter expiring;  // Keyspace::expiring_size()
   };
-  std::vector<Database> databases;
+  InlineArray<Database, kDatabasesInline> databases;
   Counter pool_used, pool_held;  // bytes, as of the last defragment(): blocks, and their spans
-  Counter returned;  // new keys that found the tag which they had left (Table::first_age())
 };
 
 class Keyspace {
@@ -121,6 +125,7 @@ class Keyspace {
     std::erase(listeners_, listener);
     look_for_listeners();
   }
+  bool has_listeners() const { return has_listeners_; }
   // One more listener, which the thread that holds the shard sets and, before it leaves, resets to
   // nullptr.
   void set_recorder(MutationListener* recorder) {
@@ -179,10 +184,9 @@ class Keyspace {
   // this order, since each needs what the one before has fetched. Call prefetch_line(), and each
   // one after it, for all keys of the batch in a row: a prefetch first waits for the translation of
   // its address, and these waits overlap only if the prefetches stand close together.
-  void prefetch_fields() const {  // any thread
-    prefetch(&clock_ms_);
-    prefetch(&tables_);
-  }
+  void prefetch_fields() const;    // any thread
+  void prefetch_counters() const;  // any thread. A reader does not need them
+  void prefetch_table(int db) const;
   void prefetch_root(int db, Position position) const;
   void prefetch_line(int db, Position position) const;
   // The entry that is probably the key's, found by its tag. kNoHandle: the key is new, or in the
@@ -356,6 +360,7 @@ class Keyspace {
   void look_for_listeners();
   bool may_change() const { return has_recorder() || is_in(kPermitted) || !requires_permit_(); }
   void change_time(const Moment& now);
+  void pass_time_to_parts();
   void set_unix_time(int64_t unix_ms);
   uint32_t raise_reader_clock(uint32_t clock_s);
   void before_change(int db, const Key& key);
@@ -407,7 +412,9 @@ class Keyspace {
   // else only to what its commands change.
   alignas(64) LastFound last_found_;
   KeyspaceStats stats_;
-  const uint32_t first_slot_;
+
+  // One cache line, up to the table of database 0. A reader needs no other of this class.
+  alignas(64) const uint32_t first_slot_;
   const uint32_t slot_count_;
   int64_t now_ms_ = 0;
   int64_t clock_ms_ = 0;
@@ -422,16 +429,19 @@ class Keyspace {
   bool has_listeners_ = false;
   bool heard_ = false;        // has_listeners_, has_maps_ or has_places_, or there is a recorder
   bool is_put_plain_ = true;  // neither has_listeners_, has_maps_ nor compresses_
+  InlineArray<std::unique_ptr<Table>, kDatabasesInline> tables_;  // by database; nullptr: no keys
+
+  // One cache line, for changes that somebody hears of.
+  alignas(64) std::vector<MutationListener*> listeners_;
+  MutationListener* recorder_ = nullptr;
+  std::optional<Position> inserted_;  // a new key whose change is not told yet; only if heard_
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
   bool sets_expiry_ = false;                            // the same
   uint64_t swaps_ = 0;
-  std::unique_ptr<KeyspaceParts> parts_;
-  std::vector<std::unique_ptr<Table>> tables_;  // by database; nullptr: no keys
-  std::vector<MutationListener*> listeners_;
-  MutationListener* recorder_ = nullptr;
-  std::optional<Position> inserted_;  // a new key whose change is not told yet; only if heard_
+
   LogPlaces places_;
   std::function<bool()> requires_permit_ = [] { return false; };
+  InPlace<KeyspaceParts, 4608> parts_;
 };
 
 }  // namespace cobnut

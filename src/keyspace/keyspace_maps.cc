@@ -23,6 +23,7 @@ ShardMaps& Keyspace::maps() { return parts_->maps; }
 const ShardMaps& Keyspace::maps() const { return parts_->maps; }
 
 void Keyspace::set_maps(MapTablePointer table) {
+  pass_time_to_parts();
   if (needs_sorting(map_table(), *table)) begin_sorting();
   parts_->maps.set_table(std::move(table));
   parts_->compressor.follow(map_table());
@@ -163,7 +164,7 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
 
 void Keyspace::count_removal(Table& t, const Found& found, Event event) {
   add_weight(t, found->map(), MapWeight{} - weight_of(found));
-  MapStats& stats = parts_->maps.stats(found->map());
+  MapStats& stats = parts_->maps.own_stats(found->map());
   if (event == Event::kExpired) stats.expired.add();
   if (event == Event::kEvicted) stats.evicted.add();
 }

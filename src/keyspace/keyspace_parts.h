@@ -21,7 +21,7 @@ struct KeyspaceParts {
   EntryStore entries;
   SegmentStore segments;
   Wheel wheel;
-  Eviction eviction{segments, entries};
+  alignas(64) Eviction eviction{segments, entries};
   Defrag defrag{entries.pool(), segments};
   ValueDefrag value_defrag{entries, segments, defrag.counts()};
   size_t table_bytes = 0;  // the tables' own, without segments

@@ -8,16 +8,19 @@ namespace cobnut {
 
 Keyspace::Keyspace(uint32_t first_slot, uint32_t slot_count, int databases, PagePool& pages,
                    LargeAllocator& large, int64_t origin_ms)
-    : stats_{.databases = std::vector<KeyspaceStats::Database>(static_cast<size_t>(databases))},
+    : stats_{.databases = decltype(stats_.databases)(static_cast<size_t>(databases))},
       first_slot_(first_slot),
       slot_count_(slot_count),
       now_ms_(origin_ms),
-      parts_(std::make_unique<KeyspaceParts>(*this, pages, large, origin_ms)),
-      tables_(static_cast<size_t>(databases)) {
+      tables_(static_cast<size_t>(databases)),
+      parts_(*this, pages, large, origin_ms) {
   ASSERT_OP(databases, <=, static_cast<int>(kTablesMax));
 }
 
-Keyspace::~Keyspace() = default;
+// The tables give their memory back to the parts, so they go first.
+Keyspace::~Keyspace() {
+  for (std::unique_ptr<Table>& t : tables_) t.reset();
+}
 
 // A database gets its table with its first key.
 Table& Keyspace::table_for_write(int db) {
@@ -26,9 +29,9 @@ Table& Keyspace::table_for_write(int db) {
     std::vector<Table*>& by_id = parts_->table_by_id;
     const auto id = static_cast<uint32_t>(std::ranges::find(by_id, nullptr) - by_id.begin());
     if (id == by_id.size()) by_id.push_back(nullptr);
-    const TableParts parts{parts_->entries, parts_->segments, parts_->wheel,       parts_->eviction,
-                           parts_->maps,    last_found_,      parts_->table_bytes, stats_.returned,
-                           first_slot_,     slot_count_};
+    const TableParts parts{parts_->entries,  last_found_,  parts_->segments,    parts_->wheel,
+                           parts_->eviction, parts_->maps, parts_->table_bytes, stats_.returned,
+                           first_slot_,      slot_count_};
     t = std::make_unique<Table>(parts, id, db);
     by_id[id] = t.get();
   }
@@ -149,14 +152,14 @@ size_t Keyspace::metadata_bytes() const {
 }
 
 size_t Keyspace::all_metadata_bytes() const {
-  return sizeof(*this) + parts_->table_bytes + parts_->segments.used_bytes() +
+  return sizeof(*this) - sizeof(parts_) + parts_->table_bytes + parts_->segments.used_bytes() +
          parts_->entries.metadata_bytes() + parts_->wheel.memory_bytes();
 }
 
 // What a table takes is not counted exactly (Table::entry_bytes()).
 size_t Keyspace::entry_bytes() const {
   const size_t bytes = parts_->entries.used_bytes();
-  return bytes - std::min(bytes, parts_->retired.entry_bytes());
+  return bytes - std::min(bytes, parts_->entries.retired_bytes());
 }
 
 size_t Keyspace::used_bytes() const { return entry_bytes() + metadata_bytes(); }

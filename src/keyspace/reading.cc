@@ -102,7 +102,7 @@ const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
     after = before = found->header();
     keyspace.parts_->entries.touch_at(&after, keyspace.raise_reader_clock(clock_s_));
   } while (!found.entry->change_header(before, after, before.map() != kNoMap));
-  keyspace.note_hit(found, false);
+  if (!keyspace.parts_->entries.only_times()) keyspace.note_hit(found, false);
 }
 
 }  // namespace cobnut

@@ -68,6 +68,7 @@ class Pool {
     return reinterpret_cast<char*>(spans_[handle >> 12]) + (handle & 4095) * kGranule;
   }
   size_t block_bytes_of(Handle handle) const;
+  const void* at_hint() const { return spans_; }  // what at() reads in a small pool: for a prefetch
   // What release() of the block writes to besides it: for a prefetch.
   const void* release_hint(Handle handle) const;
 

@@ -249,7 +249,7 @@ bool Maps::differ_from_master() const {
 void Maps::reset_stats() {
   for (MapNumber map = 0; map < kMapNumbers; map++) {
     refusals_[map].store(0);
-    for (Shard* shard : server_.shards) shard->keyspace.maps().stats(map).reset();
+    for (Shard* shard : server_.shards) shard->keyspace.maps().reset_stats(map);
     for (LoopCounters& loop : server_.counters) loop.readers.of_maps[map].clear();
   }
 }

@@ -35,9 +35,9 @@ struct ShardSetup {
 
 struct alignas(64) Shard {
   Shard(uint32_t id, uint32_t slots, const ShardSetup& setup)
-      : lock(id),
-        keyspace(id * slots, slots, setup.databases, setup.pages, setup.large, setup.now_ms),
-        budget(setup.budget) {}
+      : budget(setup.budget),
+        lock(id),
+        keyspace(id * slots, slots, setup.databases, setup.pages, setup.large, setup.now_ms) {}
 
   // After entering: the shard goes on from the latest time that any loop has brought, as loops read
   // their clocks at different moments. `clock_ms` is monotonic. Over several shards: the latest of
@@ -68,11 +68,10 @@ struct alignas(64) Shard {
   void prefetch_fields(LockMode mode) const {
     prefetch_for_writing(&lock);
     keyspace.prefetch_fields();
-    if (mode == LockMode::kShared) return;
-    prefetch_for_writing(&keyspace);  // its counters
-    prefetch(&published_bytes);
-    prefetch(&waits);
+    if (mode == LockMode::kAlone) keyspace.prefetch_counters();
   }
+  // The table of waits listens while it is not empty. So this seldom reads its cache line.
+  bool has_waiters() const { return keyspace.has_listeners() && !waits.empty(); }
   void leave(LoopPort& me) {
     DEBUG_ASSERT(lock.held_by_this_thread());
     DEBUG_ASSERT(!keyspace.has_recorder());  // I19
@@ -80,16 +79,17 @@ struct alignas(64) Shard {
     lock.leave(me);
   }
 
-  ShardLock lock;
-  Keyspace keyspace;
-  WatchTable watches{keyspace};
-  // One cache line, for what a batch writes as it leaves.
-  alignas(64) MemoryBudget& budget;
+  // What a holder uses as it leaves shares the first cache line with the word of the lock.
+  MemoryBudget& budget;
   int64_t published_bytes = 0;
   Counter unpublished_bytes;   // the slack that it uses (memory/budget.h)
   Counter entry_bytes;         // of these two, without tables: read by INFO from anywhere
   AwaitedPositions log_needs;  // after the last change; only while replies wait
-  alignas(64) WaitTable waits{keyspace};  // each batch looks whether it is empty
+  ShardLock lock;
+
+  Keyspace keyspace;
+  WatchTable watches{keyspace};
+  WaitTable waits{keyspace};
   Fetches fetches{keyspace};
   Outbox outbox;
   RowOrigins origins;

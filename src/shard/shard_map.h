@@ -7,7 +7,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <span>
 #include <vector>
 
@@ -18,21 +17,17 @@
 
 namespace cobnut {
 
-// The shards of the process, in the order of their slots. Fixed once build() has run.
+// The shards of the process, in one array in the order of their slots. Fixed once build() has run.
 class ShardMap {
  public:
   static constexpr size_t kCountMax = kSlots / 4;
 
-  // `count`: a power of two.
-  void build(size_t count, const ShardSetup& setup) {
-    ASSERT(shards_.empty() && std::has_single_bit(count) && count <= kCountMax);
-    const auto slots_each = static_cast<uint32_t>(kSlots / count);
-    slot_shift_ = std::countr_zero(slots_each);
-    for (uint32_t i = 0; i < count; i++) {
-      storage_.push_back(std::make_unique<Shard>(i, slots_each, setup));
-      shards_.push_back(storage_.back().get());
-    }
-  }
+  ShardMap() = default;
+  ~ShardMap();
+  ShardMap(const ShardMap&) = delete;
+  ShardMap& operator=(const ShardMap&) = delete;
+
+  void build(size_t count, const ShardSetup& setup);  // `count`: a power of two
 
   size_t index_of(Position position) const { return index_of_slot(slot_of(position)); }
   size_t index_of_slot(uint32_t slot) const { return slot >> slot_shift_; }
@@ -47,7 +42,7 @@ class ShardMap {
   auto end() const { return shards_.end(); }
 
  private:
-  std::vector<std::unique_ptr<Shard>> storage_;
+  char* array_ = nullptr;
   std::vector<Shard*> shards_;
   int slot_shift_ = 0;
 };

@@ -25,7 +25,7 @@ void CompressedValues::remove(Bytes compressed) {
 void CompressedValues::count(MapNumber map, Bytes compressed, uint64_t sign) {
   const size_t plain_bytes = compression::plain_size(compressed);
   const uint64_t saved = plain_bytes - std::min(plain_bytes, compressed.size());
-  for (Counts* counts : {&of_maps_[map], &total_}) {
+  for (Counts* counts : {&of_maps_.write()[map], &total_}) {
     counts->values.add(sign);
     counts->stored_bytes.add(sign * compressed.size());
     counts->saved_bytes.add(sign * saved);

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/lazy.h"
 #include "compression/dictionary.h"
 #include "keyspace/values/entry.h"
 #include "metrics/counters.h"
@@ -24,7 +25,8 @@ class CompressedValues {
   void add(Bytes compressed);
   void remove(Bytes compressed);
 
-  const Counts& of(MapNumber map) const { return of_maps_[map]; }  // by the map of the dictionary
+  // By the map of the dictionary.
+  const Counts& of(MapNumber map) const { return of_maps_.read()[map]; }
   const Counts& total() const { return total_; }
 
  private:
@@ -36,7 +38,7 @@ class CompressedValues {
   void count(MapNumber map, Bytes compressed, uint64_t sign);
 
   std::vector<Use> uses_;  // by the id of the dictionary
-  std::array<Counts, kMapNumbers> of_maps_;
+  Lazy<std::array<Counts, kMapNumbers>> of_maps_;
   Counts total_;
 };
 

@@ -7,30 +7,38 @@
 
 namespace cobnut {
 
+MapTablePointer ShardMaps::empty_table() {
+  static const MapTablePointer table = std::make_shared<const MapTable>();
+  return table;
+}
+
 void ShardMaps::set_table(MapTablePointer table) {
   const MapTablePointer old = std::exchange(table_, std::move(table));
   for (Counter* sum : {&keys_with_own_hand, &expiring_with_own_hand, &evicted_first, &evicted_last,
                        &tierable_keys, &tierable_bytes})
     sum->clear();
   logged_whole.clear();
+  if (table_->sets().all == 0 && !accounts_.exists()) return;
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     const MapPolicy &before = (*old)[map], &after = (*table_)[map];
+    MapAccount& account = accounts_.write()[map];
     const bool is_new = before.name != after.name;
     if (is_new || before.max_idle_s == 0 || before.order != after.order)
-      restarted_s_[map] = clock_s();
-    if (is_new) stats_[map].reset();
-    stats_[map].candidates.clear();
-    publish(map, weights_[map]);
+      account.restarted_s = clock_s();
+    if (is_new) account.stats.reset();
+    account.stats.candidates.clear();
+    publish(map, account.weight);
   }
 }
 
 void ShardMaps::add(MapNumber map, const MapWeight& difference) {
-  weights_[map] = weights_[map] + difference;
-  stats_[map].keys.set(weights_[map].keys);
-  stats_[map].bytes.set(weights_[map].bytes);
-  stats_[map].tierable_bytes.set(weights_[map].tierable_bytes);
-  stats_[map].cold_keys.set(weights_[map].cold);
-  stats_[map].cold_bytes.set(weights_[map].cold_bytes);
+  MapAccount& account = accounts_.write()[map];
+  account.weight = account.weight + difference;
+  account.stats.keys.set(account.weight.keys);
+  account.stats.bytes.set(account.weight.bytes);
+  account.stats.tierable_bytes.set(account.weight.tierable_bytes);
+  account.stats.cold_keys.set(account.weight.cold);
+  account.stats.cold_bytes.set(account.weight.cold_bytes);
   publish(map, difference);
 }
 
@@ -51,25 +59,27 @@ void ShardMaps::publish(MapNumber map, const MapWeight& difference) {
   // The candidates rise before the load, and fall after it. Otherwise another thread could see a
   // full map without candidates, and refuse a write.
   const bool falls = static_cast<int64_t>(candidates) < 0;
-  if (!falls) stats_[map].candidates.add(candidates);
+  if (!falls) own_stats(map).candidates.add(candidates);
   MapTable::Load& load = table_->load(map);
   if (policy.max_keys > 0 && difference.keys != 0)
     load.keys.fetch_add(static_cast<int64_t>(difference.keys), std::memory_order_relaxed);
   if (policy.max_bytes > 0)
     load.bytes.fetch_add(static_cast<int64_t>(difference.bytes), std::memory_order_relaxed);
-  if (falls) stats_[map].candidates.add(candidates);
+  if (falls) own_stats(map).candidates.add(candidates);
 }
 
 void ShardMaps::resume_idling() {
   ASSERT_OP(pauses_, >, 0u);
   pauses_--;
-  restarted_s_.fill(clock_s());
+  if (!accounts_.exists()) return;
+  for (MapAccount& account : accounts_.write()) account.restarted_s = clock_s();
 }
 
 uint32_t ShardMaps::idle_seconds_at(MapNumber map, const Entry& entry, int64_t clock_ms) const {
   const uint32_t idle_s = entry.idle_seconds(clock_ms);
   if ((*table_)[map].max_idle_s == 0) return idle_s;
-  return std::min(idle_s, static_cast<uint32_t>(clock_ms / 1000) - restarted_s_[map]);
+  return std::min(idle_s,
+                  static_cast<uint32_t>(clock_ms / 1000) - accounts_.read()[map].restarted_s);
 }
 
 bool ShardMaps::has_idled_out(int db, const Entry& entry, int64_t clock_ms) const {

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/lazy.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/maps/map_weight.h"
 #include "metrics/counters.h"
@@ -36,6 +37,12 @@ struct MapStats {
   }
 };
 
+struct MapAccount {
+  MapWeight weight;
+  MapStats stats;
+  uint32_t restarted_s = 0;  // monotonic (M3)
+};
+
 class ShardMaps {
  public:
   const MapTable& table() const { return *table_; }
@@ -51,9 +58,12 @@ class ShardMaps {
 
   // -- M2
   void add(MapNumber map, const MapWeight& difference);
-  const MapWeight& weight(MapNumber map) const { return weights_[map]; }
-  MapStats& stats(MapNumber map) { return stats_[map]; }
-  const MapStats& stats(MapNumber map) const { return stats_[map]; }
+  const MapWeight& weight(MapNumber map) const { return accounts_.read()[map].weight; }
+  const MapStats& stats(MapNumber map) const { return accounts_.read()[map].stats; }
+  MapStats& own_stats(MapNumber map) { return accounts_.write()[map].stats; }  // for the holder
+  void reset_stats(MapNumber map) {
+    if (accounts_.exists()) own_stats(map).reset();
+  }
   // Sums over the MapTable::Sets of these names: the keys of own_hand, those of them with a TTL,
   // and the candidates of the other two.
   Counter keys_with_own_hand, expiring_with_own_hand, evicted_first, evicted_last;
@@ -85,16 +95,15 @@ class ShardMaps {
   int64_t next_deadline_ms(int db, const Entry& entry) const;  // of any kind
 
  private:
+  static MapTablePointer empty_table();
   uint32_t clock_s() const { return static_cast<uint32_t>(now_.clock_ms / 1000); }
   uint32_t idle_seconds_at(MapNumber map, const Entry& entry, int64_t clock_ms) const;
   void publish(MapNumber map, const MapWeight& difference);
 
-  MapTablePointer table_ = std::make_shared<const MapTable>();
+  MapTablePointer table_ = empty_table();
   Moment now_;
   uint32_t pauses_ = 0;
-  std::array<uint32_t, kMapNumbers> restarted_s_{};  // monotonic
-  MapWeights weights_;
-  std::array<MapStats, kMapNumbers> stats_;
+  Lazy<std::array<MapAccount, kMapNumbers>> accounts_;  // exist from the first map on
 };
 
 }  // namespace cobnut

@@ -20,7 +20,7 @@ void RetiredTables::add(std::unique_ptr<Table> table) {
   if (retired.cold_bytes > 0) entries_.tier()->segments.add_flushed(retired.cold_bytes);
 }
 
-void RetiredTables::pin(const std::vector<std::unique_ptr<Table>>& tables) {
+void RetiredTables::pin(std::span<const std::unique_ptr<Table>> tables) {
   std::ranges::move(kept_, std::back_inserter(to_free_));
   kept_.clear();
   pinned_.clear();
@@ -33,7 +33,7 @@ void RetiredTables::weigh(Retired& retired) {
   // Without keys it takes none, though a value that was moved away may still be in its account.
   const size_t entry_bytes = table.keys() == 0 ? 0 : table.entry_bytes();
   const size_t metadata_bytes = table.metadata_bytes() + table.segment_bytes();
-  entry_bytes_ += entry_bytes - std::exchange(retired.entry_bytes, entry_bytes);
+  entries_.add_retired_bytes(entry_bytes - std::exchange(retired.entry_bytes, entry_bytes));
   metadata_bytes_ += metadata_bytes - std::exchange(retired.metadata_bytes, metadata_bytes);
 }
 
@@ -50,7 +50,7 @@ bool RetiredTables::free_step() {
   if (more) {
     weigh(retired);
   } else {
-    entry_bytes_ -= retired.entry_bytes;
+    entries_.add_retired_bytes(0 - retired.entry_bytes);
     metadata_bytes_ -= retired.metadata_bytes;
     if (retired.cold_bytes > 0) entries_.tier()->segments.remove_flushed(retired.cold_bytes);
     to_free_.pop_back();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "keyspace/table/table.h"
@@ -19,11 +20,10 @@ class RetiredTables {
   void add(std::unique_ptr<Table> table);
   bool free_step();  // about 40 us. False: there was nothing to free
 
-  void pin(const std::vector<std::unique_ptr<Table>>& tables);  // in place of those before
+  void pin(std::span<const std::unique_ptr<Table>> tables);  // in place of those before
   const std::vector<const Table*>& pinned() const { return pinned_; }
 
-  // What they still take.
-  size_t entry_bytes() const { return entry_bytes_; }
+  // What they still take, besides EntryStore::retired_bytes().
   size_t metadata_bytes() const { return metadata_bytes_; }
 
  private:
@@ -34,9 +34,9 @@ class RetiredTables {
   };
   void weigh(Retired& retired);
 
-  const EntryStore& entries_;
+  EntryStore& entries_;
   FreedInSlices& values_;
-  size_t entry_bytes_ = 0, metadata_bytes_ = 0;
+  size_t metadata_bytes_ = 0;
   std::vector<const Table*> pinned_;  // by the database that they were in then
   std::vector<Retired> kept_;         // those that are pinned
   std::vector<Retired> to_free_;

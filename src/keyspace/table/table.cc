@@ -35,13 +35,10 @@ void for_positions(const EntryStore& entries, SegmentRef ref, F f) {
 
 }  // namespace
 
-Table::Table(const TableParts& parts, uint32_t id, int db) : parts_(parts), id_(id), db_(db) {
+Table::Table(const TableParts& parts, uint32_t id, int db) : db_(db), parts_(parts), id_(id) {
   ASSERT(std::has_single_bit(parts.slot_count));
   ASSERT_EQ(parts.first_slot % parts.slot_count, 0u);
   ASSERT_OP(id, <, kTablesMax);
-  // Smaller blocks would share their cache lines with those of other shards.
-  root_.reserve(sizeof(Line) / sizeof(SegmentRef));
-  slot_keys_.reserve(sizeof(Line) / sizeof(uint32_t));
   root_.assign(1, SegmentRef::empty(top_depth()));
   slot_keys_.assign(1, 0);
   parts_.table_bytes += metadata_bytes();

@@ -24,8 +24,8 @@
 
 #include <functional>
 #include <memory>
-#include <vector>
 
+#include "base/inline_array.h"
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/expiry/wheel.h"
 #include "keyspace/maps/shard_maps.h"
@@ -38,11 +38,11 @@ namespace cobnut {
 // What the tables of a shard have in common.
 struct TableParts {
   EntryStore& entries;
+  LastFound& last;
   SegmentStore& segments;
   Wheel& wheel;
   const Eviction& eviction;
   const ShardMaps& maps;
-  LastFound& last;
   size_t& table_bytes;  // sum of metadata_bytes() of the shard's tables, kept by them
   Counter& returned;    // KeyspaceStats::returned
   uint32_t first_slot;  // of the shard; a multiple of slot_count
@@ -171,18 +171,21 @@ class alignas(64) Table final : public SegmentOwner {
   uint32_t* armed_ticks(const Segment* segment) const;
   bool reserve_armed(Segment* segment);
 
-  TableParts parts_;
-  const uint32_t id_;
+  // A lookup reads only the first cache line, which ends with parts_.last.
   int db_;
   uint32_t root_mask_ = 0;           // 0: one place for all slots, else slot_count - 1
-  std::vector<SegmentRef> root_;     // by root_index()
-  std::vector<uint32_t> slot_keys_;  // by root_index()
+  InlineArray<SegmentRef, 1> root_;  // by root_index()
+  TableParts parts_;
+
   size_t keys_ = 0;
   size_t expiring_keys_ = 0;
+  // By root_index(). A smaller block of the heap would share its cache line with other shards.
+  InlineArray<uint32_t, 8> slot_keys_;
   size_t directory_bytes_ = 0;
   size_t segment_bytes_ = 0;
   mutable int64_t entry_bytes_ = 0;  // as of the last settle()
   Position walk_ = 0;                // where shrink_step() or clear_step() goes on
+  const uint32_t id_;
   bool walking_ = false;
   size_t erased_ = 0;  // keys since the last shrink walk
 };

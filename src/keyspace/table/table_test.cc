@@ -40,7 +40,7 @@ struct Bench {
   size_t table_bytes = 0;
   Counter returned;
   Table table{
-      {entries, segments, wheel, eviction, maps, last, table_bytes, returned, 0, kSlots}, 0, 0};
+      {entries, last, segments, wheel, eviction, maps, table_bytes, returned, 0, kSlots}, 0, 0};
 
   Bench() { entries.set_position_function(position_in_key); }
   bool insert(Position position, int64_t expiry_ms = kNoExpiry) {

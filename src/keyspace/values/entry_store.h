@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "keyspace/cold/cold_counts.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/frequency.h"
@@ -137,6 +138,7 @@ class EntryStore {
     const size_t mean = entries == 0 ? 0 : pool_.used_bytes() / entries;
     prefetch_bytes_ = std::clamp(mean, kPrefetchMin, kPrefetchMax);
   }
+  uint32_t clock_s() const { return clock_s_; }
   void set_clock_ms(int64_t clock_ms) {  // monotonic: access times serve to tell idle times
     clock_s_ = static_cast<uint32_t>(clock_ms / 1000);
     access_now_ = access_flag_ != 0 ? FrequencyRule::word(clock_s_ / 60, FrequencyRule::kOfNewKey)
@@ -166,6 +168,10 @@ class EntryStore {
   size_t used_bytes() const { return pool_.used_bytes() + large_bytes_ + heap_.living_bytes(); }
   // By how much it has changed since the last call, modulo 2^64.
   size_t take_change() { return used_bytes() - std::exchange(used_bytes_taken_, used_bytes()); }
+  // The part of used_bytes() that flushed tables still have (retired_tables.h).
+  size_t retired_bytes() const { return retired_bytes_; }
+  void add_retired_bytes(size_t bytes) { retired_bytes_ += bytes; }  // modulo 2^64
+  void prefetch_account() const { prefetch(&large_bytes_); }
   size_t metadata_bytes() const { return pool_.metadata_bytes(); }
   size_t committed_bytes() const {
     return pool_.committed_bytes() + large_bytes_ + heap_.used_bytes();
@@ -192,28 +198,33 @@ class EntryStore {
   void set_access(Entry* entry) const;
   static uint32_t frequency_word(const Entry& entry, uint32_t clock_s);
 
-  Pool pool_;
-  LargeAllocator& large_;
-  CollectionHeap heap_;
   // Bytes. Since a block begins anywhere in a cache line, these reach 2 to 5 lines.
   static constexpr size_t kPrefetchMin = 65, kPrefetchMax = 257;
-
-  size_t prefetch_bytes_ = kPrefetchMin;
-  bool touching_ = true;
-  size_t large_bytes_ = 0;  // what the blocks outside really hold
-  size_t used_bytes_taken_ = 0;
   static constexpr uint32_t kNeverSeen = UINT32_MAX;  // no entry has this access
+
+  // One cache line with the first fields of the pool: all that a reader needs.
+  alignas(64) size_t prefetch_bytes_ = kPrefetchMin;
   uint32_t access_seen_ = 0;  // an entry that has it was used at this time already
   uint32_t access_now_ = 0;   // what a new entry gets
   uint32_t clock_s_ = 0;      // monotonic
   uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if keys outside of maps count uses
   uint16_t place_flag_ = 0;   // of a new entry: kPlaced while the log is on
   MapSet by_frequency_ = 0;
+  bool touching_ = true;
   bool each_use_is_new_ = false;
   bool only_times_ = true;  // touching_ && !each_use_is_new_
   // Whether a change notes the time as a use. By frequency, the lookup before it was counted.
   bool changes_are_uses_ = true;
   FrequencyRule frequency_rule_;
+  Pool pool_;
+
+  // One cache line with the first fields of the heap: the rest of the account.
+  alignas(64) size_t large_bytes_ = 0;  // what the blocks outside really hold
+  size_t retired_bytes_ = 0;
+  size_t used_bytes_taken_ = 0;
+  LargeAllocator& large_;
+  CollectionHeap heap_;
+
   Position (*position_of_)(Bytes key) = nullptr;  // key_position()
   CompressedValues compressed_values_;
   tier::Tier* tier_ = nullptr;
