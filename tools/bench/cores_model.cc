@@ -32,7 +32,7 @@
 namespace {
 
 constexpr int kClients = 50, kDepth = 16;
-constexpr int kCountedTurns = 256;  // of all loops together, at least
+constexpr int kCountedTurns = 128;  // of all loops together, at least
 
 // These are the server's: see executor.h, executor_gather.cc and ordered_entry.h.
 constexpr int kBatchCommands = 32, kBatchKeys = 128, kBusyMax = 4;  // each ends a batch

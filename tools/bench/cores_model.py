@@ -1,6 +1,6 @@
 """Prints what 16 and 64 cores run by a model, for each number of shards. cores_model.cc says what the model knows.
 
-The costs of commands are measured first, by `cores` with each number of shards. It takes about a minute, and needs the
+The costs of commands are measured first, by `cores` with each number of shards. It takes over a minute, and needs the
 machine for itself. `make build` builds the programs. The row hosts_model of `make bench` has the default shards only,
 and can compare two builds.
 """

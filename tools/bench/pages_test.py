@@ -11,6 +11,7 @@ from tests.harness import ROOT
 
 from . import cores, pages, plot
 from .figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
+from .hosts import rows as host_rows, shard_rows
 from .search import curves, rows
 from .search.setting import Result
 from .tier import cost_rows, rows as tier_rows
@@ -168,6 +169,20 @@ class Tier(unittest.TestCase):
         for values in ([30, 60], [30, 60, 15]):
             targets = cost_rows.ratios(Figure("GET", values), memcached=0.6, floor=1.7)
             self.assertEqual(pages.targets([Table("", "µs", targets)]).splitlines()[2:], verdicts[:len(values) - 1])
+
+
+class Hosts(unittest.TestCase):
+    def test_each_row_has_one_place_in_the_real_page(self) -> None:
+        self.assertEqual(pages.MARKED.findall(Path(ROOT, host_rows.PAGE).read_text(encoding="utf-8")),
+                         [row.replace("_", " ") for row in host_rows.ROWS])
+
+    def test_each_target_is_judged_at_its_shards_turn_by_turn(self) -> None:
+        table, targets = shard_rows.against_few(
+            {"GET": [[1, 2, 4], [1.3, 9, 5.2], [1.1, 2.2, 4.4]]},
+            {"a": (4096, (1.7, 1.3)), "b": (1024, (1.25, 1.1)), "c": (1024, (1.35, 1.15))})
+        self.assertEqual(table.figures, [Figure("GET", [2, 1.3, 1.1])])
+        self.assertEqual([line.split()[-2] for line in pages.targets([Table("", "", targets)]).splitlines()[2:]],
+                         ["aim", "MISSED", "must"])
 
 
 class Manual(unittest.TestCase):

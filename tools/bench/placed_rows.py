@@ -21,7 +21,8 @@ class PlacedRows(NamedTuple):
         for row in filter(self.wanted, rows):
             began = time.monotonic()
             table, targets = rows[row](setting)
-            shown, verdicts = pages.markdown(table, ()), pages.targets([table._replace(figures=targets)])
+            shown = pages.markdown(table, ())
+            verdicts = pages.targets([table._replace(figures=targets)]) if targets else ""
             print(f"\n{row} took {time.monotonic() - began:.0f} s\n\n{shown}\n\n{verdicts}", flush=True)
             if self.writes_docs:
                 pages.write_row(Path(ROOT, page), row, [shown], report.machine(), self.command_of(row))

@@ -11,6 +11,7 @@ from .. import load
 from ..compare.run import VALUE_BYTES, Run, say
 from ..figures import Figure, Limits, Result, Table, at_most
 from ..kinds import OK, Metered
+from ..log_writes import WAIT_SECONDS_MAX
 from .setting import Setting, median_ratio
 
 MB = 1 << 20
@@ -44,7 +45,7 @@ def fill_cache(server: Metered, prefix: str, writes: int) -> None:
 
     pipelines = [b"".join(map(request, range(depth))).split(place.encode()) for _ in range(100)]
     with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(server.connect()) for _ in range(MANY_THREADS)]
+        clients = [stack.enter_context(server.connect(WAIT_SECONDS_MAX)) for _ in range(MANY_THREADS)]
         for number in range(writes // depth):
             client = clients[number % len(clients)]
             client.socket.sendall((b"%010d" % number).join(pipelines[number % len(pipelines)]))
@@ -128,8 +129,10 @@ def lowered(run: Run, threads: int, size_mb: int) -> tuple[float, int]:
     """The RSS in MB and the keys, if the server has chosen its shards for much more memory."""
     with server_of(run, threads, HOST_MB) as server:
         fill_cache(server, "key", size_mb * WRITES_PER_MB)
-        server.order("CONFIG", "SET", "maxmemory", f"{size_mb}mb")
-        until("eviction has caught up", lambda: server.number("memory", "used_memory") <= 1.01 * size_mb * MB, 120, 0.1)
+        with server.connect(WAIT_SECONDS_MAX) as client:
+            client.ok(f"CONFIG SET maxmemory {size_mb}mb")
+        until("eviction has caught up", lambda: server.number("memory", "used_memory") <= 1.01 * size_mb * MB,
+              WAIT_SECONDS_MAX, 0.1)
         fill_cache(server, "new", size_mb * WRITES_PER_MB // 10)
         within(SETTLE_SECONDS + size_mb / 100, lambda: server.rss_bytes() / MB <= bound_mb(size_mb), 0.1)
         return server.rss_bytes() / MB, server.ask("DBSIZE")
