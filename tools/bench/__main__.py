@@ -341,7 +341,7 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     have_places = has_only(options, "search", "tier", "hosts")
     if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom` or only search, tier and hosts")
+        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom`, or search, tier or hosts")
     if options.tier_floor and not os.path.isfile(options.tier_floor):
         parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):
