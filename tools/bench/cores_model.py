@@ -89,8 +89,9 @@ def measure_costs(hosts: Sequence[Host], turns: int, keys: int = KEYS) -> Costs:
             processes.append(stack.enter_context(
                 subprocess.Popen(list(map(str, words)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)))
             cost_ns(processes[-1], COMMANDS[0])  # by then it has its keys
-        return {(host, command): ns for command in COMMANDS
-                for host, ns in zip(measured, load.medians(processes, turns, lambda each: cost_ns(each, command)))}
+        costs = {(host, command): ns for command in COMMANDS
+                 for host, ns in zip(measured, load.medians(processes, turns, lambda each: cost_ns(each, command)))}
+    return costs
 
 
 def play(model: str, played: Load, host: Host, costs: Costs, handover_ns: int = HANDOVER_NS) -> Outcome:
