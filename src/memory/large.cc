@@ -275,11 +275,17 @@ void for_all_arenas(const char* what) {
 }
 
 HeapStats heap_stats() {
-  HeapStats stats;
 #if !defined(COBNUT_NO_JEMALLOC)
   uint64_t epoch = 1;  // writing it has jemalloc renew the numbers
   size_t bytes = sizeof(epoch);
   mallctl("epoch", &epoch, &bytes, &epoch, bytes);
+#endif
+  return recent_heap_stats();
+}
+
+HeapStats recent_heap_stats() {
+  HeapStats stats;
+#if !defined(COBNUT_NO_JEMALLOC)
   stats.allocated = heap_stat("stats.allocated");
   stats.active = heap_stat("stats.active");
   stats.resident = heap_stat("stats.resident");

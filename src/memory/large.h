@@ -78,6 +78,8 @@ struct HeapStats {
   size_t allocated = 0, active = 0, resident = 0, retained = 0;  // bytes
 };
 HeapStats heap_stats();  // about 15 us: all arenas are added up
+// Much quicker: it has jemalloc's part as of the last heap_stats().
+HeapStats recent_heap_stats();
 // How many bytes lay free between the allocated ones when heap_stats() was last called, and how
 // many percent of those that is.
 struct HeapGaps {

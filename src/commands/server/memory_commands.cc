@@ -8,7 +8,6 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
-#include "commands/server/memory_sample.h"
 #include "commands/server/metric_facts.h"
 #include "memory/large.h"
 #include "process/server.h"
@@ -212,7 +211,7 @@ void cmd_memory_malloc_stats(Context& cx, Args) {
 void cmd_memory_purge(Context& cx, Args) {
   purge_heap();
   cx.server.pages.trim();
-  forget_memory_sample();
+  heap_stats();  // so that the next INFO shows it
   cx.reply.ok();
 }
 

@@ -1,5 +1,6 @@
 // What the allocator and the kernel say of the process's memory. Asking them takes longer than all
-// the rest of INFO, so an answer is used again for up to 100 ms. Any thread.
+// the rest of INFO, and the allocator's time grows with the threads. So while used_memory stands
+// still, the heap's figures are those that the main thread takes each second. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +11,11 @@ namespace cobnut {
 
 struct MemorySample {  // bytes
   HeapStats heap;
-  uint64_t resident = 0;  // always read anew
-  uint64_t resident_peak = 0;
+  uint64_t resident = 0;
+  uint64_t resident_peak = 0;  // it may miss a peak of the last 100 ms
   uint64_t machine_bytes = 0;
 };
 
-// It asks anew if `used_memory` has changed, so that a client sees the effect of its write.
 MemorySample sample_memory(uint64_t used_memory);
-void forget_memory_sample();
 
 }  // namespace cobnut

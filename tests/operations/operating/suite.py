@@ -1,10 +1,10 @@
-"""What operators configure: the start, crash reports, the server log, the CPUs of threads, and platforms."""
+"""What operators configure: the start, crash reports, the server log, the CPUs of threads, platforms, and INFO."""
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import cpus, crashes, log_formats, platforms, starts
+from . import cpus, crashes, info_sections, log_formats, platforms, starts
 
-SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts))
+SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections))
 
 
 def main() -> int:
