@@ -43,13 +43,15 @@ TEST_CASE("commands are counted: run, failed, rejected, and how long they took")
   });
   CHECK(errors == "ERR=2 MINE=1 ");
   DurationCounts gets;
-  gets.add(*stats_of(h.server, "get").histogram.load());
+  gets.add(stats_of(h.server, "get").histogram);
   CHECK(gets.total() == 2);
   set_options(h.server, [](Options& o) { o.latency_tracking = false; });
   h.run(*session, "get a\r\ncount\r\n");
   CHECK(stats_of(h.server, "get").calls.get() == 3);
   CHECK(stats_of(h.server, "count").calls.get() == 1);
-  CHECK(stats_of(h.server, "count").histogram.load() == nullptr);
+  DurationCounts untracked;
+  untracked.add(stats_of(h.server, "count").histogram);
+  CHECK(untracked.total() == 0);
   h.executor.home().forget(*session);
 }
 
@@ -62,7 +64,7 @@ TEST_CASE("commands of a pipeline are timed together, but for those that are slo
   CHECK(naps.nanoseconds.get() >= 30'000'000);
   CHECK(stats_of(h.server, "get").calls.get() == 1);
   DurationCounts counts;
-  counts.add(*naps.histogram.load());
+  counts.add(naps.histogram);
   CHECK(counts.total() == 5);
   CHECK(counts.percentile(100) >= 30'000'000);
   // Others may be in it, when the machine put this thread aside.
