@@ -25,8 +25,10 @@ void MomentOfShard::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileFor
   keyspace.pin_tables();
   keyspace.add_listener(this);
   databases_.clear();
-  databases_.resize(static_cast<size_t>(keyspace.databases()));
-  for (int db = 0; db < keyspace.databases(); db++) {
+  int used = keyspace.databases();
+  while (used > 0 && keyspace.size(used - 1) == 0) used--;
+  databases_.resize(static_cast<size_t>(used));
+  for (int db = 0; db < used; db++) {
     Database& database = databases_[static_cast<size_t>(db)];
     database.cursor = scan_cursor_at(keyspace.first_slot());
     database.done = keyspace.size(db) == 0;
@@ -53,9 +55,16 @@ KeyReader MomentOfShard::reader(int db) const {
   return now_ms_ == kNothingDue ? pinned.with_expired() : pinned;
 }
 
-// The number that the database had at the moment, if the walk has yet to come to this key.
+// The number that the database had at the moment, if databases_ has it.
+std::optional<int> MomentOfShard::number_then(int db) const {
+  const std::optional<int> then = keyspace_->pinned_as(db);
+  if (!then || static_cast<size_t>(*then) >= databases_.size()) return std::nullopt;
+  return then;
+}
+
+// The same, if the walk has yet to come to this key.
 std::optional<int> MomentOfShard::database_ahead(int db, const Key& key) const {
-  const std::optional<int> db_then = keyspace_->pinned_as(db);
+  const std::optional<int> db_then = number_then(db);
   if (!db_then) return std::nullopt;
   const Database& database = databases_[static_cast<size_t>(*db_then)];
   if (database.done || database.progress.has_passed(key.position)) return std::nullopt;
@@ -79,7 +88,7 @@ void MomentOfShard::on_insert(int db, const Key& key) {
 // The walk cannot meet a removed key, and on_insert() settles it again if it returns.
 void MomentOfShard::on_mutation(const Mutation& mutation) {
   if (mutation.kind != Mutation::Kind::kRemoved || mutation.event == Event::kOutdated) return;
-  const std::optional<int> db_then = keyspace_->pinned_as(mutation.db);
+  const std::optional<int> db_then = number_then(mutation.db);
   if (!db_then) return;
   const Key& key = mutation.key;
   auto& settled = databases_[static_cast<size_t>(*db_then)].settled;

@@ -80,6 +80,7 @@ class MomentOfShard final : private MutationListener {
   void before_change(int db, const Key& key, const Entry* entry, ChangedBy by) override;
   void on_insert(int db, const Key& key) override;
   void on_mutation(const Mutation& mutation) override;
+  std::optional<int> number_then(int db) const;
   std::optional<int> database_ahead(int db, const Key& key) const;
   bool settle(Database& database, const Key& key);
   void put_aside_sliced(Database& database, Bytes name, const Entry& entry);
@@ -94,7 +95,7 @@ class MomentOfShard final : private MutationListener {
   std::function<void()> on_put_aside_;
   rdb::FileForm form_;
   int64_t now_ms_ = 0;                        // the moment
-  std::vector<Database> databases_;           // as they were numbered then
+  std::vector<Database> databases_;           // as numbered then, up to the last with keys
   std::unique_ptr<rdb::SlicedRecord> begun_;  // the record whose slices are being given
   int begun_db_ = 0;
   ColdKeys cold_;

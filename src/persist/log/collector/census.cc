@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "command/record_content.h"
 
@@ -24,8 +25,10 @@ void Census::Marks::set(uint32_t index, uint16_t db, bool is_used) {
   if (is_used) bits->used[index / 8] = static_cast<char>(bits->used[index / 8] | bit);
 }
 
-Census::Census(const Inventory& files, uint32_t from, const std::set<FileName>& chosen,
-               const std::set<FileName>& fresh) {
+Census::Census(const Inventory& files, uint32_t from, size_t shards,
+               const std::set<FileName>& chosen, const std::set<FileName>& fresh)
+    : from_number_(files.number_of(from)),
+      shards_log2_(static_cast<uint8_t>(std::countr_zero(shards))) {
   for (const auto& [name, file] : files.all()) {
     const bool is_of_stream = name.kind == FileHeader::Kind::kLog;
     if (is_of_stream) numbers_[file.serial] = name.number;
@@ -57,7 +60,7 @@ void Census::begin_shard(uint16_t shard, const LogPlaces& places) {
       end = run.first + run.count;
       File* const file = file_of(area, run.file);
       const bool is_older = file != nullptr && file->fate != Fate::kInStream;
-      Marks* const marks = is_older ? &file->by_shard[shard] : nullptr;
+      Marks* const marks = is_older ? &file->marks : nullptr;
       if (marks != nullptr) marks->records_ = run.count;
       runs.push_back({run.first, file, marks});
     }
@@ -78,40 +81,41 @@ Census::Spot Census::find(Area area, uint64_t number) {
 Census::Spot Census::add_to_kept(uint32_t file) {
   File& kept = files_[{FileHeader::Kind::kKept, file}];
   kept.fate = Fate::kStays;
-  Marks& marks = kept.by_shard[shard_];
-  return {&kept, &marks, marks.records_++};
+  return {&kept, &kept.marks, kept.marks.records_++};
+}
+
+void Census::end_shard() {
+  for (auto& [name, file] : files_) {
+    const bool is_kept = name.kind == FileHeader::Kind::kKept;
+    const uint32_t records = std::exchange(file.marks.records_, 0);
+    for (Marks::Bits& bits : file.marks.by_database_) {
+      bits.counts.resize(bytes_for_bits(records));
+      bits.used.resize(bytes_for_bits(records));
+      append_marks(file.mark_records, bits.db,
+                   {.from = from_number_,
+                    .file = name.number,
+                    .kind = is_kept ? MarksContent::File::kKept : MarksContent::File::kLog,
+                    .shards_log2 = shards_log2_,
+                    .shard = shard_,
+                    .count = records,
+                    .counts = bits.counts,
+                    .used = bits.used});
+    }
+    file.marks.by_database_.clear();
+  }
 }
 
 std::set<FileName> Census::marked_files() const {
   std::set<FileName> marked;
   for (const auto& [name, file] : files_) {
-    const auto has_some = [](const auto& shard) { return !shard.second.by_database_.empty(); };
-    if (std::ranges::any_of(file.by_shard, has_some)) marked.insert(name);
+    if (!file.mark_records.empty()) marked.insert(name);
   }
   return marked;
 }
 
-void Census::write_marks(uint32_t from, size_t shards, const std::function<void(Bytes)>& append) {
+void Census::write_marks(const std::function<void(Bytes)>& append) {
   for (auto& [name, file] : files_) {
-    std::string records;
-    const bool is_kept = name.kind == FileHeader::Kind::kKept;
-    for (auto& [shard, marks] : file.by_shard) {
-      for (Marks::Bits& bits : marks.by_database_) {
-        bits.counts.resize(bytes_for_bits(marks.records_));
-        bits.used.resize(bytes_for_bits(marks.records_));
-        append_marks(records, bits.db,
-                     {.from = from,
-                      .file = name.number,
-                      .kind = is_kept ? MarksContent::File::kKept : MarksContent::File::kLog,
-                      .shards_log2 = static_cast<uint8_t>(std::countr_zero(shards)),
-                      .shard = shard,
-                      .count = marks.records_,
-                      .counts = bits.counts,
-                      .used = bits.used});
-      }
-    }
-    file.by_shard.clear();
-    if (!records.empty()) append(records);
+    if (!file.mark_records.empty()) append(std::exchange(file.mark_records, {}));
   }
 }
 

@@ -46,7 +46,9 @@ class Census {
   struct File {
     Fate fate = Fate::kInStream;
     uint64_t living = 0, cost = 0;  // as in OlderFile
-    std::map<uint16_t, Marks> by_shard;
+    Marks marks;                    // of the shard that is being walked
+    // The marks of the shards before it. Records take far less memory than Marks do.
+    std::string mark_records;
   };
   // A whole record.
   struct Spot {
@@ -56,20 +58,20 @@ class Census {
   };
 
   // `files`: as of the beginning of the walk. `from`: the serial where a start will begin.
-  Census(const Inventory& files, uint32_t from, const std::set<FileName>& chosen,
+  Census(const Inventory& files, uint32_t from, size_t shards, const std::set<FileName>& chosen,
          const std::set<FileName>& fresh);
 
   // The calls after it are about this shard. REQUIRES: it is held.
   void begin_shard(uint16_t shard, const LogPlaces& places);
   Spot find(Area area, uint64_t number);
   Spot add_to_kept(uint32_t file);  // a copy that this cycle has made
+  void end_shard();                 // it need not be held
 
   // -- after the walk
   const std::map<FileName, File>& files() const { return files_; }
   std::set<FileName> marked_files() const;
   // Gives `append` the marks of one file at a time, so that a damaged frame loses only those.
-  // `from`: the number of that file.
-  void write_marks(uint32_t from, size_t shards, const std::function<void(Bytes)>& append);
+  void write_marks(const std::function<void(Bytes)>& append);
 
  private:
   struct Run {
@@ -79,6 +81,8 @@ class Census {
   };
   File* file_of(Area area, uint32_t file);
 
+  uint32_t from_number_;  // of the file where a start will begin
+  uint8_t shards_log2_;
   std::map<FileName, File> files_;
   std::map<uint32_t, uint32_t> numbers_;  // of the stream's files, by their serials
   File newer_;                            // stands for all that was written since the walk began

@@ -33,7 +33,7 @@ struct CountedLog {
 };
 
 TEST_CASE_FIXTURE(CountedLog, "census: a number leads to a record of a file, or to none") {
-  Census census(files, 30, {{.number = 2}}, {{kKept, 7}});
+  Census census(files, 30, 8, {{.number = 2}}, {{kKept, 7}});
   census.begin_shard(3, places);
   for (const uint64_t gone : {0, 9, 20, 29}) CHECK(census.find(kStream, gone).file == nullptr);
   CHECK(census.find(kYoung, 9).file == nullptr);
@@ -48,7 +48,7 @@ TEST_CASE_FIXTURE(CountedLog, "census: a number leads to a record of a file, or 
 }
 
 TEST_CASE_FIXTURE(CountedLog, "census: the marks name all records of a shard, for each database") {
-  Census census(files, 30, {}, {});
+  Census census(files, 30, 8, {}, {});
   census.begin_shard(3, places);
   const auto mark = [](const Census::Spot& spot, uint16_t db, bool is_used) {
     spot.marks->set(spot.index, db, is_used);
@@ -57,10 +57,14 @@ TEST_CASE_FIXTURE(CountedLog, "census: the marks name all records of a shard, fo
   mark(census.find(kStream, 19), 0, true);
   mark(census.find(kStream, 12), 5, false);
   for (int i = 0; i < 9; i++) mark(census.add_to_kept(8), i == 0 ? 1 : 0, false);
+  census.end_shard();
+  census.begin_shard(4, places);  // it marks nothing, and inherits nothing
+  CHECK(census.add_to_kept(8).index == 0);
+  census.end_shard();
   CHECK(census.marked_files() == std::set<FileName>{{.number = 1}, {kKept, 8}});
 
   std::string shown;
-  census.write_marks(3, 8, [&](Bytes records) {
+  census.write_marks([&](Bytes records) {
     std::vector<Bytes> words;
     for (Record record; !records.empty();) {
       REQUIRE(read_record(&records, &words, &record));

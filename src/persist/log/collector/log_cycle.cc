@@ -82,11 +82,14 @@ class LogCollector::Pace {
     return collector_.stream_.appended() - appended_ - collector_.walk_.counts().appended;
   }
 
-  // Looks at all shards only when that may matter: new keys give the log more room.
+  // Looks at all shards only when that may matter: new keys give the log more room. A late
+  // cycle asks after each slice, so a count stays valid for a microsecond per shard.
   bool has_become_late() {
     CycleSizes sizes{log_bytes_, alive_, copied(), written_by_others()};
     if (!is_late(sizes)) return false;
     const Server& server = collector_.server_;
+    if (monotonic_clock_us() < recounts_us_) return true;
+    recounts_us_ = monotonic_clock_us() + static_cast<int64_t>(server.shards.size());
     sizes.alive = alive_ = std::max(server.data_log.base_bytes.load(), entry_bytes(server));
     return is_late(sizes);
   }
@@ -96,7 +99,8 @@ class LogCollector::Pace {
   const uint64_t appended_;
   const uint64_t log_bytes_;
   uint64_t copied_before_ = 0;
-  uint64_t alive_ = 0;  // of all keys, when they were last counted
+  uint64_t alive_ = 0;       // of all keys, when they were last counted
+  int64_t recounts_us_ = 0;  // monotonic
 };
 
 // ---- the two kinds of cycles
@@ -126,7 +130,7 @@ LogCollector::Outcome LogCollector::generational_cycle() {
   if (!files) return Outcome::kBrokenOff;
 
   const std::set<FileName> chosen = choose(seen, *files, cycle->serial);
-  Census census(*files, seen.serial, chosen, seen.fresh);
+  Census census(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
   KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.data_log);
   if (!walk_keys({&census, may_keep_ ? &kept : nullptr, cycle_began_ms_}, pace) ||
       !copy_the_rest(pace))
@@ -139,7 +143,7 @@ LogCollector::Outcome LogCollector::generational_cycle() {
   }
 
   LogWriter::CycleResult result{.from = seen.serial, .marked = census.marked_files()};
-  census.write_marks(files->number_of(seen.serial), server_.shards.size(), [&](Bytes records) {
+  census.write_marks([&](Bytes records) {
     uint32_t serial = 0;
     stream_.append(records, wall_clock_ms(), FrameHeader::kCollector, 0, &serial);
     if (result.marks == 0) result.marks = serial;
@@ -162,7 +166,7 @@ bool LogCollector::survey() {
   Pace pace(*this);
   const std::optional<Inventory> files = files_before(*cycle);
   if (!files) return false;
-  Census census(*files, cycle->serial, {}, {});
+  Census census(*files, cycle->serial, server_.shards.size(), {}, {});
   if (!walk_keys({.census = &census}, pace)) return false;
   seen_.emplace(Survey{cycle->serial, std::move(census), walk_.counts().living, {}});
   return true;
@@ -257,6 +261,7 @@ bool LogCollector::walk_keys(const LogWalk::Plan& plan, Pace& pace) {
     if (plan.kept != nullptr && plan.kept->has_failed()) break;  // only here, because of K5
     with_shard(server_, i, [&] { walk_.begin_shard(i, plan); });
     if (!walk_slices(i, plan.kept, pace)) return false;
+    if (plan.census != nullptr) plan.census->end_shard();
   }
   return true;
 }
