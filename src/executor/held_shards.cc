@@ -80,18 +80,19 @@ HeldShards::~HeldShards() {
   }
 }
 
-// ---- all shards, on a loop
+// ---- several shards, on a loop
 
 namespace {
 
-class AllShardsJob final : public MultiShardJob {
+class HeldShardsJob final : public MultiShardJob {
  public:
-  AllShardsJob(Server& server, std::function<void()> f) : server_(server), f_(std::move(f)) {
-    for (Shard* shard : server.shards) locks.push_back(&shard->lock);
+  HeldShardsJob(Server& server, std::span<Shard* const> shards, std::function<void()> f)
+      : server_(server), shards_(shards), f_(std::move(f)) {
+    for (Shard* shard : shards) locks.push_back(&shard->lock);
   }
   void deliver() override { submit(this, *server_.loops[0]); }
   void execute(LoopPort&) override {
-    advance_clocks(server_.shards.all());
+    advance_clocks(shards_);
     f_();
   }
   void finished(LoopPort&) override {
@@ -102,6 +103,7 @@ class AllShardsJob final : public MultiShardJob {
 
  private:
   Server& server_;
+  const std::span<Shard* const> shards_;
   const std::function<void()> f_;
   std::promise<void> ended_;
 };
@@ -109,7 +111,12 @@ class AllShardsJob final : public MultiShardJob {
 }  // namespace
 
 std::future<void> run_with_all_shards(Server& server, std::function<void()> f) {
-  auto* const job = new AllShardsJob(server, std::move(f));
+  return run_with_shards(server, server.shards.all(), std::move(f));
+}
+
+std::future<void> run_with_shards(Server& server, std::span<Shard* const> shards,
+                                  std::function<void()> f) {
+  auto* const job = new HeldShardsJob(server, shards, std::move(f));
   std::future<void> end = job->end();
   server.loops[0]->post(job);
   return end;

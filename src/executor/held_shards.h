@@ -74,5 +74,8 @@ void with_shard(Server& server, size_t index, F f) {
 // Runs `f`, which changes no key, on a loop that holds all shards. The result is ready when they
 // are left. Any thread. REQUIRES: the loops run.
 std::future<void> run_with_all_shards(Server& server, std::function<void()> f);
+// The same for some shards, in ascending order. REQUIRES: `shards` lasts until the result is ready.
+std::future<void> run_with_shards(Server& server, std::span<Shard* const> shards,
+                                  std::function<void()> f);
 
 }  // namespace cobnut

@@ -108,6 +108,27 @@ void delay_load(const Server& server, const std::function<bool()>& goes_on) {
   }
 }
 
+const CommandSpec* replayed_row(std::span<const Bytes> words) {
+  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
+  if (row == nullptr || row->subcommands.empty() || words.size() < 2) return row;
+  const CommandSpec* const subcommand = CommandTable::subcommand(*row, words[1]);
+  return subcommand == row ? nullptr : subcommand;
+}
+
+bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> words,
+                       std::vector<Position>& keys) {
+  if (spec == nullptr) {
+    const SideData* const kind = server.side_data.of_command(words[0]);
+    if (kind == nullptr || !kind->traits.has_keys || words.size() < 2) return false;
+    keys.push_back(key_position(words[1]));  // D1
+    return true;
+  }
+  if (spec->route != Route::kKeys || (spec->flags & kRests) || !routable(spec, words)) return false;
+  const KeyRange range = key_range(*spec, words);
+  for (size_t i = 0; i < range.count; i++) keys.push_back(key_position(words[range.word(i)]));
+  return range.count > 0;
+}
+
 Replay::Replay(Server& server, size_t first, size_t count)
     : server_(server),
       first_(first),
@@ -119,13 +140,6 @@ Replay::Replay(Server& server, size_t first, size_t count)
 Keyspace* Replay::home_of(const Key& key) {
   const size_t index = server_.shards.index_of(key.position);
   return index - first_ < shards_.size() ? &server_.shards[index]->keyspace : nullptr;
-}
-
-const CommandSpec* Replay::row_of(std::span<const Bytes> words) {
-  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
-  if (row == nullptr || row->subcommands.empty() || words.size() < 2) return row;
-  const CommandSpec* const subcommand = CommandTable::subcommand(*row, words[1]);
-  return subcommand == row ? nullptr : subcommand;
 }
 
 std::span<const Bytes> Replay::with_original_name(std::span<const Bytes> words) {
@@ -218,7 +232,7 @@ Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keysp
     if (found) keyspace.remove(record.db, key, found, Event::kNone);
     return Ok{};
   }
-  const CommandSpec* const spec = row_of(record.words);
+  const CommandSpec* const spec = replayed_row(record.words);
   if (spec == nullptr || !may_be_written(*spec) || spec->route != Route::kKeys ||
       !routable(spec, record.words))
     return Error{shown(record) + " is no command that a log can hold"};
@@ -241,7 +255,7 @@ Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
     return first_ > 0 ? Ok{} : kind->apply(record.words, nullptr);
   const int databases = shards_[0]->keyspace.databases();
   if (Status known = check_database(record.db, databases); !known.ok()) return known;
-  const CommandSpec* const spec = row_of(record.words);
+  const CommandSpec* const spec = replayed_row(record.words);
   if (spec == nullptr || !may_be_written(*spec) || spec->route == Route::kKeys ||
       !routable(spec, record.words))
     return Error{shown(record) + " is no command that a log can hold"};
@@ -263,7 +277,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     if (kind == &server_.group_records) server_.search->follow();
     return std::string();
   }
-  const CommandSpec* const spec = row_of(words);
+  const CommandSpec* const spec = replayed_row(words);
   const bool may_run =
       spec != nullptr && (may_be_written(*spec) || (accepts_scripts_ && is_script_command(*spec)));
   if (!may_run || !routable(spec, words))
@@ -295,8 +309,11 @@ Result<std::string> Replay::run_with_map_ttl(std::span<const Bytes> words, int d
   if (effects != nullptr) effects->set_repeats_map_ttl(true);
   Result<std::string> error = run_request(words, db, effects);
   if (effects != nullptr) effects->set_repeats_map_ttl(false);
-  if (error.ok() && error->empty() && words.size() > 1) {
-    const Key key(words[1]);
+  const CommandSpec* const spec = replayed_row(words);
+  if (!error.ok() || !error->empty() || spec == nullptr || spec->route != Route::kKeys)
+    return error;
+  if (const KeyRange range = key_range(*spec, words); range.count > 0) {
+    const Key key(words[range.first]);
     home_of(key)->set_map_ttl(db, key, true);
   }
   return error;

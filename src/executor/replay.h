@@ -29,6 +29,13 @@ Status check_database(int64_t db, int databases);
 // Ends early when `goes_on` says false; empty: it never does.
 void delay_load(const Server& server, const std::function<bool()>& goes_on = {});
 
+// The row of a request, by either name of its command. nullptr: there is no such command.
+const CommandSpec* replayed_row(std::span<const Bytes> words);
+// Appends the positions of the keys whose shards Replay::run_request() needs for a request with
+// this row. False: it may need all shards.
+bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> words,
+                       std::vector<Position>& keys);
+
 class Replay {
  public:
   // `count` shards of the server from `first` on. Records of keys elsewhere are passed over.
@@ -54,7 +61,7 @@ class Replay {
   // A request that another server has written: it may name several keys, and runs when nothing is
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of the held shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
-  // All are held, or for Route::kKeys those of its keys.
+  // Those that add_replayed_keys() asks for are held.
   Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
   // The same for a request that gives its only key an expiry, which is the TTL of a map.
   Result<std::string> run_with_map_ttl(std::span<const Bytes> words, int db, Effects* effects);
@@ -70,7 +77,6 @@ class Replay {
   // Subscribers get the message after the notifications of all changes before it.
   void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
 
-  const CommandSpec* row_of(std::span<const Bytes> words);  // nullptr: there is no such command
   // The request, with the name that its command had before rename-command. The result is valid
   // until the next call.
   std::span<const Bytes> with_original_name(std::span<const Bytes> words);

@@ -21,6 +21,7 @@
 #include "replication/converter.h"
 #include "replication/hidden_command.h"
 #include "replication/tier_waits.h"
+#include "shard/ordered_entry.h"
 
 namespace cobnut::replication {
 namespace {
@@ -36,8 +37,7 @@ void tell_failure(const std::string& failure) {
 }  // namespace
 
 Applier::Applier(Server& server, LoopPort& home, Done done)
-    : server_(server), home_(home), done_(std::move(done)), replay_(server) {
-  for (Shard* shard : server.shards) locks.push_back(&shard->lock);
+    : server_(server), home_(home), done_(std::move(done)), replay_(server), plan_(server) {
   replay_.accept_scripts();
 }
 
@@ -60,6 +60,7 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
   ASSERT(idle_);
   idle_ = false;
   part_ = std::move(part);
+  plan_.read(part_, db_, in_transaction_);
   next_ = 0;
   purge_.reset();
   epoch_ = epoch;
@@ -72,26 +73,9 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
 // Scripts and commands over many keys stay on the loops. They may take long, and this thread must
 // answer its peers meanwhile.
 bool Applier::is_short() {
-  ShardSet needed(server_.shards);
-  needed.add_shard(0);
-  const auto is_plain = [&](const StreamPart::Request& request) {
-    const std::span<const Bytes> words = part_.words_of(request);
-    const CommandSpec* const spec = replay_.row_of(words);
-    if (spec == nullptr) return false;
-    if (spec->route == Route::kKeys) {
-      if ((spec->flags & kRests) || !routable(spec, words)) return false;
-      const KeyRange range = key_range(*spec, words);
-      if (range.count == 1) needed.add(words[range.first]);
-      return range.count == 1;
-    }
-    return spec->name == "select" || spec->name == "multi" || spec->name == "exec" ||
-           spec->name == "ping" || spec->name == "replconf";
-  };
-  if (part_.bytes->size() > kShortBytesMax || !std::ranges::all_of(part_.requests, is_plain))
-    return false;
-  short_shards_.clear();
-  needed.each([this](Shard& shard) { short_shards_.push_back(&shard); });
-  return true;
+  if (part_.bytes->size() > kShortBytesMax) return false;
+  plan_.choose(0, part_.requests.size());
+  return plan_.reach() == ShardReach::kPlain;
 }
 
 void Applier::run_here() {
@@ -106,13 +90,12 @@ void Applier::run_here() {
 
 // False: a shard is busy, or has blocked clients, whom a loop is to serve.
 bool Applier::try_slice_here() {
-  const std::span<Shard* const> shards = short_shards_;
+  const std::span<Shard* const> shards = plan_.shards();
   if (!try_enter_shards(server_, shards)) return false;
-  const bool nobody_waits =
-      std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
+  const bool nobody_waits = std::ranges::none_of(shards, &Shard::has_waiters);
   if (nobody_waits) {
     const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
-    apply_slice(shards);
+    apply_slice();
   }
   leave_shards(server_, shards);
   return nobody_waits;
@@ -120,7 +103,42 @@ bool Applier::try_slice_here() {
 
 // ---- on a loop
 
-void Applier::deliver() { submit(this, *server_.loops[0]); }
+void Applier::deliver() { server_.loops[0]->enqueue(&loop_run_); }
+
+// A tier reads ahead only within a slice, so it needs long ones.
+void Applier::run_on_loop(LoopPort& me) {
+  const int64_t until_us = monotonic_clock_us() + kSliceUs;
+  do {
+    if (tier_ != nullptr || !try_slice(me)) return submit_slice(me);
+  } while (!is_over() && monotonic_clock_us() < until_us);
+  finished(me);
+}
+
+// False: a shard is busy.
+bool Applier::try_slice(LoopPort& me) {
+  plan_.choose(next_, kSliceRequests);
+  list_locks();
+  Patience none(0);
+  if (enter_in_order(locks, LockMode::kAlone, me, none) != Entering::kEntered) return false;
+  execute(me);
+  for (Shard* shard : plan_.shards()) shard->leave(me);
+  return true;
+}
+
+// A fault of the tier may tear a transaction, and then execute() needs all shards. A tier that is
+// behind demotes from all of them.
+void Applier::submit_slice(LoopPort& me) {
+  plan_.choose(next_, kJobRequests);
+  if (tier_ != nullptr && (plan_.has_transaction() || in_transaction_ || is_torn_ || awaits_tier()))
+    plan_.choose_all();
+  list_locks();
+  submit(this, me);
+}
+
+void Applier::list_locks() {
+  locks.clear();
+  for (Shard* shard : plan_.shards()) locks.push_back(&shard->lock);
+}
 
 bool Applier::is_over() const {
   return next_ == part_.requests.size() || problem_ || epoch_ != server_.replication.epoch.load();
@@ -129,10 +147,11 @@ bool Applier::is_over() const {
 bool Applier::awaits_tier() const { return tier_ != nullptr && tier_->is_due(); }
 
 void Applier::execute(LoopPort& me) {
-  apply_slice(server_.shards.all());
+  apply_slice();
   // The master never had these data, so no partial resync and no election may build on them.
   if (std::exchange(is_torn_, false) && epoch_ == server_.replication.epoch.load())
     server_.replication.replication->forget_history();
+  if (errors_ == 0) return;
   const auto loop =
       static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
   ASSERT_OP(loop, <, server_.loops.size());
@@ -141,7 +160,8 @@ void Applier::execute(LoopPort& me) {
 
 // ---- the shards are held
 
-void Applier::apply_slice(std::span<Shard* const> shards) {
+void Applier::apply_slice() {
+  const std::span<Shard* const> shards = plan_.shards();
   if (is_over()) return;
   if (awaits_tier()) return tier_->demote(shards);
   replay_.set_speaks_valkey(speaks_valkey());
@@ -153,19 +173,22 @@ void Applier::apply_slice(std::span<Shard* const> shards) {
   if (effects.if_begun() != nullptr && !history_.empty() && !is_torn_)
     effects.write_bookmark({history_, offset(), static_cast<uint16_t>(db_)});
   advance_clocks(shards);
-  serve_waiting(server_, shards, effects.if_begun());
+  if (std::ranges::any_of(shards, &Shard::has_waiters))
+    serve_waiting(server_, shards, effects.if_begun());
   effects.finish();
-  for (Shard* shard : shards) shard->publish_all_memory();
+  const bool is_plain = plan_.reach() == ShardReach::kPlain && tier_ == nullptr;
+  for (Shard* shard : shards) is_plain ? shard->publish_memory() : shard->publish_all_memory();
   if (tier_ != nullptr) tier_->demote(shards);
 }
 
 void Applier::run_slice(Effects* effects) {
-  constexpr size_t kRequestsPerLook = 16;
-  const int64_t slice_us = kSliceUsPerShard * static_cast<int64_t>(server_.shards.size());
+  constexpr size_t kRequestsPerLook = 16, kRequestsWarmed = 32;
+  const int64_t slice_us = kSliceUsPerShard * static_cast<int64_t>(plan_.shards().size());
   const int64_t until_us = monotonic_clock_us() + std::max(kSliceUs, slice_us);
   const uint64_t scale = tick_scale();
   uint64_t began = ticks();
-  for (size_t ran = 1; next_ < part_.requests.size(); ran++) {
+  for (size_t ran = 1; next_ < plan_.end(); ran++) {
+    if (ran % kRequestsWarmed == 1) plan_.warm(next_, kRequestsWarmed);
     const StreamPart::Request& request = part_.requests[next_];
     if (tier_ != nullptr && !in_transaction_ && !has_values()) return;
     if (!purge_) take(replay_.with_original_name(part_.words_of(request)), effects);
@@ -177,13 +200,14 @@ void Applier::run_slice(Effects* effects) {
     if (in_transaction_ || ran % kRequestsPerLook != 0) continue;
     if (monotonic_clock_us() >= until_us) return;
   }
-  offset_.store(part_.end);  // it may end with line ends, which are no requests
+  // The part may end with line ends, which are no requests.
+  if (next_ == part_.requests.size()) offset_.store(part_.end);
 }
 
 // False: the slice ends before the next transaction.
 bool Applier::has_values() {
   using enum Problem::Cure;
-  const tier::Fault fault = tier_->prepare({next_, db_});
+  const tier::Fault fault = tier_->prepare({next_, db_}, plan_.end());
   if (fault == tier::Fault::kNone) return !tier_->is_due();
   problem_ = Problem{std::string(tier::error_of(fault)),
                      fault == tier::Fault::kDamaged ? kFullSync : kRetry};
@@ -239,7 +263,7 @@ void Applier::repeat(std::span<const Bytes> words, Effects* effects, bool gives_
   if (ran->empty()) return;
   if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(words, *ran);
   problem_ = Problem{ran->substr(1), Problem::Cure::kFullSync};
-  is_torn_ = in_transaction_ || (replay_.row_of(words)->flags & kRests) != 0;
+  is_torn_ = in_transaction_ || (replayed_row(words)->flags & kRests) != 0;
 }
 
 // The master has carried it out, so from here on the two may differ.
@@ -264,7 +288,7 @@ void Applier::failed(std::span<const Bytes> words, Bytes reply) {
 
 void Applier::count(std::span<const Bytes> words, uint64_t ns) {
   LoopStats& stats = server_.stats.back();
-  const CommandSpec* const spec = replay_.row_of(words);
+  const CommandSpec* const spec = replayed_row(words);
   if (spec != nullptr) {
     stats.ran(spec->number, std::min(ns, DurationHistogram::kMostNs),
               server_.options.current().latency_tracking);
@@ -276,7 +300,7 @@ void Applier::count(std::span<const Bytes> words, uint64_t ns) {
 }
 
 void Applier::finished(LoopPort& me) {
-  if (!is_over()) return awaits_tier() ? tier_->begin_wait() : submit(this, me);
+  if (!is_over()) return awaits_tier() ? tier_->begin_wait() : me.enqueue(&loop_run_);
   home_.post_call([this] { end_part(); });
 }
 
@@ -286,6 +310,7 @@ void Applier::end_part() {
   for (const std::string& failure : std::exchange(told_, {})) tell_failure(failure);
   if (tier_ != nullptr) tier_->end_part();
   const StreamPart part = std::exchange(part_, {});
+  plan_.clear();
   idle_ = true;
   const auto begin = part.end - static_cast<int64_t>(part.bytes->size());
   const int64_t end = offset();

@@ -1,10 +1,10 @@
-// Repeats on this replica what its master has sent. One job holds all shards for a slice of time,
-// and then lets clients have their turn. So a client sees each transaction of the master as a whole
-// or not at all.
+// Repeats on this replica what its master has sent, one slice after another (slice_plan.h). A slice
+// holds all its shards from its first request to its last. So a client sees the changes in the
+// master's order, and each transaction as a whole or not at all.
 //
-// A few commands with one key each need no job if their shards are free. The replication thread
-// runs them by itself, which saves it and a loop a wake-up. It holds these shards and the first
-// one, so the offset never moves while another thread holds all shards.
+// A loop runs short slices while their shards are free. If one is busy, a job waits for the shards
+// of a long slice. The replication thread runs a few commands with one key each by itself, which
+// saves it and a loop a wake-up.
 //
 // Each command is applied, or is known to change no data, or counts as a failure. A command
 // whose cold value cannot be read is none of these: the replica stops before it (tier_waits.h).
@@ -13,7 +13,7 @@
 // changes go to the data log, to notifications and to client tracking, as those of clients do.
 // INFO counts them with the commands of clients.
 //
-// Owner: the replication thread. The job runs on a loop; the two hand the part to each other.
+// Owner: the replication thread. It and the loops hand the part to each other.
 #pragma once
 
 #include <atomic>
@@ -30,6 +30,7 @@
 #include "executor/slot_purge.h"
 #include "process/server.h"
 #include "replication/incoming_stream.h"
+#include "replication/slice_plan.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut::replication {
@@ -79,7 +80,11 @@ class Applier final : private MultiShardJob {
   bool speaks_valkey() const { return speaks_valkey_.load(); }
 
  private:
-  // A slice is longer if that keeps the cost of entering all shards below a quarter of it.
+  // Requests of a slice. The shards of a short one stay in the cache until they are left. A job has
+  // had to wait, so it takes more.
+  static constexpr size_t kSliceRequests = 64, kJobRequests = 1024;
+  // After this time clients get their turn. A slice with many shards has longer, since entering
+  // them takes time too.
   static constexpr int64_t kSliceUs = 200, kSliceUsPerShard = 1;
   static constexpr size_t kToldMax = 10;  // failures that the log names, of one part
 
@@ -93,17 +98,27 @@ class Applier final : private MultiShardJob {
     Applier& applier;
   };
 
+  struct LoopRun final : Runnable {
+    explicit LoopRun(Applier& owner) : applier(owner) {}
+    void run(LoopPort& me) override { applier.run_on_loop(me); }
+    Applier& applier;
+  };
+
   bool is_short();
   void run_here();
   bool try_slice_here();
   void deliver() override;
   void discard() override {}
+  void run_on_loop(LoopPort& me);
+  bool try_slice(LoopPort& me);
+  void submit_slice(LoopPort& me);
+  void list_locks();
   void execute(LoopPort& me) override;
   void finished(LoopPort& me) override;
   bool is_over() const;
   bool awaits_tier() const;
   void end_part();
-  void apply_slice(std::span<Shard* const> shards);
+  void apply_slice();
   void run_slice(Effects* effects);
   bool has_values();
   void take(std::span<const Bytes> words, Effects* effects);
@@ -117,12 +132,13 @@ class Applier final : private MultiShardJob {
   const Done done_;
   bool idle_ = true;  // replication thread
   ShortRun short_run_{*this};
-  std::vector<Shard*> short_shards_;  // that a short part needs
+  LoopRun loop_run_{*this};
 
-  // who holds the shards
+  // the thread that has the part
   Replay replay_;
   std::atomic<bool> speaks_valkey_{false};
   StreamPart part_;
+  SlicePlan plan_;
   size_t next_ = 0;  // request of part_
   int db_ = 0;       // that the master has selected
   bool in_transaction_ = false;

@@ -17,7 +17,8 @@ void OwnKeys::Deadlines::forget(Bytes key) {
   by_key.erase(noted);
 }
 
-OwnKeys::OwnKeys(Server& server) : server_(server), shards_(server.shards.size()) {
+OwnKeys::OwnKeys(Server& server)
+    : server_(server), shards_(server.shards.size()), may_have_keys_(server.shards.size()) {
   server.change_listeners.attach(*this);
 }
 
@@ -50,7 +51,9 @@ void OwnKeys::hear_of_key(const Effects::Change& change, bool by_master) {
   if (by_master) return;
   const KeyReader reader = server_.shards[shard]->keyspace.reader(change.db).with_expired();
   const Entry* const entry = reader.find(change.key);
-  if (entry != nullptr && entry->has_expiry()) deadlines.note(change.key.bytes, entry->expiry_ms());
+  if (entry == nullptr || !entry->has_expiry()) return;
+  deadlines.note(change.key.bytes, entry->expiry_ms());
+  if (!may_have_keys_[shard].load()) may_have_keys_[shard].store(true);
 }
 
 void OwnKeys::hear_of_whole(const Effects::Change& change, Databases& databases) {
@@ -73,6 +76,7 @@ void OwnKeys::expire() {
 
 // True: more keys may be due there.
 bool OwnKeys::expire_some(size_t shard) {
+  if (!may_have_keys_[shard].load()) return false;
   const HeldShards held(server_, server_.shards.all().subspan(shard, 1), nullptr);
   if (!held.entered() || !server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
@@ -88,6 +92,8 @@ bool OwnKeys::expire_some(size_t shard) {
     }
   }
   keyspace.hold_expiry(true);
+  std::erase_if(shards_[shard], [](const auto& of_db) { return of_db.second.by_key.empty(); });
+  if (shards_[shard].empty()) may_have_keys_[shard].store(false);
   return removed == kKeysAtOnce;
 }
 

@@ -54,6 +54,7 @@ class OwnKeys final : private ChangeListener {
 
   Server& server_;
   std::vector<Databases> shards_;
+  std::vector<std::atomic<bool>> may_have_keys_;  // by shard. expire() enters no others
   std::atomic<bool> listens_{false};
 };
 

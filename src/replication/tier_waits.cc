@@ -40,11 +40,11 @@ void TierWaits::end_part() {
 // ---- the shards are held
 
 // A transaction waits at most once. A value that has gone down since then is read in place.
-tier::Fault TierWaits::prepare(Cursor at) {
+tier::Fault TierWaits::prepare(Cursor at, size_t slice_end) {
   current_.clear();
   if (at.request >= ahead_until_ && server_.tier->forced() != tier::Forced::kInPlace) {
     visit_transaction(at, [this](const Keyspace&, const Entry&) { needs_loads_ = true; });
-    if (needs_loads_) read_ahead(at);
+    if (needs_loads_) read_ahead(at, slice_end);
     return tier::Fault::kNone;
   }
   tier::Fault fault = tier::Fault::kNone;
@@ -57,8 +57,8 @@ tier::Fault TierWaits::prepare(Cursor at) {
   return fault;
 }
 
-void TierWaits::read_ahead(Cursor from) {
-  const size_t end = std::min(from.request + kRequestsAheadMax, part_.requests.size());
+void TierWaits::read_ahead(Cursor from, size_t slice_end) {
+  const size_t end = std::min(from.request + kRequestsAheadMax, slice_end);
   const Visit add = [this](const Keyspace& home, const Entry& stub) {
     if (ahead_.bytes() < loaded_bytes_max()) ahead_.add(home, stub);
   };
@@ -93,7 +93,7 @@ TierWaits::Cursor TierWaits::visit_transaction(Cursor at, const Visit& visit) {
 }
 
 void TierWaits::visit_request(std::span<const Bytes> words, int db, const Visit& visit) {
-  const CommandSpec* const spec = replay_.row_of(words);
+  const CommandSpec* const spec = replayed_row(words);
   if (spec == nullptr || (spec->flags & kPubsub) || !routable(spec, words)) return;
   for_each_access(*spec, Args(words), db, [&](const KeyAccess& access) {
     if (!access.needs_value()) return;

@@ -34,10 +34,10 @@ class TierWaits {
     size_t request;  // of the part
     int db;          // that is selected there
   };
-  // -- REQUIRES: the shards of the part's keys are held, and the thread reads options
+  // -- REQUIRES: the shards of a slice are held, and the thread reads options
   // Gets the values of the transaction that begins here. It may run unless there is a fault, or a
-  // wait is_due().
-  tier::Fault prepare(Cursor at);
+  // wait is_due(). `slice_end`: the request after the slice.
+  tier::Fault prepare(Cursor at, size_t slice_end);
   void demote(std::span<Shard* const> held);  // after each slice
 
   bool is_due() const { return needs_loads_ || is_behind_; }  // nothing may be applied now
@@ -48,7 +48,7 @@ class TierWaits {
   static constexpr size_t kRequestsAheadMax = 1024;  // that one look passes, with the shards held
 
   using Visit = std::function<void(const Keyspace& home, const Entry& stub)>;
-  void read_ahead(Cursor from);
+  void read_ahead(Cursor from, size_t slice_end);
   Cursor visit_transaction(Cursor at, const Visit& visit);
   void visit_request(std::span<const Bytes> words, int db, const Visit& visit);
   size_t loaded_bytes_max() const;

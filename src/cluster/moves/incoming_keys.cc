@@ -33,8 +33,9 @@ bool is_out_of_memory(const Server& server) {
 std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
   std::vector<ShardMaps*> all;
   for (uint32_t slot = 0; slot < kSlots; slot++) {
+    if (!slots[slot]) continue;
     ShardMaps* const maps = &server.shards[server.shards.index_of_slot(slot)]->keyspace.maps();
-    if (slots[slot] && (all.empty() || all.back() != maps)) all.push_back(maps);
+    if (all.empty() || all.back() != maps) all.push_back(maps);
   }
   return all;
 }
@@ -72,7 +73,7 @@ IncomingKeys::~IncomingKeys() {
 }
 
 Result<bool> IncomingKeys::has_room(int64_t now_ms) {
-  if (!demote_applied(server_, server_.shards.all())) {
+  if (!demote_applied(server_, host_.held())) {
     shrank_ms_ = now_ms;  // a slow disk is no failure
     return false;
   }
@@ -95,7 +96,7 @@ Status IncomingKeys::in_slice(const std::function<Status()>& store) {
     return Error{"The maps have changed after keys of a followed one were left out: try again"};
   if (host_.effects() != nullptr) host_.effects()->set_nothing_due();
   Status stored = store();
-  advance_clocks(server_.shards.all());
+  advance_clocks(host_.held());
   return stored;
 }
 
@@ -139,7 +140,7 @@ Status IncomingKeys::run(std::span<const Bytes> words, bool gives_map_ttl) {
   const auto failure = [&](const std::string& why) {
     return Error{"The command " + printable(words[0], kShownBytes) + " of the source " + why};
   };
-  const CommandSpec* const spec = replay_.row_of(words);
+  const CommandSpec* const spec = replayed_row(words);
   if (spec == nullptr || spec->route == Route::kLoop || !routable(spec, words))
     return failure("cannot run here");
   if (is_in_other_database_) return failure("is not for database 0, the only one here");

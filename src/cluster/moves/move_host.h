@@ -85,8 +85,17 @@ class MoveHost {
   // The same for a job that writes. False: it has not run, because writes are paused or leads() is
   // false.
   virtual bool write(uint64_t role, const Job& job) = 0;
+  // The same for a job that only stores the next requests of `link`. It may hold just their shards.
+  struct Slice {
+    size_t bytes_max = SIZE_MAX;  // the job reads no request that begins later
+    size_t shards = 1;            // that it holds
+  };
+  using SliceJob = std::function<void(const Slice&)>;
+  virtual bool write_slice(uint64_t role, const MoveLink& /*link*/, const SliceJob& job) {
+    return write(role, [&] { job({}); });
+  }
 
-  // -- REQUIRES: a job
+  // -- REQUIRES: a job of hold() or write()
   // Stores it as a record of this node's present group. False: the group has too many.
   virtual bool store(const MoveRecord& record) = 0;
   virtual void erase(const MoveRecord& record) = 0;

@@ -102,11 +102,15 @@ void OutgoingKeys::read_ahead() {
   ahead_.load();
 }
 
-// Changes during the slice count as part of the walk, since they have not held it up.
+// Changes during the slice count as part of the walk, since they have not held it up. A shard may
+// have only a few keys, so one step goes through several.
 void OutgoingKeys::walk() {
   send();
   pace_.note_writes(produced());
-  walk_slice();
+  const int64_t until_us = monotonic_clock_us() + kWalkUs;
+  do {
+    walk_slice();
+  } while (!is_walked() && monotonic_clock_us() < until_us);
   send();
   pace_.note_walk(produced());
 }
@@ -136,8 +140,15 @@ void OutgoingKeys::walk_slice() {
   });
   if (is_over) steps_ahead_ = 0;
   if (steps_ahead_ == 0) ahead_.clear();
-  if (is_over && ++shard_ < walks_.size())
-    cursor_ = scan_cursor_at(server_.shards[shard_]->keyspace.first_slot());
+  if (is_over) go_to_shard(shard_ + 1);
+}
+
+// Or to the first one after it that has any of the slots.
+void OutgoingKeys::go_to_shard(size_t index) {
+  uint32_t slot = server_.shards.first_slot(index);
+  while (slot < kSlots && !slots_[slot]) slot++;
+  shard_ = server_.shards.index_of_slot(slot);
+  if (!is_walked()) cursor_ = scan_cursor_at(server_.shards.first_slot(shard_));
 }
 
 void OutgoingKeys::add_key(Bytes name) {

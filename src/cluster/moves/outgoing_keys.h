@@ -63,6 +63,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   void fail(std::string problem);
   void add(const std::string& records);
   void walk_slice();
+  void go_to_shard(size_t index);
   int64_t produced();
   void throttle(bool throttles);
 

@@ -10,8 +10,41 @@
 #include "cluster/moves/outgoing_keys.h"
 #include "cluster/moves/socket_link.h"
 #include "executor/held_shards.h"
+#include "replication/slice_plan.h"
 
 namespace cobnut::cluster {
+namespace {
+
+// Adds the shards that the next few requests of a source need. Returns how many bytes they have, or
+// SIZE_MAX if the shards suffice for all that has arrived.
+size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed) {
+  constexpr size_t kRequestsMax = 256;  // and the rest of a transaction
+  RequestParser parser;
+  Arena arena;
+  std::vector<Position> keys;
+  size_t bytes = 0, requests = 0;
+  for (bool in_transaction = false; requests < kRequestsMax || in_transaction; arena.reset()) {
+    if (bytes == unread.size() || parser.next(unread.substr(bytes), {.bulk_bytes_max = UINT32_MAX},
+                                              arena) != RequestParser::Outcome::kRequest)
+      return SIZE_MAX;
+    bytes += parser.consumed();
+    const std::span<const Bytes> words = parser.words();
+    if (words.empty()) continue;
+    requests++;
+    if (const std::string step = step_of(words); !step.empty() && step != "LIBRARY") continue;
+    keys.clear();
+    if (replication::add_streamed_keys(server, words, keys) == replication::ShardReach::kAll) {
+      needed.add_all();
+      return SIZE_MAX;
+    }
+    for (const Position position : keys) needed.add(position);
+    if (equal_ignore_case(words[0], "multi")) in_transaction = true;
+    if (equal_ignore_case(words[0], "exec")) in_transaction = false;
+  }
+  return bytes;
+}
+
+}  // namespace
 
 // A master that refuses replicas may lack keys. A move would make that the truth for its slots.
 bool ServerHost::leads(uint64_t role) const {
@@ -56,21 +89,47 @@ void ServerHost::run_held(Effects* effects, const Job& job) {
   effects_ = nullptr;
 }
 
-void ServerHost::hold(const Job& job) {
-  run_with_all_shards(server_, [&] {
-    Effects effects;
-    effects.begin(server_.change_listeners, server_.shards.all());
-    run_held(effects.if_begun(), job);
-    effects.finish();
-    for (Shard* shard : server_.shards) shard->publish_all_memory();
-  }).wait();
-}
+void ServerHost::hold(const Job& job) { hold_shards(server_.shards.all(), job); }
 
 bool ServerHost::write(uint64_t role, const Job& job) {
+  return write_to(server_.shards.all(), role, job);
+}
+
+// The role changes and pauses begin while all shards are held, so any one shard keeps them off. A
+// tier demotes from all shards before each slice.
+bool ServerHost::write_slice(uint64_t role, const MoveLink& link, const SliceJob& job) {
+  Slice slice;
+  ShardSet needed(server_.shards);
+  if (server_.tier != nullptr) {
+    needed.add_all();
+  } else {
+    const Bytes unread = static_cast<const SocketLink&>(link).unread_bytes();
+    slice.bytes_max = add_shards_of_import(server_, unread, needed);
+    needed.add_shard(0);
+  }
+  std::vector<Shard*> shards;
+  needed.each([&](Shard& shard) { shards.push_back(&shard); });
+  slice.shards = shards.size();
+  return write_to(shards, role, [&] { job(slice); });
+}
+
+void ServerHost::hold_shards(std::span<Shard* const> shards, const Job& job) {
+  held_ = shards;
+  run_with_shards(server_, shards, [&] {
+    Effects effects;
+    effects.begin(server_.change_listeners, shards);
+    run_held(effects.if_begun(), job);
+    effects.finish();
+    for (Shard* shard : shards) shard->publish_all_memory();
+  }).wait();
+  held_ = {};
+}
+
+bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role, const Job& job) {
   const auto may = [&] { return leads(role) && !server_.holds_writes(monotonic_clock_ms()); };
   if (!may()) return false;
   bool runs = false;
-  hold([&] {
+  hold_shards(shards, [&] {
     runs = may();
     if (runs) job();
   });

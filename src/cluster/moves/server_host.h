@@ -29,6 +29,7 @@ class ServerHost final : public MoveHost {
   void set_source_address(std::string address) { source_address_ = std::move(address); }
   Server& server() const { return server_; }
   Effects* effects() const { return effects_; }  // of the job that runs; nullptr: nobody listens
+  std::span<Shard* const> held() const { return held_; }     // by the job that runs
   void set_throttled(const SlotSet& slots, bool throttled);  // with true and false in turn
   // Runs a job whose caller holds all shards. The start may call it too, before that thread runs.
   void run_held(Effects* effects, const Job& job);
@@ -44,6 +45,7 @@ class ServerHost final : public MoveHost {
   bool is_answered(uint64_t at) const override { return server_.backups.is_answered(at); }
   void hold(const Job& job) override;
   bool write(uint64_t role, const Job& job) override;
+  bool write_slice(uint64_t role, const MoveLink& link, const SliceJob& job) override;
   bool store(const MoveRecord& record) override;
   void erase(const MoveRecord& record) override;
   void order(const cluster_order::MoveSlots& order) override { orders_(order, effects_); }
@@ -56,6 +58,8 @@ class ServerHost final : public MoveHost {
 
  private:
   std::string group_of_data() const;
+  void hold_shards(std::span<Shard* const> shards, const Job& job);
+  bool write_to(std::span<Shard* const> shards, uint64_t role, const Job& job);
 
   Server& server_;
   Cluster& cluster_;
@@ -71,6 +75,7 @@ class ServerHost final : public MoveHost {
   // -- the mover's thread
   std::string source_address_;  // of its connections
   Effects* effects_ = nullptr;
+  std::span<Shard* const> held_;
   int throttles_ = 0;
 };
 

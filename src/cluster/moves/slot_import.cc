@@ -11,7 +11,8 @@ namespace {
 
 using ImportStep = cluster_order::MoveSlots::Step;
 
-constexpr int64_t kStoreUs = 300;  // for which all shards are held
+// How long a slice holds its shards. It has longer for many, since entering them takes time too.
+constexpr int64_t kStoreUs = 300, kStoreUsPerShard = 1;
 // A slice stores this much however long it takes. On a busy machine, its time alone may suffice for
 // fewer changes than arrive until the next slice. Then the source's writers would wait.
 constexpr size_t kStoreBytesMin = 8 << 10;
@@ -103,13 +104,13 @@ int64_t SlotImport::clear() {
 int64_t SlotImport::receive(int64_t now_ms) {
   Status stored = Ok{};
   bool rests = false;
-  const auto slice = [&] {
+  const auto store = [&](const MoveHost::Slice& slice) {
     Result<bool> has_room = keys_->has_room(now_ms);
     rests = has_room.ok() && !*has_room;
     if (!has_room.ok()) stored = Error{has_room.error()};
-    if (has_room.ok() && !rests) stored = keys_->in_slice([this] { return store_slice(); });
+    if (has_room.ok() && !rests) stored = keys_->in_slice([&] { return store_slice(slice); });
   };
-  if (!link_->is_drained() && (!host_.write(role_, slice) || rests)) return kSoon;
+  if (!link_->is_drained() && (!host_.write_slice(role_, *link_, store) || rests)) return kSoon;
   if (!stored.ok()) return fail(stored.error());
   if (phase_ == Phase::kComplete) requested_ms_ = now_ms;
   if (counts_from_ && phase_ != Phase::kComplete) report_progress();
@@ -127,12 +128,15 @@ void SlotImport::report_progress() {
   link_->say("STORED", std::to_string(reported_ - *counts_from_));
 }
 
-Status SlotImport::store_slice() {
-  const int64_t until_us = monotonic_clock_us() + kStoreUs;
+Status SlotImport::store_slice(const MoveHost::Slice& slice) {
+  const int64_t until_us =
+      monotonic_clock_us() +
+      std::max(kStoreUs, kStoreUsPerShard * static_cast<int64_t>(slice.shards));
   const size_t unread = link_->unread();
   const auto goes_on = [&] {
-    return keys_->is_in_transaction() || unread - link_->unread() < kStoreBytesMin ||
-           monotonic_clock_us() < until_us;
+    const size_t bytes = unread - link_->unread();
+    if (bytes >= slice.bytes_max) return false;
+    return keys_->is_in_transaction() || bytes < kStoreBytesMin || monotonic_clock_us() < until_us;
   };
   Status stored = Ok{};
   do {

@@ -37,7 +37,7 @@ class SlotImport final : public Move {
   // -- the keys
   int64_t clear();
   int64_t receive(int64_t now_ms);
-  Status store_slice();
+  Status store_slice(const MoveHost::Slice& slice);
   void report_progress();
   Status take_step(const std::string& step, std::span<const Bytes> words);
   Status take_pause();

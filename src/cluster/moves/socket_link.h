@@ -40,6 +40,7 @@ class SocketLink final : public MoveLink,
   size_t unread() const override { return in_.size() - read_; }
   uint64_t taken() const override { return received_ - unread() + incomplete_; }
   bool is_drained() const override { return is_drained_; }
+  Bytes unread_bytes() const { return Bytes(in_).substr(read_); }
 
  private:
   void open(const ConnectedSocket& socket);

@@ -28,7 +28,6 @@ End demote_to_limits(Server& server, std::span<Shard* const> held, int64_t budge
     if (table[map].max_bytes > 0) run(DemotionRound(server, table, map, budget_us));
   });
   if (table.sets().tiered == 0 || server.options.current().maxmemory == 0) return end;
-  for (Shard* shard : held) shard->publish_memory();
   run(DemotionRound(server, budget_us));
   return end;
 }
@@ -38,6 +37,7 @@ bool free_flushed(std::span<Shard* const> held) {
   bool has_freed = false;
   for (Shard* shard : held) {
     while (shard->keyspace.upkeep().free_piece()) has_freed = true;
+    shard->publish_memory();
   }
   return has_freed;
 }
@@ -53,6 +53,12 @@ void warn_of_full_tier() {
 }  // namespace
 
 void demote_loaded(Server& server, std::span<Shard* const> held) {
+  if (server.tier == nullptr) return;
+  for (Shard* shard : held) shard->publish_memory();
+  demote_published(server, held);
+}
+
+void demote_published(Server& server, std::span<Shard* const> held) {
   if (server.tier == nullptr || held.empty()) return;
   for (;;) {
     help_collector(server, held);

@@ -14,6 +14,9 @@ namespace cobnut {
 // buffers, and for the collector. With a full tier the data stay in memory, and the log says so.
 // It voids each Found. REQUIRES: no client is served, so that the wait harms nobody.
 void demote_loaded(Server& server, std::span<Shard* const> held);
+// The same for a caller that has published the memory of each shard that it has changed. Below the
+// limits it reads no shard, so it may follow each key.
+void demote_published(Server& server, std::span<Shard* const> held);
 
 // The same without a wait. False: the disk is behind. The caller then leaves its shards, and calls
 // server.tier->writer.await_room() before it stores more.

@@ -197,8 +197,6 @@ class Importer {
       if (next == AofRequests::Next::kEnd) return Ok{};
       words[0] = replay_.with_original_name(words)[0];
       if (Status taken = take(words); !taken.ok()) return taken;
-      if (!server_.shards[0]->keyspace.compresses()) continue;
-      for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
     }
   }
 
@@ -240,6 +238,7 @@ class Importer {
     if (std::optional<SlotPurge> purge = SlotPurge::of(words)) {
       while (purge->step(server_, nullptr)) {
       }
+      make_room_after(words);
       return Ok{};
     }
     const auto others = in_known_words(words);
@@ -255,7 +254,7 @@ class Importer {
     auto failed = replay_.run_request(words, db_);
     if (failed.ok() && replay_.has_met_tier_fault())
       return Error{"the command " + printable(words[0], kNameShown) + " replied " + *failed};
-    demote_loaded(server_, server_.shards.all());
+    make_room_after(words);
     // The other server has carried it out, so it knows more than this one.
     if (failed.ok() && *failed == kSyntaxError) {
       failed = Error{"the command " + printable(words[0], kNameShown) + " has an unknown option"};
@@ -274,6 +273,22 @@ class Importer {
     return Ok{};
   }
 
+  // Compresses and demotes. It visits all shards only once in so many requests that this is cheap:
+  // a new dictionary also concerns the shards that get no more keys.
+  void make_room_after(const Words& words) {
+    if (server_.tier == nullptr && !server_.shards[0]->keyspace.compresses()) return;
+    const auto settle = [](Shard* shard) {
+      shard->repacker.compress_loaded();
+      shard->publish_memory();
+    };
+    std::vector<Position> keys;
+    if (requests_++ % server_.shards.size() == 0 ||
+        !add_replayed_keys(server_, replayed_row(words), words, keys))
+      std::ranges::for_each(server_.shards, settle);
+    for (const Position position : keys) settle(&server_.shards.of(position));
+    demote_published(server_, server_.shards.all());
+  }
+
   static constexpr Bytes kSyntaxError = "-ERR syntax error";
   static constexpr size_t kNameShown = 512;  // bytes
 
@@ -283,6 +298,7 @@ class Importer {
   int db_ = 0;
   bool in_transaction_ = false;
   std::vector<Words> queued_;  // views of the file
+  uint64_t requests_ = 0;      // that make_room_after() has seen
   uint64_t failures_ = 0;      // commands that replied an error, as they did before
   std::string first_failure_;
 };

@@ -114,7 +114,8 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   // DEBUG RELOAD may have a recorder, which needs all values when the command ends.
   if (server.tier == nullptr || keyspace.has_recorder()) return true;
   demote_if_forced(keyspace, file_key.db, key);
-  demote_loaded(server, server.shards.all());
+  server.shards.of(key.position).publish_memory();
+  demote_published(server, server.shards.all());
   return true;
 }
 
@@ -185,6 +186,7 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
                                   rdb::Follows follows) {
   Status has_database = Ok{};
   Tally tally;
+  for (Shard* shard : server.shards) shard->publish_memory();  // a flush may have come before
   const auto key = [&](const rdb::FileKey& file_key, rdb::Reader& in) {
     delay_load(server, how.goes_on);
     if (how.goes_on && !how.goes_on()) return false;

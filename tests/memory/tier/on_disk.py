@@ -208,7 +208,7 @@ def test_fault_fails_a_start(fixture: TierFixture) -> None:
         node = fixture.server(*LOGGED, "--threads", 1, "--log-corrupt", "skip", "--maxmemory-policy", "allkeys-lru",
                               "--tier-debug", "always", faulty=True)
         write(node, {"victim": value_of("victim", size=20_000)})
-        node.fill(2, size=LONG_BYTES)
+        node.fill(2, prefix="{victim}", size=LONG_BYTES)  # a start keeps the log's order only within a shard
         send(node, [change])
         expected = node.ask("MGET", "victim", "other")
         node.stop()

@@ -10,10 +10,10 @@ import inspect
 from tests.harness import Runner, Suite, programs
 from tests.harness.runner import tests_in
 
-from . import link_bounds, link_cluster, link_reports, link_reserve, link_short_way
+from . import link_bounds, link_cluster, link_reports, link_reserve, link_short_way, link_slices
 from .fixture import LinkFixture
 
-SCENARIOS = tests_in(link_cluster, link_bounds, link_reports, link_reserve, link_short_way)
+SCENARIOS = tests_in(link_cluster, link_bounds, link_reports, link_reserve, link_short_way, link_slices)
 SUITE = Suite(__doc__, SCENARIOS, seconds=25)
 
 

@@ -14,7 +14,6 @@
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
 #include "persist/log/collector/unlogged_maps.h"
-#include "persist/log/reader/marked_records.h"
 #include "persist/log/replay/meetings.h"
 
 namespace cobnut::data_log {
@@ -25,18 +24,19 @@ LogPlace::Area area_of(const CheckedFile& file) {
   return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
 }
 
-// Reads a record, and prefetches as many bytes further on in the file. Each record says where the
-// next one begins, so their cache misses would not overlap otherwise.
-bool read_ahead(const CheckedFile& file, Bytes* records, std::vector<Bytes>* words,
-                Record* record) {
-  constexpr size_t kAheadBytes = 4096, kFetchedBytesMax = 512, kCacheLineBytes = 64;
-  const Bytes all = file.bytes->bytes(), before = *records;
-  if (!read_record(records, words, record)) return false;
-  const size_t begin = static_cast<size_t>(before.data() - all.data()) + kAheadBytes;
-  const size_t end =
-      std::min(begin + std::min(before.size() - records->size(), kFetchedBytesMax), all.size());
-  for (size_t at = begin; at < end; at += kCacheLineBytes) prefetch(&all[at]);
-  return true;
+// False: the marks of its older file leave the record out.
+bool is_to_apply(const CheckedFile& file, const SortedFile::Keyed& record) {
+  return file.marks == nullptr || record.marks != nullptr;
+}
+
+// The records of a shard lie all over the file.
+void prefetch_keyed(const CheckedFile& file, const SortedFile::Keyed& record) {
+  constexpr size_t kFetchedBytesMax = 512, kCacheLineBytes = 64;
+  if (!is_to_apply(file, record)) return;
+  const size_t bytes = std::min<size_t>(record.bytes, kFetchedBytesMax);
+  for (size_t at = 0; at < bytes; at += kCacheLineBytes) prefetch(record.begin + at);
+  prefetch(record.begin + bytes - 1);
+  prefetch(&file.frames[record.frame].records);
 }
 
 }  // namespace
@@ -50,7 +50,7 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
       meetings_(meetings),
       replay_(server, first, count),
       options_(server.options.current()),
-      is_first_(first == 0),
+      first_(first),
       gives_places_(options_.appendonly && !server.data_log.on.load()),
       whole_(reader.from() == 0) {}
 
@@ -88,112 +88,73 @@ void LogApplier::end() {
   }
 }
 
-Status LogApplier::apply(const CheckedFile& file) {
-  Status applied = file.marks != nullptr ? apply_marked(file) : apply_stream(file);
-  for (Shard* shard : shards_) {
-    if (gives_places_) shard->keyspace.places().note_file(area_of(file), file.number);
+Status LogApplier::apply(const SortedFile& sorted) {
+  const CheckedFile& file = sorted.file();
+  for (const SortedFile::Section& section : sorted.sections()) {
+    Status applied = apply_keyed(file, sorted.records(section, first_, shards_.size()));
+    if (applied.ok()) applied = end_section(file, section);
+    if (!applied.ok()) return applied;
   }
-  return applied;
+  end_file(file);
+  return Ok{};
 }
 
-Status LogApplier::apply_stream(const CheckedFile& file) {
-  for (const Frame& frame : file.frames) {
-    if (Status taken = take(file, frame); !taken.ok()) return taken;
-  }
-  Status applied = apply_batch(file);
-  free_removed();
-  return applied;
-}
-
-Status LogApplier::take(const CheckedFile& file, const Frame& frame) {
-  for (Bytes records = frame.records; !records.empty();) {
-    Item& item = batch_[batch_size_];
-    if (!read_ahead(file, &records, &item.words, &item.record)) {
-      if (Status applied = apply_batch(file); !applied.ok()) return applied;
-      return judge(file, frame, Error{"it is malformed"});
+Status LogApplier::apply_keyed(const CheckedFile& file,
+                               std::span<const SortedFile::Keyed> records) {
+  const Shard* fetched = nullptr;
+  for (size_t i = 0; i < records.size(); i++) {
+    if (i + kBatch < records.size()) {
+      const SortedFile::Keyed& later = records[i + kBatch];
+      const Shard* const shard = &server_.shards.of(later.position);
+      if (std::exchange(fetched, shard) != shard) shard->prefetch_fields(LockMode::kAlone);
+      prefetch_keyed(file, later);
     }
-    // Each frame of a replica ends with a bookmark, which may not end the batch.
-    if (item.record.kind == Record::Kind::kBookmark || item.record.kind == Record::Kind::kMarks)
-      continue;
-    item.frame = &frame;
-    item.home = nullptr;
-    item.used_ms = 0;
-    item.place = {};
-    const bool has_key = item.record.has_key();
-    if (has_key) {
-      item.key = Key(item.record.key_name());
-      item.home = replay_.home_of(item.key);
-      if (item.home == nullptr) continue;  // another thread's
-      if (item.record.is_whole()) count(file, item);
-      if (item.record.db < item.home->databases())
-        item.home->prefetch_root(item.record.db, item.key.position);
-    }
-    if (++batch_size_ < kBatch && has_key) continue;
+    take(file, records[i]);
+    if (batch_size_ < kBatch) continue;
     if (Status applied = apply_batch(file); !applied.ok()) return applied;
   }
   return Ok{};
 }
 
-Status LogApplier::apply_marked(const CheckedFile& file) {
-  MarkedRecords marked(*file.marks);
-  const Error wrong{MarkedRecords::kMisfit};
-  const Frame none;
-  if (!marked.are_right()) return judge(file, file.frames.empty() ? none : file.frames[0], wrong);
-  for (size_t i = 0; i < file.frames.size(); i++) {
-    if (!file.gaps.empty() && i == file.gaps.front()) marked.stop();
-    if (!file.gaps.empty() && i == file.gaps.back()) {
-      count_rest(file, i, marked);
-      if (!marked.are_right()) return judge(file, file.frames[i], wrong);
-    }
-    if (Status taken = take_marked(file, file.frames[i], marked); !taken.ok()) return taken;
+void LogApplier::take(const CheckedFile& file, const SortedFile::Keyed& keyed) {
+  Keyspace& home = server_.shards.of(keyed.position).keyspace;
+  if (!is_to_apply(file, keyed)) {
+    count(file, home);
+    return;
   }
-  Status applied = apply_batch(file);
-  free_removed();
-  if (applied.ok() && file.gaps.empty() && !marked.are_all_seen())
-    return judge(file, file.frames.empty() ? none : file.frames.back(), wrong);
-  return applied;
+  Item& item = add_to_batch(file.frames[keyed.frame], keyed.begin);
+  item.key = Key(item.record.key_name(), keyed.position);
+  item.home = &home;
+  if (item.record.is_whole()) item.place = count(file, home);
+  if (keyed.marks != nullptr) {
+    item.record.db = keyed.marks->db;
+    if (item.record.kind == Record::Kind::kWords) item.used_ms = item.frame->header.now_ms;
+    if (keyed.is_used) item.used_ms = keyed.marks->used_ms;
+  }
+  if (item.record.db < home.databases()) home.prefetch_root(item.record.db, keyed.position);
 }
 
-void LogApplier::count_rest(const CheckedFile& file, size_t first, MarkedRecords& marked) {
-  std::vector<Bytes> words;
-  Record record;
-  for (size_t i = first; i < file.frames.size(); i++) {
-    for (Bytes records = file.frames[i].records; !records.empty();) {
-      if (!read_record(&records, &words, &record)) break;
-      if (record.is_whole()) marked.count_rest(key_position(record.key_name()));
-    }
-  }
-  marked.begin_rest();
+// REQUIRES: the record is well formed, and the batch has room.
+LogApplier::Item& LogApplier::add_to_batch(const Frame& frame, const char* record) {
+  Item& item = batch_[batch_size_++];
+  Bytes rest = frame.records.substr(static_cast<size_t>(record - frame.records.data()));
+  ASSERT(read_record(&rest, &item.words, &item.record));
+  item.frame = &frame;
+  item.home = nullptr;
+  item.used_ms = 0;
+  item.place = {};
+  return item;
 }
 
-Status LogApplier::take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked) {
-  for (Bytes records = frame.records; !records.empty();) {
-    Item& item = batch_[batch_size_];
-    if (!read_ahead(file, &records, &item.words, &item.record)) {
-      if (Status applied = apply_batch(file); !applied.ok()) return applied;
-      return judge(file, frame, Error{"it is malformed"});
-    }
-    if (!item.record.is_whole()) continue;
-    item.key = Key(item.record.key_name());
-    bool used = false;
-    const ShardMarks* const marks = marked.next(item.key.position, &used);
-    item.home = replay_.home_of(item.key);
-    if (item.home == nullptr) continue;
-    count(file, item);
-    if (marks == nullptr) continue;
-    item.frame = &frame;
-    item.record.db = marks->db;
-    item.used_ms = item.record.kind == Record::Kind::kWords ? frame.header.now_ms : 0;
-    if (used) item.used_ms = marks->used_ms;
-    if (marks->db < item.home->databases()) item.home->prefetch_root(marks->db, item.key.position);
-    if (++batch_size_ < kBatch) continue;
-    if (Status applied = apply_batch(file); !applied.ok()) return applied;
-  }
-  return Ok{};
+Status LogApplier::end_section(const CheckedFile& file, const SortedFile::Section& section) {
+  if (section.record != nullptr) add_to_batch(*section.frame, section.record);
+  if (Status applied = apply_batch(file); !applied.ok()) return applied;
+  if (section.problem == nullptr) return Ok{};
+  return judge(file, *section.frame, Error{section.problem});
 }
 
-void LogApplier::count(const CheckedFile& file, Item& item) const {
-  item.place = gives_places_ ? item.home->places().count(area_of(file)) : LogPlace();
+LogPlace LogApplier::count(const CheckedFile& file, Keyspace& home) const {
+  return gives_places_ ? home.places().count(area_of(file)) : LogPlace();
 }
 
 void LogApplier::give_place(const Item& item) {
@@ -231,11 +192,13 @@ Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item
   ahead.load();
   for (const Item& item : batch) {
     if (Status applied = apply(file, item); !applied.ok()) return applied;
-    if (item.home != nullptr && item.record.db < item.home->databases())
-      demote_if_forced(*item.home, item.record.db, item.key);
+    if (item.home == nullptr || item.record.db >= item.home->databases()) continue;
+    demote_if_forced(*item.home, item.record.db, item.key);
+    server_.shards.of(item.key.position).publish_memory();
   }
   ahead.clear();  // frees the values before the demotion waits
-  demote_loaded(server_, shards_);
+  const bool has_keyless = !batch.empty() && batch.back().home == nullptr;
+  has_keyless ? demote_loaded(server_, shards_) : demote_published(server_, shards_);
   return Ok{};
 }
 
@@ -247,7 +210,7 @@ const Entry* LogApplier::stub_needed_by(const Item& item) {
     return nullptr;
   const Found found = item.home->stored(record.db, item.key);
   if (!found || !found->is_cold()) return nullptr;
-  const CommandSpec* const spec = replay_.row_of(record.words);
+  const CommandSpec* const spec = replayed_row(record.words);
   return spec == nullptr || spec->key_flags.has(KeyFlags::kIgnoresValue) ? nullptr : found.entry;
 }
 
@@ -318,7 +281,7 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   }
   if (record.kind == Record::Kind::kRename) return apply_rename(record);
   if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
-  if (record.kind == Record::Kind::kStore && is_first_ && !std::exchange(has_store_, true)) {
+  if (record.kind == Record::Kind::kStore && first_ == 0 && !std::exchange(has_store_, true)) {
     log::warning("log",
                  "the data log has records of a store behind the server, which this version does "
                  "not know: they are passed over");
@@ -348,10 +311,11 @@ Status LogApplier::judge(const CheckedFile& file, const Frame& frame, const Stat
                ". log-corrupt = \"skip\" leaves out such records"};
 }
 
-// Before more is read. So the start takes no more memory than the server had.
-void LogApplier::free_removed() {
+// Frees what was removed before more is read. So a start takes no more memory than the server had.
+void LogApplier::end_file(const CheckedFile& file) {
   constexpr int64_t kSliceUs = 1000;
   for (Shard* shard : shards_) {
+    if (gives_places_) shard->keyspace.places().note_file(area_of(file), file.number);
     while (shard->keyspace.upkeep().run(kSliceUs)) {
     }
     shard->publish_all_memory();

@@ -2,11 +2,7 @@
 // which it was written. Nothing expires by itself between begin() and end(): a key that is due by
 // now may have a later record that prolongs its life.
 //
-// Of an older file it applies only the whole records that its marks name. They are counted as the
-// server that made the marks has counted them: for each of its shards, from the beginning of the
-// file. After damage they are counted from the end.
-//
-// At a start it also counts them for today's shards, and gives the keys their places (A1).
+// At a start it also counts the whole records of each shard, and gives the keys their places (A1).
 #pragma once
 
 #include <cstddef>
@@ -18,11 +14,11 @@
 #include "executor/replay.h"
 #include "persist/log/reader/log_reader.h"
 #include "persist/log/replay/part_merger.h"
+#include "persist/log/replay/sorted_file.h"
 #include "process/server.h"
 
 namespace cobnut::data_log {
 
-class MarkedRecords;
 class Meetings;
 
 class LogApplier {
@@ -37,7 +33,7 @@ class LogApplier {
 
   // -- REQUIRES: the shards are held
   void begin();
-  Status apply(const CheckedFile& file);
+  Status apply(const SortedFile& sorted);
   void end();  // it is now for the shards, and what is due goes
 
   uint64_t failures() const { return failures_; }  // that were passed over
@@ -58,14 +54,13 @@ class LogApplier {
     LogPlace place;            // of a whole record
   };
 
-  Status take(const CheckedFile& file, const Frame& frame);
-  Status apply_marked(const CheckedFile& file);
-  static void count_rest(const CheckedFile& file, size_t first, MarkedRecords& marked);
+  Status apply_keyed(const CheckedFile& file, std::span<const SortedFile::Keyed> records);
+  void take(const CheckedFile& file, const SortedFile::Keyed& keyed);
+  Item& add_to_batch(const Frame& frame, const char* record);
+  Status end_section(const CheckedFile& file, const SortedFile::Section& section);
   void note_use(const Item& item) const;
-  void count(const CheckedFile& file, Item& item) const;
+  LogPlace count(const CheckedFile& file, Keyspace& home) const;
   static void give_place(const Item& item);
-  Status apply_stream(const CheckedFile& file);
-  Status take_marked(const CheckedFile& file, const Frame& frame, MarkedRecords& marked);
   Status apply_other(const Item& item, uint64_t hash_seed);
   Status apply_rename(const Record& record);
   Status apply_batch(const CheckedFile& file);
@@ -74,7 +69,7 @@ class LogApplier {
   Status apply(const CheckedFile& file, const Item& item);
   Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
   void drop_unfinished();
-  void free_removed();
+  void end_file(const CheckedFile& file);
 
   Server& server_;
   const LogReader& reader_;
@@ -84,7 +79,7 @@ class LogApplier {
   Replay replay_;
   PartMerger parts_;
   const Options& options_;
-  const bool is_first_;      // of the threads that apply the log
+  const size_t first_;       // the number of its first shard
   const bool gives_places_;  // not for DEBUG LOADAOF: its files are counted already
   bool has_store_ = false;   // it has seen a record of a store
   bool whole_;               // all keys that the log holds are there

@@ -39,8 +39,9 @@ Status reload_log(Server& server, const std::string& folder, const ReadHow& how)
   // A record that cannot be applied costs its own change, and not the keys that follow.
   LogApplier applier(server, **reader, true, 0, server.shards.size());
   applier.begin();
-  Status applied =
-      for_files(**reader, [&](const CheckedFile& file) { return applier.apply(file); });
+  Status applied = for_files(**reader, [&](const CheckedFile& file) {
+    return applier.apply(SortedFile(file, server.shards));
+  });
   applier.end();
   server.compression.end_loading();
   if (!applied.ok() || applier.failures() == 0) return applied;

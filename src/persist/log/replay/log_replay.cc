@@ -18,6 +18,13 @@ struct LogReplay::Part {
   Thread thread;
 };
 
+struct LogReplay::File {
+  File(std::shared_ptr<const CheckedFile> file, const ShardMap& shards)
+      : checked(std::move(file)), sorted(*checked, shards) {}
+  const std::shared_ptr<const CheckedFile> checked;
+  const SortedFile sorted;
+};
+
 size_t LogReplay::thread_count(const Server& server) {
   return std::min({server.loops.size(), server.shards.size(), kThreadsMax});
 }
@@ -60,9 +67,9 @@ LogReplay::~LogReplay() {
 void LogReplay::run(Part& part) {
   enter(part.applier.shards());
   part.applier.begin();
-  while (const std::shared_ptr<const CheckedFile> file = next_for(part)) {
+  while (const std::shared_ptr<const File> file = next_for(part)) {
     if (has_failed()) continue;
-    if (Status applied = part.applier.apply(*file); !applied.ok()) fail(applied.error());
+    if (Status applied = part.applier.apply(file->sorted); !applied.ok()) fail(applied.error());
   }
   if (server_.tier != nullptr) await_others(part);
   part.applier.end();
@@ -89,7 +96,7 @@ void LogReplay::enter(std::span<Shard* const> shards) {
 }
 
 // The file that is next for this part; nullptr: there are no more.
-std::shared_ptr<const CheckedFile> LogReplay::next_for(Part& part) {
+std::shared_ptr<const LogReplay::File> LogReplay::next_for(Part& part) {
   for (;; help_collector(server_, part.applier.shards())) {
     MutexLock lock(mutex_);
     if (part.next < files_.size()) {
@@ -130,10 +137,12 @@ size_t LogReplay::least_taken() const {
 }
 
 void LogReplay::add(std::shared_ptr<const CheckedFile> file) {
+  auto sorted = std::make_shared<const File>(std::move(file), server_.shards);
   MutexLock lock(mutex_);
-  files_.push_back(std::move(file));
+  files_.push_back(std::move(sorted));
   changed_.notify_all();
-  while (least_taken() + kFilesAtOnce <= files_.size()) changed_.wait(lock);
+  // Beside the files that wait, one is being applied, and the caller reads the next.
+  while (files_.size() - least_taken() + 2 > kFilesAtOnce) changed_.wait(lock);
   for (; released_ + 1 < least_taken(); released_++) files_[released_].reset();
 }
 

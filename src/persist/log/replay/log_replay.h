@@ -1,8 +1,8 @@
 // Applies the files of the data log to the shards. Each thread has some shards, which it holds from
 // the first record to the last: else loops would remove keys that are due by now, and whose later
-// records prolong their lives. Every thread goes through all records and applies those of its
-// shards, so each key gets its records in their order. Two threads meet at a rename between their
-// shards (meetings.h).
+// records prolong their lives. The owner sorts the records of each file by shard (sorted_file.h),
+// and each thread applies those of its shards. Two threads meet at a rename between their shards
+// (meetings.h).
 //
 // Memory: at most kFilesAtOnce files. Owner: the thread that reads the log.
 #pragma once
@@ -26,7 +26,7 @@ namespace cobnut::data_log {
 
 class LogReplay {
  public:
-  static constexpr size_t kFilesAtOnce = 4;
+  static constexpr size_t kFilesAtOnce = 3;
   static constexpr size_t kThreadsMax = 16;
 
   // `skips`: records that cannot be applied are counted, instead of being an error.
@@ -47,11 +47,12 @@ class LogReplay {
 
  private:
   struct Part;
+  struct File;
 
   static size_t thread_count(const Server& server);
   void run(Part& part);
   void enter(std::span<Shard* const> shards);
-  std::shared_ptr<const CheckedFile> next_for(Part& part);
+  std::shared_ptr<const File> next_for(Part& part);
   void await_others(Part& part);
   void await_change(MutexLock& lock) NEEDS(mutex_);
   size_t least_taken() const NEEDS(mutex_);
@@ -67,7 +68,7 @@ class LogReplay {
   Mutex mutex_;  // also guards the progress of each Part
   std::condition_variable_any changed_;
   // Those that all parts have applied are empty.
-  std::vector<std::shared_ptr<const CheckedFile>> files_ GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<const File>> files_ GUARDED_BY(mutex_);
   size_t released_ GUARDED_BY(mutex_) = 0;  // of these
   bool ended_ GUARDED_BY(mutex_) = false;   // no more files come
   bool leaves_ GUARDED_BY(mutex_) = false;  // the shards may go
