@@ -59,7 +59,7 @@ class FiberTask final : private OwnedWords,
   bool await(Signal& signal, int64_t until_ms) override;
   bool admit() override;
   bool hold(std::span<Shard* const> shards, const Step& step) override;
-  bool share(Shard& shard, const std::function<void()>& step) override;
+  bool share(std::span<Shard* const> shards, const ReadStep& step) override;
   bool is_slice_over() const override {
     return is_overdrawn() || monotonic_clock_us() >= slice_end_us_;
   }
@@ -181,16 +181,19 @@ bool FiberTask::admit() {
 
 // ---- shards
 
-bool FiberTask::share(Shard& shard, const std::function<void()>& step) {
+bool FiberTask::share(std::span<Shard* const> shards, const ReadStep& step) {
   checkpoint();
-  if (shard.lock.try_share()) {
+  size_t shared = 0;
+  while (shared < shards.size() && shards[shared]->lock.try_share()) shared++;
+  if (shared > 0) {
     const bool runs = is_in_shard_ = is_admitted();
-    if (runs) step();
+    if (runs) step(shards.first(shared));
     is_in_shard_ = false;
-    shard.lock.leave_shared(home_.port);
+    for (Shard* shard : shards.first(shared)) shard->lock.leave_shared(home_.port);
     if (runs) return ok();
   }
-  return hold(server.shards.all().subspan(shard.lock.id(), 1), [&](Effects*) { step(); });
+  const auto first = server.shards.all().subspan(shards[0]->lock.id(), 1);
+  return hold(first, [&](Effects*) { step(first); });
 }
 
 bool FiberTask::hold(std::span<Shard* const> shards, const Step& step) {

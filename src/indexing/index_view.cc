@@ -1,6 +1,7 @@
 #include "indexing/index_view.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 
 #include "base/clock.h"
@@ -24,9 +25,13 @@ class PacedBudget final : public search::Budget {
   Task& task_;
 };
 
-Moment moment_of_read(const Task& task, const Keyspace& keyspace) {
-  if (!task.may_rest()) return {keyspace.clock_ms(), task.now_ms()};
-  return moment_at(std::max(monotonic_clock_ms(), keyspace.clock_ms()));
+constexpr size_t kRowsAtOnce = 16;  // whose shards a query shares in one step
+
+Moment moment_of_read(const Task& task, std::span<Shard* const> shards) {
+  int64_t clock_ms = INT64_MIN;
+  for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
+  if (!task.may_rest()) return {clock_ms, task.now_ms()};
+  return moment_at(std::max(monotonic_clock_ms(), clock_ms));
 }
 
 }  // namespace
@@ -184,8 +189,8 @@ void touch_keys(Task& task, std::span<const std::string> names) {
   Reading reading(task.server.counters[0]);  // it counts nothing there
   for (auto next = positions.begin(); next != positions.end() && task.ok();) {
     Shard& shard = shards.of(*next);
-    task.share(shard, [&] {
-      reading.begin(moment_of_read(task, shard.keyspace));
+    task.share(shards.all().subspan(shard.lock.id(), 1), [&](std::span<Shard* const> entered) {
+      reading.begin(moment_of_read(task, entered));
       do {
         reading.visit_position(shard.keyspace, 0, *next++, [](const Entry&) {});
       } while (next != positions.end() && &shards.of(*next) == &shard && !task.is_slice_over());
@@ -201,49 +206,89 @@ void IndexView::read(std::span<const search::KeyId> ids, Purpose purpose, const 
     std::iota(order.begin(), order.end(), first);
     std::ranges::sort(order, {}, [&](size_t at) { return ids[at].position; });
     for (Reads reads{ids, order, purpose, visit}; !reads.left.empty() && task_.ok();) {
-      read_next_shard(reads);
+      read_next_shards(reads);
       if (reads.left.empty() || reads.ahead.is_full() || !task_.ok()) read_put_off(reads);
     }
   }
 }
 
-void IndexView::read_next_shard(Reads& reads) {
+// Among many shards each row has its own. So one step shares several, but at most a 16th of all.
+void IndexView::read_next_shards(Reads& reads) {
   const ShardMap& shards = task_.server.shards;
-  const auto shard = shards.all().subspan(shards.index_of(reads.next().position), 1);
-  const auto step = [&](Effects* = nullptr) { read_in(*shard[0], reads); };
-  // A ticket is a change to the shard's outbox.
-  writes_through_ ? task_.hold(shard, std::cref(step)) : task_.share(*shard[0], std::cref(step));
-  for (const std::string& name : std::exchange(reads.damaged, {}))
-    task_.hold(shard, [&](Effects*) { evict_damaged(shard[0]->keyspace, Key(name)); });
+  const size_t left = reads.left.size(), most = std::max<size_t>(shards.size() / 16, 1);
+  std::array<Shard*, kRowsAtOnce> wanted{};
+  size_t count = 0;
+  for (size_t i = 0; i < std::min(left, kRowsAtOnce) && count < most; i++) {
+    Shard& shard = shards.of(reads.ids[reads.left[i]].position);
+    if (count > 0 && wanted[count - 1] == &shard) continue;
+    shard.prefetch_fields(LockMode::kShared);
+    wanted[count++] = &shard;
+  }
+  task_.share({wanted.data(), count},
+              [&](std::span<Shard* const> entered) { read_in(entered, LockMode::kShared, reads); });
+  const auto shard_at = [&](Position at) { return shards.all().subspan(shards.index_of(at), 1); };
+  if (reads.left.size() == left && task_.ok()) {
+    const auto shard = shard_at(reads.next().position);
+    task_.hold(shard, [&](Effects*) { read_in(shard, LockMode::kAlone, reads); });
+  }
+  for (const std::string& name : std::exchange(reads.damaged, {})) {
+    const Key key(name);
+    task_.hold(shard_at(key.position),
+               [&](Effects*) { evict_damaged(shards.of(key.position).keyspace, key); });
+  }
 }
 
 void IndexView::read_put_off(Reads& reads) {
   task_.load(reads.ahead);
   Reads again{reads.ids, reads.put_off, reads.purpose, reads.visit, true};
-  while (!again.left.empty() && task_.ok()) read_next_shard(again);
+  while (!again.left.empty() && task_.ok()) read_next_shards(again);
   reads.put_off.clear();
   reads.ahead.clear();
   task_.resume_charges();
 }
 
-// Reads the next keys that lie in this shard, for the rest of the slice.
-void IndexView::read_in(Shard& shard, Reads& reads) {
-  Keyspace& keyspace = shard.keyspace;
-  const Moment now = moment_of_read(task_, keyspace);
+// Lets the cache misses of the next rows overlap. REQUIRES: their shards are shared, up to `last`.
+void IndexView::prefetch_rows(const Reads& reads, const Shard& last) const {
+  const ShardMap& shards = task_.server.shards;
+  const auto for_rows = [&](const auto& stage) {
+    for (const size_t at : reads.left.first(std::min(reads.left.size(), kRowsAtOnce))) {
+      const Position position = reads.ids[at].position;
+      if (shards.index_of(position) > last.lock.id()) return;
+      stage(shards.of(position).keyspace, position);
+    }
+  };
+  for_rows([](const Keyspace& keyspace, Position) { keyspace.prefetch_table(0); });
+  for_rows([](const Keyspace& keyspace, Position at) { keyspace.prefetch_root(0, at); });
+  for_rows([](const Keyspace& keyspace, Position at) { keyspace.prefetch_line(0, at); });
+  for_rows([](const Keyspace& keyspace, Position at) {
+    const Handle handle = keyspace.likely_entry(0, at);
+    if (handle != kNoHandle) keyspace.prefetch_entry(handle, false);
+  });
+}
+
+// Reads the next keys that lie in these shards, for the rest of the slice. A ticket changes the
+// outbox, so a reader stops at a shard in which a row may need one.
+void IndexView::read_in(std::span<Shard* const> entered, LockMode mode, Reads& reads) {
+  const ShardMap& shards = task_.server.shards;
+  if (entered.size() > 1) prefetch_rows(reads, *entered.back());
+  const Moment now = moment_of_read(task_, entered);
   reading_.begin(now);
   reading_.begin_command(touches_ && reads.purpose != Purpose::kLook && !reads.are_loaded);
-  const bool has_changed = index_->has_changed_after(batch_, shard.lock.id());
-  const auto visit_entry = [&](const Entry& entry) {
-    const Key key(entry.key(), reads.next().position);
-    if (search::id_of(key) != reads.next()) return;
-    const bool has_lost_fields = entry.next_deadline_ms() < now.unix_ms;
-    read_key(shard, reads, {key, entry, now.unix_ms}, has_changed || has_lost_fields);
-  };
   do {
-    reading_.visit_position(keyspace, 0, reads.next().position, std::cref(visit_entry));
+    Shard& shard = shards.of(reads.next().position);
+    if (writes_through_ && mode == LockMode::kShared && !shard.outbox.empty()) return;
+    const bool has_changed = index_->has_changed_after(batch_, shard.lock.id());
+    const auto visit_entry = [&](const Entry& entry) {
+      const Key key(entry.key(), reads.next().position);
+      if (search::id_of(key) != reads.next()) return;
+      const bool has_lost_fields = entry.next_deadline_ms() < now.unix_ms;
+      read_key(shard, reads, {key, entry, now.unix_ms}, has_changed || has_lost_fields);
+    };
+    reading_.visit_position(shard.keyspace, 0, reads.next().position, std::cref(visit_entry));
     reads.left = reads.left.subspan(1);
-  } while (!reads.left.empty() && &task_.server.shards.of(reads.next().position) == &shard &&
-           task_.ok() && !task_.is_slice_over() && !reads.ahead.is_full());
+  } while (!reads.left.empty() &&
+           shards.index_of(reads.next().position) <= entered.back()->lock.id() && task_.ok() &&
+           !task_.is_slice_over() && !reads.ahead.is_full());
 }
 
 void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& key,

@@ -38,7 +38,7 @@ class IndexView final : private search::Keys {
     bool are_loaded = false;           // these keys were put off, and their use is noted
     std::vector<size_t> put_off = {};  // places of cold keys, whose loads are in `ahead`
     ReadAhead ahead = {};
-    std::vector<std::string> damaged = {};  // keys of the current shard
+    std::vector<std::string> damaged = {};  // keys of the current shards
 
     const search::KeyId& next() const { return ids[left[0]]; }
   };
@@ -54,9 +54,10 @@ class IndexView final : private search::Keys {
   void end_query(const search::Selection& selection);
 
   void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;
-  void read_next_shard(Reads& reads);
+  void read_next_shards(Reads& reads);
   void read_put_off(Reads& reads);
-  void read_in(Shard& shard, Reads& reads);
+  void prefetch_rows(const Reads& reads, const Shard& last) const;
+  void read_in(std::span<Shard* const> entered, LockMode mode, Reads& reads);
   void read_key(Shard& shard, Reads& reads, const search::StoredKey& key, bool may_differ);
   void evict_damaged(Keyspace& keyspace, const Key& key);
   void take_ticket(Shard& shard, const Key& key);

@@ -47,7 +47,6 @@ LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definit
       extractor(std::move(its_extractor)),
       start(its_start),
       queue(index, server.budget, backpressure),
-      last_batches_(server.shards.size()),
       backfilled_shards_(start == Start::kBackfill ? 0 : server.shards.size()) {}
 
 void LiveIndex::end(IndexPointer successor) {
@@ -116,8 +115,12 @@ void LiveIndex::hear(ChangedKeys changes) {
     evicted += changed.last->event == Event::kEvicted;
   }
   const uint64_t number = queue.append(std::move(batch), evicted);
-  for (const ChangedKey& changed : changes)
-    last_batches_[server_.shards.index_of(changed.last->key.position)] = number;
+  for (const ChangedKey& changed : changes) {
+    const size_t shard = server_.shards.index_of(changed.last->key.position);
+    std::atomic<uint64_t>& last = last_batches_[shard % kShardStripes];
+    for (uint64_t seen = last.load(); seen < number && !last.compare_exchange_weak(seen, number);)
+      continue;
+  }
 }
 
 void LiveIndex::note_failure(Bytes key, const Document& document) {
@@ -187,7 +190,7 @@ void LiveIndex::prepare_slice() {
     backfilled_shards_.store(0);
     has_missed_write_.store(false);
     is_refining_.store(false);
-  } else if (backfilled_shards_.load() == last_batches_.size()) {
+  } else if (backfilled_shards_.load() == server_.shards.size()) {
     if (!is_refining_.exchange(true)) walk_.restart();
     queue.recount();
   }
@@ -219,7 +222,7 @@ void LiveIndex::refine_slice(Shard& shard) {
     return true;
   });
   if (!read.ok()) return stall(read.error());
-  if (walk_.shard() < last_batches_.size()) return;
+  if (walk_.shard() < server_.shards.size()) return;
   retry_at_ms_.store(monotonic_clock_ms() + kWalkRetryMs);
   is_refining_.store(false);
 }
@@ -246,7 +249,7 @@ void LiveIndex::count_use(int dialect) {
 search::IndexState LiveIndex::state() const {
   search::IndexState state;
   const size_t done = has_missed_write_.load() ? 0 : backfilled_shards_.load();
-  state.backfill_progress = static_cast<double>(done) / static_cast<double>(last_batches_.size());
+  state.backfill_progress = static_cast<double>(done) / static_cast<double>(server_.shards.size());
   state.backfilling = state.backfill_progress < 1;
   state.indexing_ms = static_cast<double>(indexing_us_.load()) / 1000;
   for (size_t i = 0; i < uses_.size(); i++) {

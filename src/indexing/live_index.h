@@ -38,14 +38,15 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   void hear(ChangedKeys changes);  // REQUIRES: the index covers them
   // Adds what hear() would append now for the covered ones. The error is a reply.
   Status add_documents(std::span<const Effects::Change> changes, ChangeQueue::Documents& to) const;
-  // Whether a key of this shard has changed after this batch. REQUIRES: it is held or shared.
+  // Whether a key of this shard may have changed after this batch.
+  // REQUIRES: it is held or shared.
   bool has_changed_after(uint64_t batch, size_t shard) const {
-    return last_batches_[shard] > batch || !is_live();
+    return last_batches_[shard % kShardStripes].load() > batch || !is_live();
   }
 
   // -- the backfill
   bool is_backfilling() const {
-    return has_missed_write_.load() || backfilled_shards_.load() < last_batches_.size();
+    return has_missed_write_.load() || backfilled_shards_.load() < server_.shards.size();
   }
   // Its walk also runs when a vector field needs floats. No query waits for that.
   bool has_keys_to_read() const {
@@ -80,6 +81,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   IndexFacts facts() const;
 
  private:
+  static constexpr size_t kShardStripes = 128;
+
   class QueuedSlice;
   Result<search::Document> document_of(const ChangedKey& changed) const;
   void note_failure(Bytes key, const search::Document& document);
@@ -98,7 +101,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   ChangeQueue queue;
 
  private:
-  std::vector<uint64_t> last_batches_;  // by shard, whose holder writes it
+  // The last batch with a change, by shard modulo the size. The holder of a shard raises it.
+  std::array<std::atomic<uint64_t>, kShardStripes> last_batches_{};
   std::atomic<Life> life_{Life::kLive};
   std::shared_ptr<LiveIndex> successor_;
 

@@ -39,8 +39,8 @@ class TaskInPlace final : public Task {
     if (ok()) step(cx_.keys.effects());
     return ok();
   }
-  bool share(Shard&, const std::function<void()>& step) override {
-    if (ok()) step();
+  bool share(std::span<Shard* const> shards, const ReadStep& step) override {
+    if (ok()) step(shards);
     return ok();
   }
 

@@ -73,7 +73,9 @@ class Task : public search::Budget {
   // -- shards. `step` runs once the request is admitted there. It does not rest
   using Step = std::function<void(Effects*)>;
   virtual bool hold(std::span<Shard* const> shards, const Step& step) = 0;
-  virtual bool share(Shard& shard, const std::function<void()>& step) = 0;
+  // `step` gets the first of these shards, and the next ones up to one that is busy.
+  using ReadStep = std::function<void(std::span<Shard* const>)>;
+  virtual bool share(std::span<Shard* const> shards, const ReadStep& step) = 0;
   virtual bool is_slice_over() const = 0;  // a long step asks, and goes on in another
   // The changes of its transaction, which no index has heard yet. nullptr: there are none.
   virtual const Effects* own_changes() const = 0;
