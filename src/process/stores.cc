@@ -58,7 +58,7 @@ Status Stores::prepare(const Options& options, const MapTable& after) {
   const MapTable& before = server_.maps.in_force();
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     const Store* const store = of(map);
-    if (store == nullptr || outbox_loads_[map].keys.load() == 0) continue;
+    if (store == nullptr || outboxes_.loads[map].keys.load() == 0) continue;
     if (is_store_of(*store, find_map(options, store->name)) &&
         after.stronger_prefixes(after.find(store->name)) == before.stronger_prefixes(map))
       continue;
@@ -113,10 +113,11 @@ void Stores::follow(const Options& options) {
 
 // A new store takes the entries that a start has found without one.
 void Stores::assign_entries() {
+  static_assert(FilledOutboxes::kShards == ShardMap::kCountMax);
   const MapTable& maps = server_.maps.in_force();
   for (Shard* shard : server_.shards) {
-    shard->outbox.count_in(outbox_loads_);
-    if (outbox_loads_[kNoMap].keys.load() == 0) continue;
+    shard->outbox.count_in(outboxes_, shard->lock.id());
+    if (outboxes_.loads[kNoMap].keys.load() == 0) continue;
     for (const auto& [name, entry] : shard->outbox.entries()) {
       const MapNumber map = maps.match(0, name);
       if (entry.map == kNoMap && of(map) != nullptr && of(map)->writes())
@@ -149,13 +150,13 @@ std::vector<StorePointer> Stores::all() const {
 
 int64_t Stores::outbox_keys() const {
   int64_t keys = 0;
-  for (const OutboxLoad& load : outbox_loads_) keys += load.keys.load();
+  for (const OutboxLoad& load : outboxes_.loads) keys += load.keys.load();
   return keys;
 }
 
 int64_t Stores::unsent_keys() const {
   int64_t keys = 0;
-  for (const OutboxLoad& load : std::span(outbox_loads_).subspan(1))
+  for (const OutboxLoad& load : std::span(outboxes_.loads).subspan(1))
     keys += load.keys.load() - load.set_aside.load();
   return keys;
 }
@@ -165,9 +166,9 @@ StoreFacts Stores::facts(const Store& store, MapNumber map) const {
     return static_cast<uint64_t>(std::max<int64_t>(sum.load(), 0));
   };
   StoreFacts facts = store.facts();
-  facts.outbox_keys = count(outbox_loads_[map].keys);
-  facts.outbox_bytes = count(outbox_loads_[map].bytes);
-  facts.set_aside = count(outbox_loads_[map].set_aside);
+  facts.outbox_keys = count(outboxes_.loads[map].keys);
+  facts.outbox_bytes = count(outboxes_.loads[map].bytes);
+  facts.set_aside = count(outboxes_.loads[map].set_aside);
   return facts;
 }
 

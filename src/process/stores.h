@@ -154,7 +154,8 @@ class Stores {
   // -- any thread
   StorePointer find(Bytes map_name) const;
   std::vector<StorePointer> all() const;
-  const OutboxLoad& outbox_of(MapNumber map) const { return outbox_loads_[map]; }
+  const OutboxLoad& outbox_of(MapNumber map) const { return outboxes_.loads[map]; }
+  const FilledOutboxes& filled_outboxes() const { return outboxes_.filled; }
   int64_t outbox_keys() const;  // of all maps, and of none
   int64_t unsent_keys() const;  // those that are not set aside, and have a store
   void wake_all() const;
@@ -196,7 +197,7 @@ class Stores {
   std::array<StorePointer, kMapNumbers> in_force_;
   std::vector<StorePointer> prepared_;
   bool listens_ = false, follow_some_ = false;
-  OutboxLoads outbox_loads_;
+  AllOutboxes outboxes_;
   alignas(64) std::atomic<uint64_t> last_number_{0};
   alignas(64) std::atomic<bool> has_filling_scripts_{false};
   std::atomic<int> drains_{0};

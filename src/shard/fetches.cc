@@ -9,29 +9,34 @@
 namespace cobnut {
 
 FetchPointer Fetches::find(Bytes key) const {
-  const auto found = current_.find(key);
-  return found == current_.end() ? nullptr : found->second;
+  if (empty()) return nullptr;
+  const auto found = tables_->current.find(key);
+  return found == tables_->current.end() ? nullptr : found->second;
 }
 
 bool Fetches::is_taken_for_absent(Bytes key) const {
+  if (empty()) return false;
   const FetchPointer current = find(key);
-  const auto [begin, end] = outdated_.equal_range(key);
+  const auto [begin, end] = tables_->outdated.equal_range(key);
   return (current != nullptr && current->absent_for > 0) ||
          std::any_of(begin, end, [](const auto& named) { return named.second->absent_for > 0; });
 }
 
 void Fetches::add(FetchPointer fetch) {
   take_out(fetch->key);
-  if (!std::exchange(listens_, true)) keyspace_.add_listener(this);
-  bytes_ += bytes_of(*fetch);
+  if (empty()) {
+    tables_ = std::make_unique<Tables>();
+    keyspace_.add_listener(this);
+  }
+  tables_->bytes += bytes_of(*fetch);
   const Bytes key = fetch->key;
-  current_.emplace(key, std::move(fetch));
+  tables_->current.emplace(key, std::move(fetch));
 }
 
 // From now on the keyspace has the row. Requests that have waited for it may still need it.
 void Fetches::note_use(const FetchPointer& fetch) {
   fetch->is_reload = false;
-  if (fetch->row.texts.empty() && bytes_ <= kBytesMax) return;
+  if (fetch->row.texts.empty() && (empty() || tables_->bytes <= kBytesMax)) return;
   fetch->fresh_until_ms = 0;
 }
 
@@ -39,10 +44,10 @@ template <typename Predicate>
 void Fetches::cancel_unless(Bytes key, Predicate goes_on) {
   if (const FetchPointer current = find(key); current != nullptr && !goes_on(*current))
     return cancel(key);
-  if (outdated_.empty()) return;
-  for (auto [at, end] = outdated_.equal_range(key); at != end;) {
+  if (empty() || tables_->outdated.empty()) return;
+  for (auto [at, end] = tables_->outdated.equal_range(key); at != end;) {
     at->second->is_outdated = goes_on(*at->second);
-    at = at->second->is_outdated ? std::next(at) : outdated_.erase(at);
+    at = at->second->is_outdated ? std::next(at) : tables_->outdated.erase(at);
   }
 }
 
@@ -67,11 +72,12 @@ void Fetches::cancel_unless_reloads(Bytes key) {
 }
 
 FetchPointer Fetches::take_out(Bytes key) {
-  const auto found = current_.find(key);
-  if (found == current_.end()) return nullptr;
+  if (empty()) return nullptr;
+  const auto found = tables_->current.find(key);
+  if (found == tables_->current.end()) return nullptr;
   FetchPointer fetch = std::move(found->second);
-  current_.erase(found);
-  bytes_ -= bytes_of(*fetch);
+  tables_->current.erase(found);
+  tables_->bytes -= bytes_of(*fetch);
   return fetch;
 }
 
@@ -79,12 +85,13 @@ void Fetches::outdate(Bytes key) {
   const FetchPointer fetch = take_out(key);
   if (fetch == nullptr) return;
   fetch->is_outdated = true;
-  outdated_.emplace(fetch->key, fetch);
+  tables_->outdated.emplace(fetch->key, fetch);
 }
 
 void Fetches::outdate_map(MapNumber map) {
+  if (empty()) return;
   std::vector<FetchPointer> chosen;
-  for (const auto& [key, fetch] : current_) {
+  for (const auto& [key, fetch] : tables_->current) {
     if (keyspace_.map_table().match(0, key) == map) chosen.push_back(fetch);
   }
   for (const FetchPointer& fetch : chosen) outdate(fetch->key);
@@ -92,34 +99,35 @@ void Fetches::outdate_map(MapNumber map) {
 
 void Fetches::cancel(Bytes key) {
   const FetchPointer current = take_out(key);
-  if (outdated_.empty()) return;
-  const auto [begin, end] = outdated_.equal_range(key);
+  if (empty() || tables_->outdated.empty()) return;
+  const auto [begin, end] = tables_->outdated.equal_range(key);
   for (auto at = begin; at != end; ++at) at->second->is_outdated = false;
-  outdated_.erase(begin, end);
+  tables_->outdated.erase(begin, end);
 }
 
 void Fetches::cancel_if(const std::function<bool(Bytes key)>& is_concerned) {
+  if (empty()) return;
   std::vector<FetchPointer> chosen;
   const auto choose = [&](const auto& named) {
     if (is_concerned(named.first)) chosen.push_back(named.second);
   };
-  std::ranges::for_each(current_, choose);
-  std::ranges::for_each(outdated_, choose);
+  std::ranges::for_each(tables_->current, choose);
+  std::ranges::for_each(tables_->outdated, choose);
   for (const FetchPointer& fetch : chosen) cancel(fetch->key);
 }
 
 void Fetches::sweep(int64_t now_ms) {
-  if (!listens_) return;
-  std::erase_if(outdated_, [](const auto& named) { return named.second.use_count() == 1; });
-  std::erase_if(current_, [&](const auto& named) {
+  if (empty()) return;
+  std::erase_if(tables_->outdated, [](const auto& named) { return named.second.use_count() == 1; });
+  std::erase_if(tables_->current, [&](const auto& named) {
     const Fetch& fetch = *named.second;
     const bool is_stale = named.second.use_count() == 1 && fetch.has_fired() &&
-                          (now_ms >= fetch.fresh_until_ms || bytes_ > kBytesMax);
-    if (is_stale) bytes_ -= bytes_of(fetch);
+                          (now_ms >= fetch.fresh_until_ms || tables_->bytes > kBytesMax);
+    if (is_stale) tables_->bytes -= bytes_of(fetch);
     return is_stale;
   });
-  if (!current_.empty() || !outdated_.empty()) return;
-  listens_ = false;
+  if (!tables_->current.empty() || !tables_->outdated.empty()) return;
+  tables_.reset();
   keyspace_.remove_listener(this);
 }
 

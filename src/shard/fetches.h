@@ -77,9 +77,17 @@ class Fetches final : private MutationListener {
   void cancel_if(const std::function<bool(Bytes key)>& is_concerned);
   // Forgets the answers that no request waits for and none may use. Call it now and then.
   void sweep(int64_t now_ms);
+  bool empty() const { return tables_ == nullptr; }  // Then there is nothing to sweep.
 
  private:
   static constexpr size_t kBytesMax = 1 << 20;  // above it, "no such row" is not remembered
+
+  struct Tables {
+    // Both by views of Fetch::key.
+    std::unordered_map<Bytes, FetchPointer> current;
+    std::unordered_multimap<Bytes, FetchPointer> outdated;
+    size_t bytes = 0;  // of `current`
+  };
 
   static size_t bytes_of(const Fetch& fetch) { return sizeof(Fetch) + fetch.key.size(); }
   FetchPointer take_out(Bytes key);
@@ -89,11 +97,7 @@ class Fetches final : private MutationListener {
   void on_flush(int db) override;
 
   Keyspace& keyspace_;
-  // Both by views of Fetch::key.
-  std::unordered_map<Bytes, FetchPointer> current_;
-  std::unordered_multimap<Bytes, FetchPointer> outdated_;
-  size_t bytes_ = 0;  // of current_
-  bool listens_ = false;
+  std::unique_ptr<Tables> tables_;  // It listens to the keyspace while they exist.
 };
 
 }  // namespace cobnut

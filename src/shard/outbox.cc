@@ -1,6 +1,9 @@
 #include "shard/outbox.h"
 
+#include <utility>
+
 #include "base/assert.h"
+#include "base/prefetch.h"
 
 namespace cobnut {
 namespace {
@@ -37,8 +40,31 @@ std::pair<uint64_t, std::shared_ptr<const RowChange>> OutboxEntry::next_write() 
           std::make_shared<const RowChange>(RowChange{RowChange::Kind::kDelete})};
 }
 
+void Outbox::count_in(AllOutboxes& all, uint32_t shard) {
+  all_ = &all;
+  shard_ = shard;
+  if (is_filled_) all.filled.add(shard);
+}
+
+void Outbox::set_filled(bool is_filled) {
+  if (std::exchange(is_filled_, is_filled) == is_filled || all_ == nullptr) return;
+  is_filled ? all_->filled.add(shard_) : all_->filled.remove(shard_);
+}
+
+OutboxEntry* Outbox::look_up(Bytes key) const {
+  const auto& index = tables_.read().index;
+  const auto found = index.find(key);
+  return found == index.end() ? nullptr : &found->second->second;
+}
+
+void Outbox::prefetch_tables() const {
+  const auto* const tables = reinterpret_cast<const char*>(&tables_.read());
+  prefetch(tables);
+  prefetch(tables + 64);
+}
+
 TicketPointer Outbox::ticket(const Key& key) {
-  OutboxEntry& entry = index_.at(key.bytes)->second;
+  OutboxEntry& entry = tables_.read().index.at(key.bytes)->second;
   if (!entry.tickets.empty() && entry.tickets.back()->number == entry.number)
     return entry.tickets.back();
   std::erase_if(entry.tickets, [](const TicketPointer& each) { return each.use_count() == 1; });
@@ -52,16 +78,16 @@ TicketPointer Outbox::ticket(const Key& key) {
 }
 
 void Outbox::note_doubt(Bytes key) {
-  if (const auto found = index_.find(key); found != index_.end())
-    found->second->second.through.is_in_doubt = true;
+  if (OutboxEntry* const entry = look_up(key)) entry->through.is_in_doubt = true;
 }
 
 std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
-  if (const auto found = index_.find(key.bytes); found != index_.end())
+  Tables& tables = tables_.write();
+  if (const auto found = tables.index.find(key.bytes); found != tables.index.end())
     return {found->second, false};
   expect_entry();
-  const auto at = entries_.emplace(key.bytes, OutboxEntry{.position = key.position}).first;
-  index_.emplace(at->first, at);
+  const auto at = tables.entries.emplace(key.bytes, OutboxEntry{.position = key.position}).first;
+  tables.index.emplace(at->first, at);
   return {at, true};
 }
 
@@ -77,43 +103,47 @@ void Outbox::count(const Share& before, const Share& after) {
   bytes_ += static_cast<size_t>(after.bytes - before.bytes);
   const auto add = [this](const Share& share, int64_t sign) {
     if (share.keys == 0) return;
-    OutboxLoad& load = (*loads_)[share.map];
+    OutboxLoad& load = all_->loads[share.map];
     load.keys.fetch_add(sign);
     load.bytes.fetch_add(sign * share.bytes);
     if (share.set_aside != 0) load.set_aside.fetch_add(sign);
   };
-  if (loads_ == nullptr) return;
+  if (all_ == nullptr) return;
   add(after, 1);
   add(before, -1);
 }
 
 std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
   std::vector<Bytes> keys;
-  for (const auto& [key, entry] : entries_) {
+  for (const auto& [key, entry] : entries()) {
     if (slot_of(entry.position) == slot) keys.emplace_back(key);
   }
   return keys;
 }
 
 void Outbox::erase(Bytes key) {
-  const auto found = index_.find(key);
-  if (found == index_.end()) return;
+  if (!is_filled_) return;
+  Tables& tables = tables_.write();
+  const auto found = tables.index.find(key);
+  if (found == tables.index.end()) return;
   const Entries::iterator at = found->second;
   at->second.settle_tickets(UINT64_MAX, kGivenUp);
   count(share_of(*at), {});
-  index_.erase(found);
-  entries_.erase(at);
-  if (empty()) may_have_entries_.store(false, std::memory_order_release);
+  tables.index.erase(found);
+  tables.entries.erase(at);
+  if (empty()) set_filled(false);
 }
 
 void Outbox::clear() {
-  for (auto& named : entries_) {
+  if (!is_filled_) return;
+  Tables& tables = tables_.write();
+  for (auto& named : tables.entries) {
     named.second.settle_tickets(UINT64_MAX, kGivenUp);
     count(share_of(named), {});
   }
-  index_.clear();
-  entries_.clear();
-  may_have_entries_.store(false, std::memory_order_release);
+  tables.index.clear();
+  tables.entries.clear();
+  set_filled(false);
   ASSERT_EQ(bytes_, size_t{0});  // O12: nothing of it is still counted
 }
 

@@ -17,6 +17,8 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/lazy.h"
+#include "shard/filled_outboxes.h"
 #include "shard/key_queues.h"
 #include "shard/row_change.h"
 #include "shard/signal.h"
@@ -116,7 +118,10 @@ struct alignas(64) OutboxLoad {
   std::atomic<int64_t> keys{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // of these keys
 };
-using OutboxLoads = std::array<OutboxLoad, kMapNumbers>;
+struct AllOutboxes {
+  std::array<OutboxLoad, kMapNumbers> loads;
+  FilledOutboxes filled;
+};
 
 class Outbox {
  public:
@@ -126,20 +131,17 @@ class Outbox {
   Outbox(const Outbox&) = delete;
   Outbox& operator=(const Outbox&) = delete;
 
-  void count_in(OutboxLoads& loads) { loads_ = &loads; }  // once, before the first entry
+  void count_in(AllOutboxes& all, uint32_t shard);  // before the first entry
 
   // To be called before a change takes its number. A thread that has seen the number then finds
-  // may_have_entries() true until the entry is gone. So it need not enter the other shards.
-  void expect_entry() { may_have_entries_.store(true, std::memory_order_relaxed); }
-  bool may_have_entries() const { return may_have_entries_.load(std::memory_order_acquire); }
+  // the shard in AllOutboxes::filled until the entry is gone. So it need not enter the others.
+  void expect_entry() { set_filled(true); }
 
-  bool empty() const { return entries_.empty(); }
+  bool empty() const { return !is_filled_ || entries().empty(); }
   size_t bytes() const { return bytes_; }
-  const Entries& entries() const { return entries_; }
-  const OutboxEntry* find(Bytes key) const {
-    const auto found = empty() ? index_.end() : index_.find(key);
-    return found == index_.end() ? nullptr : &found->second->second;
-  }
+  const Entries& entries() const { return tables_.read().entries; }
+  const OutboxEntry* find(Bytes key) const { return is_filled_ ? look_up(key) : nullptr; }
+  void prefetch_tables() const;  // any thread
 
   // The change that clients see in place of the row (O2); nullptr: there is none.
   const RowChange* unsent(Bytes key) const {
@@ -167,25 +169,32 @@ class Outbox {
   void erase(Bytes key);
   void clear();
 
-  KeyQueues queues;  // of the requests that wait for a write-through before they run
+  // The requests that wait for a write-through before they run.
+  KeyQueues& queues() { return tables_.write().queues; }
 
  private:
+  struct alignas(64) Tables {
+    Entries entries;  // in the order of their keys, so that a walk can leave the shard and go on
+    // The writer visits entries in the order of their changes. In the tree, each level would miss the cache.
+    std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;
+    KeyQueues queues;
+  };
   // What one entry adds to the sums.
   struct Share {
     MapNumber map = kNoMap;
     int64_t keys = 0, bytes = 0, set_aside = 0;
   };
+  void set_filled(bool is_filled);
+  OutboxEntry* look_up(Bytes key) const;
   std::pair<Entries::iterator, bool> find_or_add(const Key& key);  // true: it is new
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);
 
-  Entries entries_;  // in the order of their keys, so that a walk can leave the shard and go on
-  // The writer visits entries in the order of their changes. In the tree, each level would miss the
-  // cache.
-  std::unordered_map<Bytes, Entries::iterator, KeyedHash> index_;
   size_t bytes_ = 0;
-  OutboxLoads* loads_ = nullptr;
-  std::atomic<bool> may_have_entries_{false};
+  Lazy<Tables> tables_;
+  AllOutboxes* all_ = nullptr;
+  uint32_t shard_ = 0;
+  bool is_filled_ = false;  // it has or expects an entry
 };
 
 }  // namespace cobnut

@@ -13,34 +13,40 @@ size_t bytes_of_origin(Bytes key, const RowOrigin& origin) {
 }  // namespace
 
 RowOrigin RowOrigins::of(MapNumber map, Bytes key) const {
-  const auto found = exceptions_.find(key);
-  return found == exceptions_.end() ? RowOrigin{usual_ms_[map]} : found->second;
+  const Tables& tables = tables_.read();
+  const auto found = tables.exceptions.find(key);
+  return found == tables.exceptions.end() ? RowOrigin{tables.usual_ms[map]} : found->second;
 }
 
 void RowOrigins::set(Bytes key, RowOrigin origin) {
-  const auto [at, is_new] = exceptions_.try_emplace(std::string(key));
-  added_ += is_new;
+  Tables& tables = tables_.write();
+  const auto [at, is_new] = tables.exceptions.try_emplace(std::string(key));
+  tables.added += is_new;
   bytes_ += bytes_of_origin(key, origin) - (is_new ? 0 : bytes_of_origin(key, at->second));
   at->second = std::move(origin);
 }
 
 void RowOrigins::erase(Bytes key) {
-  const auto found = exceptions_.find(key);
-  if (found == exceptions_.end()) return;
+  if (bytes_ == 0) return;
+  Tables& tables = tables_.write();
+  const auto found = tables.exceptions.find(key);
+  if (found == tables.exceptions.end()) return;
   bytes_ -= bytes_of_origin(key, found->second);
-  exceptions_.erase(found);
+  tables.exceptions.erase(found);
 }
 
 // It looks at twice as many as were added, so it keeps up with any rate of loads.
 void RowOrigins::sweep(const Keyspace& keyspace, const Outbox& outbox) {
   constexpr size_t kLooksLeast = 256;
-  size_t looks = kLooksLeast + 2 * std::exchange(added_, 0);
-  auto at = exceptions_.lower_bound(next_swept_);
-  for (; at != exceptions_.end() && looks > 0; looks--) {
+  if (bytes_ == 0) return;
+  Tables& tables = tables_.write();
+  size_t looks = kLooksLeast + 2 * std::exchange(tables.added, 0);
+  auto at = tables.exceptions.lower_bound(tables.next_swept);
+  for (; at != tables.exceptions.end() && looks > 0; looks--) {
     const Bytes key = (at++)->first;
     if (outbox.find(key) == nullptr && keyspace.reader(0).find(Key(key)) == nullptr) erase(key);
   }
-  next_swept_ = at == exceptions_.end() ? std::string() : at->first;
+  tables.next_swept = at == tables.exceptions.end() ? std::string() : at->first;
 }
 
 }  // namespace cobnut

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 
+#include "base/lazy.h"
 #include "keyspace/keyspace.h"
 #include "shard/outbox.h"
 
@@ -32,8 +33,10 @@ struct RowOrigin {
 class RowOrigins {
  public:
   RowOrigin of(MapNumber map, Bytes key) const;
-  int64_t usual_ms(MapNumber map) const { return usual_ms_[map]; }
-  void set_usual(MapNumber map, int64_t loaded_ms) { usual_ms_[map] = loaded_ms; }
+  int64_t usual_ms(MapNumber map) const { return tables_.read().usual_ms[map]; }
+  void set_usual(MapNumber map, int64_t loaded_ms) {
+    if (loaded_ms != usual_ms(map)) tables_.write().usual_ms[map] = loaded_ms;
+  }
   void set(Bytes key, RowOrigin origin);
   void erase(Bytes key);  // it has the usual origin
 
@@ -41,11 +44,15 @@ class RowOrigins {
   size_t bytes() const { return bytes_; }
 
  private:
+  struct Tables {
+    std::map<std::string, RowOrigin, std::less<>> exceptions;
+    std::string next_swept;
+    size_t added = 0;  // since the last sweep
+    std::array<int64_t, kMapNumbers> usual_ms{};
+  };
+
   size_t bytes_ = 0;
-  std::map<std::string, RowOrigin, std::less<>> exceptions_;
-  std::string next_swept_;
-  size_t added_ = 0;  // since the last sweep
-  std::array<int64_t, kMapNumbers> usual_ms_{};
+  Lazy<Tables> tables_;
 };
 
 }  // namespace cobnut

@@ -130,6 +130,8 @@ class ShardLock {
   uint32_t id() const { return id_; }
   bool held() const { return (word() & kHeld) != 0; }  // by somebody
   bool has_readers() const { return word_.load() >= kReader; }
+  // The opposite of held(). If it is true, the caller sees all that earlier holders have done.
+  bool was_left() const { return (word_.load() & kHeld) == 0; }
   bool has_queued_work() const { return (word() & (kQueue | kGrants)) != 0; }
   // Whether try_enter() would succeed. It only reads, so the holder keeps the cache line.
   bool admits(LockMode mode) const { return (word() & keeps_out(mode)) == 0; }

@@ -83,9 +83,9 @@ void DeleteOrder::read_entries(const Store& other) {
   constexpr size_t kLooksMax = 1000;  // while a shard is held
   const Server& server = context_.server;
   const Bytes prefix = prefix_of_map(other.name);
-  for (size_t i = 0; i < server.shards.size(); i++) {
+  server.stores.filled_outboxes().each([&](size_t i) {
     std::string from(prefix);
-    bool has_more = server.shards[i]->outbox.may_have_entries();
+    bool has_more = true;
     while (std::exchange(has_more, false)) {
       context_.with_own_shard(i, [&](Shard& shard, MapNumber, Effects*) {
         const MapNumber map = server.maps.in_force().find(other.name);
@@ -99,7 +99,7 @@ void DeleteOrder::read_entries(const Store& other) {
         if (has_more) from = at->first;
       });
     }
-  }
+  });
 }
 
 // Two maps may wait for writes of each other, and must not wake each other without a pause.

@@ -22,6 +22,13 @@ constexpr uint32_t kFailedBatchesMax = 16;  // from then on it pauses after each
 using Answer = OutboxEntry::Answer;
 using Failure = StoreFailure::Kind;
 
+// With many shards, nearly each key has a shard of its own, which is not in the processor's cache.
+void prefetch_outboxes(const ShardMap& shards, size_t next, size_t after_next) {
+  shards[next]->outbox.prefetch_tables();
+  shards[after_next]->prefetch_fields(LockMode::kAlone);
+  prefetch(&shards[after_next]->outbox);
+}
+
 }  // namespace
 
 void StoreWriter::retry() {
@@ -115,19 +122,27 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
     swept_number_ = last_number;
     pipelines_.begin_sweep();
   }
-  // A transaction that has begun holds one of these shards until it has made all its entries.
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (server_.shards[i]->outbox.may_have_entries())
-      context_.with_own_shard(i, [](Shard&, MapNumber, Effects*) {});
-  }
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (!server_.shards[i]->outbox.may_have_entries()) continue;
-    for (std::string from(prefix_of_map(store.name)); plan_slice(i, role, from);) continue;
-  }
+  plan_shards(role);
   plan_deletes(role);
   sweep_.sort(failed_batches_ >= kFailedBatchesMax);
   oldest_ms_.store(sweep_.oldest_ms());
   return !sweep_.is_over() && session_.is_open();
+}
+
+void StoreWriter::plan_shards(uint64_t role) {
+  const FilledOutboxes& filled = server_.stores.filled_outboxes();
+  // A transaction that has begun holds one of these shards until it has made all its entries.
+  filled.each([&](size_t index) {
+    if (!server_.shards[index]->lock.was_left())
+      context_.with_own_shard(index, [](Shard&, MapNumber, Effects*) {});
+  });
+  std::vector<size_t> indexes;
+  filled.each([&](size_t index) { indexes.push_back(index); });
+  for (size_t i = 0; i < indexes.size(); i++) {
+    if (i + 2 < indexes.size()) prefetch_outboxes(server_.shards, indexes[i + 1], indexes[i + 2]);
+    for (std::string from(prefix_of_map(context_.store.name)); plan_slice(indexes[i], role, from);)
+      continue;
+  }
 }
 
 // O15. A migration may just have added a cascade.
@@ -211,6 +226,8 @@ void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
   for (auto begin = by_shard.begin(); begin != by_shard.end();) {
     const auto end =
         std::ranges::upper_bound(begin, by_shard.end(), shard_of(*begin), {}, shard_of);
+    if (by_shard.end() - end >= 2)
+      prefetch_outboxes(server_.shards, shard_of(end[0]), shard_of(end[1]));
     context_.with_own_shard(shard_of(*begin), [&](Shard& shard, MapNumber map, Effects* effects) {
       if (server_.replication.epoch.load() != role) return;
       ASSERT(!server_.replication.is_replica.load());  // O5

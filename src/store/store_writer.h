@@ -66,6 +66,7 @@ class StoreWriter {
 
   const OutboxLoad& outbox_load() const;
   bool begin_sweep(uint64_t role, int64_t now_ms);
+  void plan_shards(uint64_t role);
   void plan_deletes(uint64_t role);
   void publish_put_off(uint64_t first_delete);
   bool plan_slice(size_t index, uint64_t role, std::string& from);

@@ -301,7 +301,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O13: requests get their keys in the order of 
   CHECK(run("mset m:a 1 m:b 1", both) == "+OK");
   CHECK(last.next_signal(0) == nullptr);
   CHECK(run("set m:b 2", last) == "+OK");
-  CHECK(outbox_of("m:a").queues.size() + outbox_of("m:b").queues.size() == 0);
+  CHECK(outbox_of("m:a").queues().size() + outbox_of("m:b").queues().size() == 0);
 }
 
 TEST_CASE_FIXTURE(WrittenThrough, "O13: queues that all clients have left do not pile up") {
@@ -310,7 +310,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O13: queues that all clients have left do not
     run("del m:{a}" + std::to_string(i), first);
     REQUIRE(run("del m:{a}" + std::to_string(i), leaver) == kWaitsForStore);
   }
-  CHECK(outbox_of("m:{a}").queues.size() == 1);
+  CHECK(outbox_of("m:{a}").queues().size() == 1);
 }
 
 TEST_CASE_FIXTURE(WrittenThrough,

@@ -43,7 +43,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   }
   // A map may have changed since the last try. Then the request joins all queues anew.
   const auto has_joined = [this](const Wanted& each) {
-    return outbox_of(each.key).queues.has(each.key.bytes, wait_->turn->signal);
+    return outbox_of(each.key).queues().has(each.key.bytes, wait_->turn->signal);
   };
   if (wait_->turn != nullptr && !std::ranges::all_of(wanted_, has_joined)) leave_queues();
   bool must_queue = false;
@@ -57,7 +57,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   if (must_queue && wait_->turn == nullptr) {
     wait_->turn = std::make_unique<StoreWait::Turn>();
     for (const Wanted& each : wanted_)
-      outbox_of(each.key).queues.join(each.key.bytes, wait_->turn->signal);
+      outbox_of(each.key).queues().join(each.key.bytes, wait_->turn->signal);
   }
   if (!gate_.waits()) leave_queues();  // the next request gets the shard when this one has run
   return {};
@@ -68,7 +68,7 @@ SignalPointer WriteTurns::obstacle(const Wanted& wanted) const {
   const Key& key = wanted.key;
   Outbox& outbox = outbox_of(key);
   const SignalPointer own = wait_->turn != nullptr ? wait_->turn->signal : nullptr;
-  if (SignalPointer ahead = outbox.queues.ahead_of(key.bytes, own)) return ahead;
+  if (SignalPointer ahead = outbox.queues().ahead_of(key.bytes, own)) return ahead;
   const OutboxEntry* const entry = outbox.find(key.bytes);
   if (entry == nullptr || entry->change == nullptr || !entry->set_aside.empty() ||
       entry->answer == OutboxEntry::Answer::kStored)
@@ -90,13 +90,13 @@ bool WriteTurns::merges(const Wanted& wanted, const OutboxEntry& entry) const {
 void WriteTurns::leave_queues() {
   if (wait_->turn == nullptr) return;
   wait_->turn.reset();
-  for (const Wanted& each : wanted_) outbox_of(each.key).queues.drop_fired(each.key.bytes);
+  for (const Wanted& each : wanted_) outbox_of(each.key).queues().drop_fired(each.key.bytes);
 }
 
 // A script has written an undeclared key for which others wait.
 bool WriteTurns::has_overtaken(const Key& key) const {
   const auto is_same = [&](const Wanted& each) { return each.key.position == key.position; };
-  return has_script_ && outbox_of(key).queues.ahead_of(key.bytes, nullptr) != nullptr &&
+  return has_script_ && outbox_of(key).queues().ahead_of(key.bytes, nullptr) != nullptr &&
          std::ranges::none_of(wanted_, is_same);
 }
 

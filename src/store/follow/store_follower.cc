@@ -263,6 +263,7 @@ bool StoreFollower::warn_clients() {
 
 // F10: the keys with an outbox entry count as reported. False: it could not finish.
 bool StoreFollower::drop_written_keys() {
+  if (!store_.writes()) return true;
   PendingDrops written;
   const auto collect = [&](Shard& shard, MapNumber map, Effects*) {
     const Keyspace& keyspace = shard.keyspace;
@@ -273,10 +274,10 @@ bool StoreFollower::drop_written_keys() {
         written.add(name);
     }
   };
-  for (size_t i = 0; i < server_.shards.size() && store_.writes(); i++) {
-    if (!server_.shards[i]->outbox.may_have_entries()) continue;
-    if (!context_.change_own_shard(i, role_, collect)) return false;
-  }
+  bool may = true;
+  server_.stores.filled_outboxes().each(
+      [&](size_t index) { may = may && context_.change_own_shard(index, role_, collect); });
+  if (!may) return false;
   written.carry_out(context_, role_);
   return written.empty();
 }
