@@ -33,6 +33,7 @@
 #include "process/backup_state.h"
 #include "process/cluster_state.h"
 #include "process/compression.h"
+#include "process/eviction_hints.h"
 #include "process/extended_streams.h"
 #include "process/group_records.h"
 #include "process/hot_keys/state.h"
@@ -91,6 +92,7 @@ struct Server {
   Clients clients;
   MemoryBudget budget;
   SetDueling dueling;
+  EvictionHints eviction_hints;
   Maps maps{*this};
   Compression compression{*this};
   std::vector<LoopCounters> counters;  // one a loop, written by it

@@ -175,7 +175,8 @@ class Outbox {
  private:
   struct alignas(64) Tables {
     Entries entries;  // in the order of their keys, so that a walk can leave the shard and go on
-    // The writer visits entries in the order of their changes. In the tree, each level would miss the cache.
+    // The writer visits entries in the order of their changes. In the tree, each level would miss
+    // the cache.
     std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;
     KeyQueues queues;
   };

@@ -1,10 +1,11 @@
 #include "executor/admission/demotion_round.h"
 
 #include <algorithm>
-#include <vector>
+#include <atomic>
 
 #include "base/clock.h"
 #include "executor/admission/eviction_round.h"
+#include "executor/admission/fullest_first.h"
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/upkeep.h"
 #include "tier/tier.h"
@@ -69,7 +70,7 @@ bool DemotionRound::run(Shard* written, const Enter& enter, const std::function<
   End end = End::kExhausted;
   if (written != nullptr && has_its_share(*written))
     enter(*written, [&](Shard& held) { end = demote_from(held, excess()); });
-  if (end == End::kExhausted) end = demote(server_.shards.all(), limit_ / 10, enter);
+  if (end == End::kExhausted) end = demote_above_tenth(enter);
   if (end == End::kExhausted && evict()) return true;
   if (end == End::kExhausted) end = demote(server_.shards.all(), 0, enter);
   if (end == End::kAwaitsDisk)
@@ -85,29 +86,57 @@ DemotionRound::End DemotionRound::free_in_held(Shard& held, int64_t bytes) {
   return demote_from(held, std::min(bytes, excess()));
 }
 
-// The fullest shard gives up to an eighth of its values, and then the next one. They give a little
-// more than is needed, so that not every write has to look at all shards.
+// Shards give a little more than is needed, so that not every write has to look at all of them.
+int64_t DemotionRound::extra_bytes(size_t shards) const {
+  return static_cast<int64_t>(
+      std::min<uint64_t>(limit_ / 256, 64 * std::max<size_t>(shards, 1024)));
+}
+
+// Step 1. If it has found too few values, the next small writes rely on that. Otherwise each of
+// them would read all shards before it evicts.
+DemotionRound::End DemotionRound::demote_above_tenth(const Enter& enter) {
+  constexpr size_t kShardsLeast = 256;
+  const size_t count = server_.shards.size();
+  if (count < kShardsLeast) return demote(server_.shards.all(), limit_ / 10, enter);
+  std::atomic<int64_t>& until_us = server_.eviction_hints.keeps_values_until_us[map_];
+  const int64_t now_us = monotonic_clock_us();
+  if (now_us < until_us.load() && excess() > 0 && excess() <= extra_bytes(count))
+    return End::kExhausted;
+  const End end = demote(server_.shards.all(), limit_ / 10, enter);
+  // A quarter of a microsecond for each shard is several times what the walk takes.
+  if (end == End::kExhausted) until_us.store(now_us + static_cast<int64_t>(count / 4));
+  return end;
+}
+
+// The fullest shard gives up to an eighth of its values, and then the next one. Only a fresh sum
+// shows that too few values are left, since other threads store more meanwhile.
 DemotionRound::End DemotionRound::demote(std::span<Shard* const> shards, uint64_t kept_bytes,
                                          const Enter& enter) {
   if (excess() <= 0) return End::kGoesOn;
   End end = end_at(server_.tier->writer.room());
-  const auto extra = static_cast<int64_t>(std::min<uint64_t>(limit_ / 256, 64 << 10));
-  std::vector<const Shard*> busy;
-  while (end == End::kGoesOn && excess() > 0 && !time_is_up_) {
-    Shard* fullest = nullptr;
-    uint64_t most = 0, sum = 0;
-    for (Shard* shard : shards) {
-      const uint64_t bytes = tierable_in(*shard);
+  const int64_t extra = extra_bytes(shards.size());
+  // An eighth of one among many shards is less than the extra bytes.
+  const int64_t goal = shards.size() > kSampledShards ? -extra : 0;
+  const auto goes_on = [&] { return end == End::kGoesOn && !time_is_up_; };
+  while (goes_on() && excess() > 0) {
+    uint64_t sum = 0;
+    FullestFirst fullest(shards, [&](const Shard& shard) {
+      const uint64_t bytes = tierable_in(shard);
       sum += bytes;
-      if (bytes <= most || std::ranges::count(busy, shard) > 0) continue;
-      fullest = shard;
-      most = bytes;
-    }
+      return bytes;
+    });
     if (sum <= kept_bytes) return End::kExhausted;
-    if (fullest == nullptr) break;
-    const int64_t wanted = std::min(excess() + extra, static_cast<int64_t>(most / 8 + 1));
-    if (!enter(*fullest, [&](Shard& held) { end = demote_from(held, wanted); }))
-      busy.push_back(fullest);
+    while (goes_on() && excess() > goal && sum > kept_bytes) {
+      if (fullest.empty()) return end;  // the rest is in busy shards
+      const auto [most, shard] = fullest.take();
+      const bool is_needed = excess() > 0;
+      const int64_t wanted = std::min(excess() + extra, static_cast<int64_t>(most / 8 + 1));
+      if (!enter(*shard, [&](Shard& held) { end = demote_from(held, wanted); })) continue;
+      if (end != End::kGoesOn && !is_needed) return End::kGoesOn;
+      const uint64_t left = tierable_in(*shard);
+      sum = sum - most + left;
+      fullest.put_back(*shard, left);
+    }
   }
   return end;
 }

@@ -45,6 +45,8 @@ class DemotionRound {
  private:
   uint64_t tierable_in(const Shard& shard) const;
   bool has_its_share(const Shard& shard) const;
+  int64_t extra_bytes(size_t shards) const;
+  End demote_above_tenth(const Enter& enter);
   End demote(std::span<Shard* const> shards, uint64_t kept_bytes, const Enter& enter);
   End demote_from(Shard& shard, int64_t bytes);
   bool is_time_up();

@@ -29,14 +29,18 @@ bool EvictionRound::look_at_clock() {
 }
 
 void EvictionRound::count_for_dueling(size_t index, uint64_t victims) {
-  const auto side = [&](size_t at) -> SetDueling::Side {
-    const Shard& shard = *server_.shards[at];
-    uint64_t misses = shard.keyspace.stats().misses.get();
+  const size_t count = server_.shards.size(), width = SetDueling::shards_per_side(count);
+  if (!server_.dueling.add_victims(index, count, victims)) return;
+  SetDueling::Side sides[2] = {};
+  for (size_t side = 0; side < 2; side++) {
+    for (const Shard* shard : server_.shards.all().subspan(side * count / 2, width)) {
+      sides[side].keys += candidates_of(*shard);
+      sides[side].misses += shard->keyspace.stats().misses.get();
+    }
     for (const LoopCounters& loop : server_.counters)
-      misses += loop.readers.duel_misses[at == 0 ? 0 : 1].get();
-    return {candidates_of(shard), misses};
-  };
-  server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
+      sides[side].misses += loop.readers.duel_misses[side].get();
+  }
+  server_.dueling.compare(sides);
 }
 
 void EvictionRound::evict_from(Shard& shard) {
@@ -82,14 +86,34 @@ void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit
   visit_once(visit);
 }
 
-void EvictionRound::visit_once(const std::function<bool(Shard&)>& visit) {
+// The samples together read an eighth of the shards at most. A larger excess is worth a walk.
+//
+// No shard has_enough() if indexes or tables take most of the memory. Then the last walk tells what
+// a full shard is. It is repeated at random, so that the walks cost as much as the samples.
+void EvictionRound::visit_samples(const std::function<bool(Shard&)>& visit) {
   const auto weigh = [this](const Shard& shard) { return candidates_of(shard); };
-  if (server_.shards.size() > kSampledShards) {
+  const size_t count = server_.shards.size();
+  const auto is_among_fullest = [&](const Shard& shard) {
+    return !takes_limited_maps_ && fast_random() % count >= kSampledShards &&
+           weigh(shard) > server_.eviction_hints.candidates_of_fullest.load() / 2;
+  };
+  for (size_t read = 0; read < count / 8 && !done(); read += kSampledShards) {
     Shard& shard = fullest_of_sample(server_.shards, weigh);
-    if (weigh(shard) > 0 && has_enough(shard.entry_bytes.get())) visit(shard);
+    if (weigh(shard) == 0 || !(has_enough(shard.entry_bytes.get()) || is_among_fullest(shard)))
+      return;
+    visit(shard);
   }
+}
+
+void EvictionRound::visit_once(const std::function<bool(Shard&)>& visit) {
+  const bool samples = server_.shards.size() > kSampledShards;
+  if (samples) visit_samples(visit);
   if (done()) return;
-  for (FullestFirst shards(server_.shards, weigh); !done() && !shards.empty();) {
+  const auto weigh = [this](const Shard& shard) { return candidates_of(shard); };
+  FullestFirst shards(server_.shards.all(), weigh);
+  if (samples && !takes_limited_maps_ && !shards.empty())
+    server_.eviction_hints.candidates_of_fullest.store(shards.weight_of_fullest());
+  while (!done() && !shards.empty()) {
     Shard& shard = *shards.take().second;
     has_more_ = false;
     if (!visit(shard)) may_free_more_ = true;

@@ -31,6 +31,7 @@ inline bool evicts_at_maxmemory(const Server& server) {
 }
 
 inline bool has_evictable_keys(const Server& server) {
+  if (!server.maps.eviction().evicts() && !server.maps.any_evicts()) return false;
   return std::ranges::any_of(server.shards.all(), [&](const Shard* shard) {
     return shard->keyspace.evictor().candidates(server.maps.eviction()) > 0 ||
            shard->keyspace.maps().evicted_last.get() > 0;
@@ -74,7 +75,7 @@ class EvictionRound {
   void evict_from(Shard& shard);
   // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
   // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a
-  // second pass. Of many shards the fullest of a sample comes first, and is often enough.
+  // second pass. Of many shards the fullest of some samples come first, and are mostly enough.
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);
 
  private:
@@ -82,6 +83,7 @@ class EvictionRound {
   static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
 
   void visit_once(const std::function<bool(Shard&)>& visit);
+  void visit_samples(const std::function<bool(Shard&)>& visit);
   bool look_at_clock();
   void count_for_dueling(size_t index, uint64_t victims);
 

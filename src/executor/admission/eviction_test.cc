@@ -1,6 +1,7 @@
 // Which writes maxmemory admits, lets wait and refuses, whatever other threads hold.
 #include "executor/admission/eviction.h"
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,17 @@ struct Full : Harness {
     run(*session, "");  // the loop takes note
     server.maps.follow(server.options.current());
     server.budget.mark();
+  }
+  void limit_only_map(uint64_t max_keys) {
+    REQUIRE(server.options
+                .update([&](Options& options) -> Status {
+                  options.maps.push_back({.name = "m:*",
+                                          .max_size = {.amount = max_keys},
+                                          .eviction = MapEviction::kLru});
+                  return Ok{};
+                })
+                .ok());
+    limit(0);
   }
   std::string put(const std::string& name, size_t bytes) {
     const auto word = [](const std::string& text) {
@@ -179,6 +191,19 @@ TEST_CASE("of many shards none is emptied for a lower maxmemory") {
   for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62
 }
 
+TEST_CASE("a shard with most keys gives first, also if keys take little of the memory") {
+  Full full(256);
+  full.limit(0);
+  for (int i = 0; i < 1000; i++) full.put("{a}" + std::to_string(i), kValueBytes);
+  full.server.budget.publish(100 << 20);  // as an index does
+  for (int i = 0; i < 50; i++) {
+    full.limit(full.used() - 5 * kValueBytes);
+    full.evict();
+  }
+  for (const Shard* shard : full.server.shards)
+    CHECK((shard->keyspace.stats().evicted.get() > 0) == (shard == &full.shard_of("a")));
+}
+
 TEST_CASE("a shard with slack seldom publishes, and never more than it uses") {
   Full full;
   full.limit(0);
@@ -201,15 +226,7 @@ TEST_CASE("a shard with slack seldom publishes, and never more than it uses") {
 TEST_CASE("a map with fewer keys than shards keeps the key that is read again and again") {
   constexpr uint64_t kMapKeys = 8;
   Full full(256);
-  REQUIRE(full.server.options
-              .update([&](Options& options) -> Status {
-                options.maps.push_back({.name = "m:*",
-                                        .max_size = {.amount = kMapKeys},
-                                        .eviction = MapEviction::kLru});
-                return Ok{};
-              })
-              .ok());
-  full.limit(0);
+  full.limit_only_map(kMapKeys);
   for (int i = 0; i < 300; i++) {
     if (i == 50) full.put("m:hot", 10);
     if (i >= 50) REQUIRE(full.run(*full.session, "get m:hot\r\n") == "$10\r\nvvvvvvvvvv\r\n");
@@ -217,6 +234,19 @@ TEST_CASE("a map with fewer keys than shards keeps the key that is read again an
   }
   CHECK(full.run(*full.session, "count\r\n") ==
         ":" + std::to_string(static_cast<uint64_t>(full.keys) + kMapKeys) + "\r\n");
+}
+
+TEST_CASE("a large map evicts up to three keys at once, also if its shards have few") {
+  constexpr int kMapKeys = 8192;
+  Full full(256);
+  full.limit_only_map(kMapKeys);
+  const MapTablePointer table = full.server.maps.table();
+  std::set<int64_t> sizes;
+  for (int i = 0; i < kMapKeys + 30; i++) {
+    full.put("m:" + std::to_string(i), 10);
+    if (i >= kMapKeys) sizes.insert(table->load(table->find("m:*")).keys.load());
+  }
+  CHECK(sizes == std::set<int64_t>{kMapKeys - 2, kMapKeys - 1, kMapKeys});
 }
 
 }  // namespace cobnut

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -20,10 +21,10 @@ constexpr size_t kSampledShards = 8;
 // called once for each. REQUIRES: the map has more shards than that.
 template <typename Weigh>
 Shard& fullest_of_sample(const ShardMap& shards, Weigh weigh) {
-  const size_t first = fast_random();
-  std::pair<uint64_t, Shard*> fullest{0, shards[first % shards.size()]};
+  const size_t first = fast_random(), mask = shards.size() - 1;
+  std::pair<uint64_t, Shard*> fullest{0, shards[first & mask]};
   for (size_t i = 0; i < kSampledShards; i++) {
-    Shard* const shard = shards[(first + i) % shards.size()];
+    Shard* const shard = shards[(first + i) & mask];
     if (const uint64_t weight = weigh(*shard); weight > fullest.first) fullest = {weight, shard};
   }
   return *fullest.second;
@@ -33,7 +34,7 @@ Shard& fullest_of_sample(const ShardMap& shards, Weigh weigh) {
 class FullestFirst {
  public:
   template <typename Weigh>
-  FullestFirst(const ShardMap& shards, Weigh weigh) {
+  FullestFirst(std::span<Shard* const> shards, Weigh weigh) {
     heap_.reserve(shards.size());
     for (Shard* shard : shards) {
       if (const uint64_t weight = weigh(*shard); weight > 0) heap_.emplace_back(weight, shard);
@@ -42,6 +43,7 @@ class FullestFirst {
   }
 
   bool empty() const { return heap_.empty(); }
+  uint64_t weight_of_fullest() const { return empty() ? 0 : heap_.front().first; }
   std::pair<uint64_t, Shard*> take() {  // REQUIRES: !empty()
     std::ranges::pop_heap(heap_);
     const std::pair<uint64_t, Shard*> fullest = heap_.back();

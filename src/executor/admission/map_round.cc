@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <optional>
 
 #include "base/clock.h"
@@ -41,7 +42,8 @@ bool MapRound::has_its_share(const Shard& shard) const {
   const MapPolicy& policy = table_[map_];
   const MapStats& stats = stats_in(shard, map_);
   const uint64_t here = policy.max_bytes > 0 ? stats.bytes.get() : stats.keys.get();
-  const uint64_t share = std::max(policy.max_bytes, policy.max_keys) / server_.shards.size();
+  const uint64_t share =
+      std::max(policy.max_bytes, policy.max_keys) >> std::countr_zero(server_.shards.size());
   const bool has_choice =
       server_.shards.size() <= kSampledShards || stats.candidates.get() >= MapHand::kSampleKeys;
   return has_choice && here > share - share / 8;
@@ -84,7 +86,7 @@ Shard* MapRound::coldest_at_hand(const Enter& enter, uint64_t& bytes_seen) {
   int64_t coldness_most = 0;
   size_t passed = 0;
   for (uint64_t keys = 0; keys < MapHand::kSampleKeys && passed < count; passed++) {
-    Shard& shard = *server_.shards[(first + passed) % count];
+    Shard& shard = *server_.shards[(first + passed) & (count - 1)];
     const MapStats& stats = stats_in(shard, map_);
     if (stats.candidates.get() == 0) continue;
     keys += stats.candidates.get();
@@ -113,7 +115,7 @@ Shard* MapRound::choose_among_few(const Enter& enter) {
     const MapStats& stats = stats_in(sampled, map_);
     keys_seen += stats.keys.get();
     bytes_seen += stats.bytes.get();
-    return stats.candidates.get();
+    return has_its_share(sampled) ? stats.candidates.get() : 0;
   });
   const uint64_t max_bytes = table_[map_].max_bytes;
   if (!has_its_share(*shard)) {
@@ -131,7 +133,7 @@ Shard* MapRound::choose_among_few(const Enter& enter) {
 // Evicts from one shard, the fullest that can give. False: no key may go.
 bool MapRound::evict_from_fullest(const Enter& enter) {
   constexpr uint64_t kAboveLimit = UINT64_MAX;  // in place of a shard's candidates
-  FullestFirst shards(server_.shards, [this](const Shard& shard) {
+  FullestFirst shards(server_.shards.all(), [this](const Shard& shard) {
     const MapStats& stats = stats_in(shard, map_);
     // A shard that alone is above the limit must give anyway, and one large key may be enough.
     const bool is_over = table_[map_].max_bytes > 0 && stats.bytes.get() > table_[map_].max_bytes;

@@ -4,9 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "keyspace/cold/cold_counts.h"
 #include "keyspace/cold/sweep_tags.h"
-#include "keyspace/maps/shard_maps.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -19,11 +17,7 @@ struct SweptMap {
   tier::Tags tags;
 };
 
-uint64_t cold_bytes_with_flushed(const Server& server) {
-  uint64_t bytes = 0;
-  for (const Shard* shard : server.shards) bytes += shard->keyspace.cold_counts().bytes.get();
-  return bytes;
-}
+uint64_t cold_bytes_with_flushed(const Server& server) { return server.sums.sizes().cold_bytes; }
 
 // The cold keys of deleted maps count as one more map, with the server's policy.
 std::vector<SweptMap> evicting_maps_largest_first(const Server& server) {
@@ -31,9 +25,7 @@ std::vector<SweptMap> evicting_maps_largest_first(const Server& server) {
   uint64_t counted = server.tier->segments.flushed_bytes();
   const MapTablePointer table = server.maps.table();
   for_maps(table->sets().all, [&](MapNumber map) {
-    uint64_t bytes = 0;
-    for (const Shard* shard : server.shards)
-      bytes += shard->keyspace.maps().stats(map).cold_bytes.get();
+    const uint64_t bytes = server.sums.of_map(map).cold_bytes;
     counted += bytes;
     const MapPolicy& policy = (*table)[map];
     if (bytes > 0 && policy.evicts())

@@ -112,13 +112,25 @@ Evicted Evictor::evict_hot_key(MapNumber map, std::span<const Position> spared) 
   return Evicted::kNone;
 }
 
+// Under a limit in bytes, it takes this shard's keys for typical of the map.
+bool Evictor::is_large(MapNumber map) const {
+  constexpr uint64_t kKeysOfShard = 1024, kKeysOfMap = 8 * kKeysOfShard;
+  const uint64_t candidates = parts_.maps.stats(map).candidates.get();
+  if (candidates >= kKeysOfShard) return true;
+  if (candidates < MapHand::kSampleKeys + 3) return false;  // a whole sample has to remain
+  const MapPolicy& policy = parts_.maps.table()[map];
+  const MapWeight& weight = parts_.maps.weight(map);
+  return policy.max_keys >= kKeysOfMap ||
+         policy.max_bytes / kKeysOfMap * weight.keys > weight.bytes;
+}
+
 // Three victims share the cost of one search. A small map gives no more than it has to.
 // After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
 // key may go, and the next call would not know of these.
 // A key that alone is above the limit goes first, since evicting the others could not save it.
 Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared) {
-  constexpr uint64_t kLargeMapKeys = 1024;  // in one shard
-  if (auto& noted = oversized_[map]; noted != nullptr && keyspace_.table(noted->db) != nullptr) {
+  if (const auto& noted = oversized_.read()[map];
+      noted != nullptr && keyspace_.table(noted->db) != nullptr) {
     Table& t = *keyspace_.table(noted->db);
     const Key key(Bytes(noted->key));
     const Found found = t.find(key);
@@ -127,7 +139,7 @@ Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared)
                       (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
                       keyspace_.weight_of(found).bytes > policy.max_bytes;
     if (!goes) {
-      noted.reset();
+      oversized_.write()[map].reset();
     } else if (!std::ranges::binary_search(spared, key.position)) {
       keyspace_.drop(t, key, found, Event::kEvicted);
       return Evicted::kYes;
@@ -135,7 +147,7 @@ Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared)
   }
   if (spares_stubs(map)) return evict_hot_key(map, spared);
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
-  const size_t wanted = candidates >= kLargeMapKeys ? 3 : 1;
+  const size_t wanted = is_large(map) ? 3 : 1;
   MapHand::Sample sample;
   size_t victims = 0, named = 0, sorted = 0;
   do {
@@ -252,7 +264,8 @@ void Evictor::take_out(Table& t, const Key& key, const Found& found) {
 void Evictor::note_weight(int db, const Entry& entry, uint64_t bytes) {
   const uint64_t max_bytes = parts_.maps.table()[entry.map()].max_bytes;
   if (max_bytes > 0 && bytes > max_bytes)
-    oversized_[entry.map()] = std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
+    oversized_.write()[entry.map()] =
+        std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
 }
 
 }  // namespace cobnut

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "base/lazy.h"
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/keyspace.h"
 
@@ -49,6 +50,7 @@ class Evictor {
  private:
   uint64_t candidates_of_server(const EvictionSettings& settings) const;
   MapNumber largest_evictable(MapSet maps) const;
+  bool is_large(MapNumber map) const;
   bool spares_stubs(MapNumber map) const;
   Evicted evict_hot_key(MapNumber map, std::span<const Position> spared);
   Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
@@ -69,7 +71,7 @@ class Evictor {
     int db = 0;
     std::string key;
   };
-  std::array<std::unique_ptr<Oversized>, kMapNumbers> oversized_;
+  Lazy<std::array<std::unique_ptr<Oversized>, kMapNumbers>> oversized_;
 };
 
 }  // namespace cobnut
