@@ -148,14 +148,14 @@ const Option kTable[] = {
      .max = kThreadsLimit,
      .ours = true,
      .doc = "Loop threads, which serve connections; 0: as many as the CPU affinity and the cgroup "
-            "allow."},
+            "allow, but beyond 4 only one per 4 MiB of maxmemory."},
     {.table = "threads",
      .name = "shards",
      .field = &Options::shards,
      .max = kShardsMax,
      .ours = true,
      .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
-            "per thread, but at most one per 4 MiB of maxmemory, and at least 8 per thread. A "
+            "per thread, but at most one per 512 KiB of maxmemory, and from 16 to 2048. A "
             "single thread gets 8."},
     {.table = "threads",
      .name = "busy-poll-us",

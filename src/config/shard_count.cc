@@ -7,10 +7,11 @@ namespace cobnut {
 namespace {
 
 size_t default_shards(size_t maxmemory, size_t threads) {
-  if (threads == 1) return kShardsPerThreadMin;
+  if (threads == 1) return kShardsOfOneThread;
   const size_t afforded =
       maxmemory == 0 ? kShardsMax : std::bit_floor(maxmemory / kMemoryPerShardMin);
-  return std::clamp(afforded, threads * kShardsPerThreadMin, threads * kShardsPerThread);
+  return std::clamp(std::min(afforded, threads * kShardsPerThread), kDefaultShardsMin,
+                    kDefaultShardsMax);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ bool Upkeep::run(int64_t budget_us) {
 
 // cells.h says where needless items come from.
 void Upkeep::drop_needless_items() {
-  constexpr size_t kFew = 256;
+  constexpr size_t kFew = 32;
   const SegmentStore& segments = parts_.segments;
   const size_t cells =
       size_t{kCells} * (segments.count(SegmentClass::kSmall) + segments.count(SegmentClass::kBig));

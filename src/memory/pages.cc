@@ -28,11 +28,13 @@ struct PagePool::Page {
   uint64_t full_at = 0;    // the tick in which it became a candidate
   bool candidate = false;  // it is in that list
   bool huge = false;       // it lies on huge pages, as far as the kernel had some
+  uint64_t hollow = 0;     // spans: see set_hollow()
   uint64_t resting = 0;    // free spans whose memory is still resident
   uint64_t rested = 0;     // of these, those that rested at the last look too
   uint64_t looked_at = 0;  // the tick of that
   Page *previous_resting = nullptr, *next_resting = nullptr;
 
+  bool is_full() const { return free == 0 && hollow == 0; }
   size_t free_count() const { return static_cast<size_t>(std::popcount(free)); }
 };
 
@@ -162,12 +164,7 @@ char* PagePool::allocate_from_pages(size_t spans) {
     list(page);
     wake(page, span_bits(first, spans));
     spans_free_ -= spans;
-    if (page->free == 0 && !page->huge && !page->candidate && page_bytes_ >= huge_page_bytes()) {
-      page->candidate = true;
-      page->full_at = ticks_;
-      page->next_candidate = candidates_;
-      candidates_ = page;
-    }
+    offer_candidate(page);
     return page->memory + first * kSpanBytes;
   }
   return nullptr;
@@ -232,9 +229,11 @@ void PagePool::trim() {
 }
 
 void PagePool::tend() {
+  const int64_t deadline_us = monotonic_clock_us() + kTendUs;
+  for (Sheets& each : sheets_) each.give_back(deadline_us);
   MutexLock lock(mutex_);
   ticks_++;
-  give_back_rested(monotonic_clock_us() + kTendUs, false);
+  give_back_rested(deadline_us, false);
   move_full_page();
 }
 
@@ -245,8 +244,11 @@ void PagePool::relieve() {
 
 // This also breaks up huge pages for a few spans.
 void PagePool::give_back_resting(size_t kept) {
-  MutexLock lock(mutex_);
   const int64_t deadline_us = monotonic_clock_us() + kTendUs;
+  if (resting_sheet_bytes() > kept) {
+    for (Sheets& each : sheets_) each.give_back(deadline_us);
+  }
+  MutexLock lock(mutex_);
   while (spans_resting_ * kSpanBytes > kept) {
     Page* const page = resting_first_;
     const uint64_t spans = page->resting;
@@ -254,6 +256,31 @@ void PagePool::give_back_resting(size_t kept) {
     give_back_spans(page, spans);
     if (monotonic_clock_us() >= deadline_us) return;
   }
+}
+
+// -- sheets
+
+Sheets& PagePool::sheets(size_t bytes) {
+  const size_t index = std::ranges::find(sheets_, bytes, &Sheets::sheet_bytes) - sheets_.begin();
+  ASSERT_OP(index, <, sheets_.size());
+  return sheets_[index];
+}
+
+size_t PagePool::resting_sheet_bytes() const {
+  size_t bytes = 0;
+  for (const Sheets& each : sheets_) bytes += each.resting_bytes();
+  return bytes;
+}
+
+void PagePool::set_hollow(char* span, bool hollow) {
+  MutexLock lock(mutex_);
+  Page* const page = find_page(span);
+  const uint64_t bit = span_bits(static_cast<size_t>(span - page->memory) / kSpanBytes, 1);
+  page->hollow = hollow ? page->hollow | bit : page->hollow & ~bit;
+  offer_candidate(page);
+  if (!hollow || !std::exchange(page->huge, false)) return;
+  lock.unlock();
+  madvise(page->memory, page_bytes_, MADV_NOHUGEPAGE);  // the caller's span keeps the page mapped
 }
 
 // -- memory that is given back
@@ -356,9 +383,9 @@ void PagePool::move_full_page() {
   }
   for (Page *page = candidates_, *next = nullptr; page != nullptr; page = next) {
     next = page->next_candidate;
-    if (page->free == 0 && ticks_ - page->full_at < kTicksBeforeMove) continue;
+    if (page->is_full() && ticks_ - page->full_at < kTicksBeforeMove) continue;
     drop_candidate(page);
-    if (page->free != 0) continue;  // it will be one again
+    if (!page->is_full()) continue;  // it will be one again
     page->huge = true;
     char* const memory = page->memory;
     mutex_.unlock();
@@ -369,6 +396,14 @@ void PagePool::move_full_page() {
     pages_moved_++;
     return;
   }
+}
+
+void PagePool::offer_candidate(Page* page) {
+  if (!page->is_full() || page->huge || page->candidate || page_bytes_ < huge_page_bytes()) return;
+  page->candidate = true;
+  page->full_at = ticks_;
+  page->next_candidate = candidates_;
+  candidates_ = page;
 }
 
 void PagePool::drop_candidate(Page* page) {

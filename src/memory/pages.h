@@ -14,12 +14,14 @@
 // onto them.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "base/mutex.h"
+#include "memory/sheets.h"
 
 namespace cobnut {
 
@@ -64,6 +66,17 @@ class PagePool {
   // Gives back what rests, however briefly, until at most `kept` bytes do. Outside of any shard.
   void give_back_resting(size_t kept);
 
+  // -- sheets. With few shards, whole spans waste little, and are faster to allocate from.
+  void set_shards(size_t shards) { shards_ = shards; }  // REQUIRES: no shard exists yet
+  size_t shards() const { return shards_; }
+  bool has_sheets() const { return shards_ > 16; }
+  // REQUIRES: `bytes` is a power of two from 4 to 32 KiB, or kOddSheetBytes.
+  Sheets& sheets(size_t bytes);
+  size_t resting_sheet_bytes() const;
+  // Parts of a hollow span are not resident, so its page must stay off huge pages.
+  void set_hollow(char* span, bool hollow);
+
+  static constexpr size_t kOddSheetBytes = 93 * 64;  // the larger segment of a table
   static constexpr size_t kRestingMost = 32 * 1024 * 1024;
   static constexpr const char* kHugePagesSetting = "/sys/kernel/mm/transparent_hugepage/enabled";
 
@@ -77,6 +90,7 @@ class PagePool {
   uint64_t all_spans() const { return UINT64_MAX >> (kSpansPerPage - spans_per_page_); }
   void list(Page* page) NEEDS(mutex_);
   void unlist(Page* page) NEEDS(mutex_);
+  void offer_candidate(Page* page) NEEDS(mutex_);
   void drop_candidate(Page* page) NEEDS(mutex_);
   void note_surplus() NEEDS(mutex_);
   void rest(Page* page, uint64_t spans) NEEDS(mutex_);
@@ -103,6 +117,12 @@ class PagePool {
   const size_t page_bytes_;
   const size_t spans_per_page_;
   const std::string huge_pages_;
+  size_t shards_ = 1;
+  std::array<Sheets, 5> sheets_{{{*this, 4 << 10},
+                                 {*this, 8 << 10},
+                                 {*this, 16 << 10},
+                                 {*this, 32 << 10},
+                                 {*this, kOddSheetBytes}}};
   mutable Mutex mutex_;
   Page** buckets_ GUARDED_BY(mutex_);
   Fill fills_[kSpansPerPage + 1] GUARDED_BY(mutex_) = {};

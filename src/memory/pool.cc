@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 
+#include <algorithm>
 #include <bit>
 #include <cstdlib>
 #include <cstring>
@@ -27,7 +28,15 @@ constexpr uint8_t kFrameFree = UINT8_MAX;  // of size classes
 constexpr uint8_t kNoRoom = UINT8_MAX;     // of orders
 constexpr uint32_t kAllFrames = 0xffff;
 // A fine class leaves half a span unused. With so much in blocks, it saves as much on average.
-constexpr uint32_t kFramesOfCommonSize = 8 * kFramesPerSpan;
+constexpr size_t kBytesOfCommonSize = 8 * kSpanBytes;
+// A class earns runs with the blocks for so many, or if it is common.
+constexpr size_t kRunsEarnedFrom = 16;
+// Runs leave about one span unused. With more than so many shards that must be at most 3 % of each.
+constexpr size_t kShardsWithSpareSpan = 128;
+constexpr size_t kPoolBytesForRuns = 32 * kSpanBytes;
+constexpr size_t kSheetBytesMin = kFrameBytes, kSheetBytesMax = kSpanBytes / 2;
+constexpr uint32_t kSpanCapacityMin = 16;
+constexpr size_t kRegionMetadataBytes = 36;  // about, in Pool::Heap
 
 // The first bytes of a free block: the granule (in the span) of the next free block of its run.
 using Link [[gnu::may_alias]] = uint16_t;
@@ -87,7 +96,7 @@ struct alignas(64) Pool::Span {
   uint16_t free_frames;      // bit i: frame i belongs to no run
   uint8_t order;             // of the longest run that it has room for, or kNoRoom
   bool retired;
-  uint8_t begun_for[kFramesPerSpan];  // by the first frame of a run: see frames_for_
+  uint8_t begun_for[kFramesPerSpan];  // by the first frame of a run: see granules_for_
 };
 
 // Where the blocks of Source::kHeap are. An index of the span table stands for a region: 64 KiB of
@@ -95,26 +104,29 @@ struct alignas(64) Pool::Span {
 struct Pool::Heap {
   std::unordered_map<uint64_t, uint32_t> index_of;  // by address
   std::vector<uint32_t> blocks;                     // by index
-  Span no_runs;  // what infos_ has for each region: release() finds no run there
 };
 
-Pool::Pool(PagePool& pages, Source source) : span_unused_(kNone), pages_(pages) {
+// release() finds no run here.
+constinit Pool::Span Pool::no_runs_ = [] {
+  Span span{};
+  for (Run& run : span.runs) run.size_class = kFrameFree;
+  return span;
+}();
+
+Pool::Pool(PagePool& pages, Source source)
+    : has_sheets_(source == Source::kPages && pages.has_sheets()), pages_(pages) {
   static_assert(sizeof(Run) == 16 && sizeof(Span) == 320);
   for (uint32_t& head : partial_) head = kNone;
   for (uint32_t& head : roomy_) head = kNone;
-  if (source == Source::kPages) return;
-  heap_ = std::make_unique<Heap>();
-  for (Run& run : heap_->no_runs.runs) run = {.size_class = kFrameFree};
+  if (source == Source::kHeap) heap_ = std::make_unique<Heap>();
 }
 
 Pool::~Pool() {
   ASSERT(heap_ == nullptr || heap_->index_of.empty());
   for (uint32_t span = 0; span < span_limit_; span++) {
-    if (infos_[span] != nullptr) drop_span(span);
+    if (infos_[span] != nullptr) has_runs(span) ? drop_span(span) : drop_sheet(span);
   }
   free(spans_);
-  free(infos_);
-  free(retired_);
 }
 
 Pool::Run& Pool::run_at(uint32_t run) const {
@@ -162,9 +174,10 @@ Handle Pool::allocate(size_t bytes) {
 
 // No run of the class has room. A free block of its coarse class is better than a new run.
 [[gnu::noinline]] Handle Pool::allocate_elsewhere(uint32_t wanted) {
+  if (has_sheets_) return allocate_with_sheets(wanted);
   if (heap_ != nullptr) return allocate_from_heap(wanted);
   const uint32_t coarse = kSizeClass[wanted].coarse;
-  const bool is_common = frames_for_[wanted] >= kFramesOfCommonSize;
+  const bool is_common = granules_for_[wanted] >= kBytesOfCommonSize / kGranule;
   return allocate_in(is_common && partial_[coarse] == kNone ? wanted : coarse, wanted);
 }
 
@@ -180,7 +193,7 @@ void Pool::release(Handle handle) {
   const uint32_t number = span * kFramesPerSpan + infos_[span]->runs[frame].first_frame;
   Run& run = run_at(number);
   if (run.size_class == kFrameFree) [[unlikely]]
-    return release_to_heap(handle);
+    return release_elsewhere(handle);
   ASSERT(run.allocated != 0);
   const SizeClass& shape = kSizeClass[run.size_class];
   DEBUG_ASSERT(((handle & 4095) - run.first_frame * kFrameGranules) % shape.granules == 0);
@@ -195,7 +208,8 @@ void Pool::release(Handle handle) {
 }
 
 size_t Pool::block_bytes_of(Handle handle) const {
-  return heap_ != nullptr ? malloc_usable_size(at(handle)) : kSizeClass[class_of(handle)].bytes();
+  if (has_runs(span_of(handle))) return kSizeClass[class_of(handle)].bytes();
+  return has_sheets_ ? sheets_.block_bytes_of(handle) : malloc_usable_size(at(handle));
 }
 
 uint32_t Pool::class_of(Handle handle) const {
@@ -210,19 +224,15 @@ const void* Pool::release_hint(Handle handle) const {
   return &infos_[span_of(handle)]->runs[(handle & 4095) / kFrameGranules];
 }
 
-size_t Pool::committed_bytes() const {
-  return heap_ != nullptr ? used_bytes_ : spans_held_ * kSpanBytes;
-}
+size_t Pool::committed_bytes() const { return heap_ != nullptr ? used_bytes_ : held_bytes_; }
 
-size_t Pool::metadata_bytes() const {
-  constexpr size_t kMapNode = 32;  // bytes, about: of Heap::index_of for one region
-  return spans_held_ * sizeof(Span) + span_capacity_ * (sizeof(*spans_) + sizeof(*infos_)) +
-         span_capacity_ / 8 +
-         (heap_ != nullptr ? heap_->index_of.size() * (kMapNode + sizeof(uint32_t)) : 0);
+size_t Pool::span_bytes(uint32_t span) const {
+  return has_runs(span) ? kSpanBytes : sheets_.sheet_bytes(span);
 }
 
 size_t Pool::span_used_bytes(uint32_t span) const {
   ASSERT_OP(span, <, span_limit_);
+  if (has_sheets_ && !has_runs(span)) return sheets_.sheet_used_bytes(span);
   const Span* info = infos_[span];
   size_t bytes = 0;
   for (uint32_t frame = 0; info != nullptr && frame < kFramesPerSpan; frame++) {
@@ -255,7 +265,7 @@ bool Pool::take_run(uint32_t size_class, uint32_t wanted) {
   run.fresh = static_cast<uint16_t>(first * kFrameGranules);
   run.allocated = 0;
   info.begun_for[first] = static_cast<uint8_t>(wanted);
-  frames_for_[wanted] += shape.frames();
+  granules_for_[wanted] += shape.frames() * kFrameGranules;
   list_run(span * kFramesPerSpan + first);
   return true;
 }
@@ -267,7 +277,7 @@ void Pool::drop_run(uint32_t number) {
   Span& info = *infos_[span];
   const size_t frames = kSizeClass[info.runs[first].size_class].frames();
   for (size_t i = 0; i < frames; i++) info.runs[first + i].size_class = kFrameFree;
-  frames_for_[info.begun_for[first]] -= frames;
+  granules_for_[info.begun_for[first]] -= frames * kFrameGranules;
   unlist_span(span);
   info.free_frames = static_cast<uint16_t>(info.free_frames | frame_bits(first, frames));
   list_span(span);
@@ -297,23 +307,6 @@ void Pool::unlist_run(uint32_t number) {
   }
 }
 
-// An index of the tables, kNone: there is none left, or no memory.
-uint32_t Pool::take_index() {
-  if (span_unused_ != kNone) {
-    const uint32_t span = span_unused_;
-    span_unused_ = static_cast<uint32_t>(spans_[span]);
-    return span;
-  }
-  if (span_limit_ == span_capacity_ && !grow_tables()) return kNone;
-  return span_limit_++;
-}
-
-void Pool::drop_index(uint32_t span) {
-  infos_[span] = nullptr;
-  spans_[span] = span_unused_;
-  span_unused_ = span;
-}
-
 uint32_t Pool::take_span() {
   auto* info = static_cast<Span*>(allocate_aligned(alignof(Span), sizeof(Span)));
   if (info == nullptr) return kNone;
@@ -330,7 +323,8 @@ uint32_t Pool::take_span() {
   info->retired = false;
   spans_[span] = reinterpret_cast<uint64_t>(memory);
   infos_[span] = info;
-  spans_held_++;
+  held_bytes_ += kSpanBytes;
+  metadata_bytes_ += sizeof(Span);
   list_span(span);
   return span;
 }
@@ -340,8 +334,8 @@ void Pool::drop_span(uint32_t span) {
   pages_.release(reinterpret_cast<char*>(spans_[span]), 1);
   free(infos_[span]);
   drop_index(span);
-  retired_[span / 64] &= ~(uint64_t{1} << span % 64);
-  spans_held_--;
+  held_bytes_ -= kSpanBytes;
+  metadata_bytes_ -= sizeof(Span);
 }
 
 void Pool::list_span(uint32_t span) {
@@ -367,7 +361,101 @@ void Pool::unlist_span(uint32_t span) {
   }
 }
 
+// -- sheets
+
+// With a `leniency` of 2, half as much will do.
+bool Pool::earns_runs(uint32_t size_class, size_t leniency) const {
+  const size_t run_bytes = kSizeClass[size_class].frames() * kFrameBytes;
+  const size_t needed = std::min(kRunsEarnedFrom * run_bytes, kBytesOfCommonSize);
+  return granules_for_[size_class] * kGranule * leniency >= needed &&
+         (pages_.shards() <= kShardsWithSpareSpan || used_bytes_ * leniency >= kPoolBytesForRuns);
+}
+
+// Half of the newest sheet is unused, and half a block at the end of every sheet. The sum is least
+// if a sheet has the geometric mean of one block and all blocks. Small blocks count as 256 bytes,
+// since each sheet also takes an index.
+size_t Pool::next_sheet_bytes() const {
+  const size_t used = sheets_.used_bytes();
+  const size_t block = std::max<size_t>(used / (sheets_.blocks() + 1), 256);
+  size_t bytes = kSheetBytesMin;
+  while (bytes < kSheetBytesMax && bytes * bytes < used * block) bytes *= 2;
+  return bytes;
+}
+
+// No run of the class has room. A hole in a sheet is better than a new run.
+Handle Pool::allocate_with_sheets(uint32_t size_class) {
+  const SizeClass& shape = kSizeClass[size_class];
+  Handle handle = sheets_.allocate(shape.bytes());
+  if (handle == kNoHandle) [[unlikely]] {
+    if (earns_runs(size_class, 1)) return allocate_in(size_class, size_class);
+    if (!take_sheet(shape.bytes())) return kNoHandle;
+    handle = sheets_.allocate(shape.bytes());
+    ASSERT(handle != kNoHandle);
+  }
+  granules_for_[size_class] += shape.granules;
+  used_bytes_ += shape.bytes();
+  return handle;
+}
+
+// The block is in no run.
+[[gnu::noinline]] void Pool::release_elsewhere(Handle handle) {
+  const uint32_t sheet = span_of(handle);
+  ASSERT(!has_runs(sheet));  // else its frame is free: it was released before
+  if (!has_sheets_) return release_to_heap(handle);
+  const size_t bytes = sheets_.release(handle);
+  granules_for_[size_class_of(bytes)] -= bytes / kGranule;
+  used_bytes_ -= bytes;
+  if (sheets_.sheet_used_bytes(sheet) > 0) return;
+  sheets_.set_open(sheet, false);
+  drop_sheet(sheet);
+}
+
+bool Pool::take_sheet(size_t block_bytes) {
+  const size_t bytes = std::max(next_sheet_bytes(), std::bit_ceil(2 * block_bytes));
+  const uint32_t sheet = take_index();
+  if (sheet == kNone) return false;
+  char* const memory = pages_.sheets(bytes).allocate();
+  if (memory == nullptr) {
+    drop_index(sheet);
+    return false;
+  }
+  spans_[sheet] = reinterpret_cast<uint64_t>(memory);
+  infos_[sheet] = &no_runs_;
+  held_bytes_ += bytes;
+  sheets_.add_sheet(sheet, bytes);
+  return true;
+}
+
+// The caller has closed it, or is the destructor.
+void Pool::drop_sheet(uint32_t sheet) {
+  const size_t bytes = sheets_.sheet_bytes(sheet);
+  pages_.sheets(bytes).release(at(sheet << 12));
+  held_bytes_ -= bytes;
+  drop_index(sheet);
+}
+
 // -- defragmentation
+
+bool Pool::is_oversized(uint32_t span) const {
+  if (!has_sheets_) return false;
+  if (span >= 2 * indexes_taken_ + kSpanCapacityMin) return true;  // it keeps the tables large
+  if (!has_runs(span)) return sheets_.sheet_bytes(span) > 2 * next_sheet_bytes();
+  return std::ranges::any_of(infos_[span]->runs, [this](const Run& run) {
+    return run.size_class != kFrameFree && !earns_runs(run.size_class % kSizeClasses, 2);
+  });
+}
+
+// A full span has 97 % in blocks. The rest is lost to runs that are not full, or to headers.
+size_t Pool::surplus_bytes() const {
+  const size_t unit = has_sheets_ ? kSheetBytesMin : kSpanBytes;
+  const size_t needed = (used_bytes_ / 97 * 100 / unit + 1) * unit;
+  return held_bytes_ - std::min(held_bytes_, needed);
+}
+
+// The newest sheet, the headers, and the holes that best fit leaves.
+size_t Pool::slack_bytes() const {
+  return has_sheets_ ? next_sheet_bytes() + sheets_.used_bytes() / 24 : 0;
+}
 
 // Moves all runs of the span to other numbers of their classes, and so to other lists.
 void Pool::change_runs(uint32_t span, int classes) {
@@ -386,25 +474,29 @@ void Pool::change_runs(uint32_t span, int classes) {
 }
 
 void Pool::retire(uint32_t span) {
-  ASSERT(can_defrag() && infos_[span] != nullptr && !infos_[span]->retired);
+  ASSERT(can_defrag() && infos_[span] != nullptr && !is_retired(span << 12));
+  marks_[span / 64].retired |= uint64_t{1} << span % 64;
+  if (!has_runs(span)) return sheets_.set_open(span, false);
   unlist_span(span);
   infos_[span]->retired = true;
   list_span(span);
   change_runs(span, kSizeClasses);
-  retired_[span / 64] |= uint64_t{1} << span % 64;
 }
 
 void Pool::reopen(uint32_t span) {
-  if (span >= span_limit_ || infos_[span] == nullptr || !infos_[span]->retired) return;
+  if (span >= span_limit_ || !is_retired(span << 12)) return;
+  marks_[span / 64].retired &= ~(uint64_t{1} << span % 64);
+  if (!has_runs(span)) return sheets_.set_open(span, true);
   infos_[span]->retired = false;
   list_span(span);
   change_runs(span, -static_cast<int>(kSizeClasses));
-  retired_[span / 64] &= ~(uint64_t{1} << span % 64);
 }
 
 Handle Pool::move(Handle handle) {
-  const uint32_t size_class = class_of(handle) % kSizeClasses;
-  const Handle to = allocate_in(size_class, size_class);
+  const uint32_t size_class =
+      has_sheets_ ? size_class_of(block_bytes_of(handle)) : class_of(handle) % kSizeClasses;
+  const Handle to =
+      has_sheets_ ? allocate(kSizeClass[size_class].bytes()) : allocate_in(size_class, size_class);
   if (to == kNoHandle) return kNoHandle;
   memcpy(at(to), at(handle), kSizeClass[size_class].bytes());
   release(handle);
@@ -413,6 +505,12 @@ Handle Pool::move(Handle handle) {
 
 void Pool::add_use(std::span<ClassUse, kSizeClasses> classes) const {
   for (uint32_t span = 0; heap_ == nullptr && span < span_limit_; span++) {
+    if (!has_runs(span)) {
+      sheets_.visit_blocks(span, [&](size_t bytes) {
+        classes[size_class_of(bytes)].blocks++;
+        classes[size_class_of(bytes)].run_bytes += bytes;
+      });
+    }
     for (uint32_t frame = 0; infos_[span] != nullptr && frame < kFramesPerSpan; frame++) {
       const Run& run = infos_[span]->runs[frame];
       if (run.size_class == kFrameFree || run.first_frame != frame) continue;
@@ -440,7 +538,8 @@ Handle Pool::allocate_from_heap(uint32_t size_class) {
     }
     known->second = index;
     spans_[index] = region;
-    infos_[index] = &heap_->no_runs;
+    infos_[index] = &no_runs_;
+    metadata_bytes_ += kRegionMetadataBytes;
     if (heap_->blocks.size() < span_limit_) heap_->blocks.resize(span_capacity_);
   }
   heap_->blocks[known->second]++;
@@ -449,7 +548,6 @@ Handle Pool::allocate_from_heap(uint32_t size_class) {
 }
 
 void Pool::release_to_heap(Handle handle) {
-  ASSERT(heap_ != nullptr);  // else the frame has no run: it was released before
   const uint32_t index = span_of(handle);
   char* const block = at(handle);
   used_bytes_ -= malloc_usable_size(block);
@@ -457,25 +555,61 @@ void Pool::release_to_heap(Handle handle) {
   ASSERT(heap_->blocks[index] != 0);
   if (--heap_->blocks[index] > 0) return;
   heap_->index_of.erase(spans_[index]);
+  metadata_bytes_ -= kRegionMetadataBytes;
   drop_index(index);
 }
 
-// Doubles: 4 MiB are copied (1 ms) when a shard grows past 32 GiB, less before.
-bool Pool::grow_tables() {
-  if (span_capacity_ == kSpansMax) return false;
-  uint32_t capacity = span_capacity_ == 0 ? 16 : span_capacity_ * 2;
-  if (capacity > kSpansMax) capacity = kSpansMax;
-  auto* spans = static_cast<uint64_t*>(realloc(spans_, capacity * sizeof(*spans_)));
+// -- the tables
+
+// The lowest free index, so that the tables can shrink. kNone: there is none left, or no memory.
+uint32_t Pool::take_index() {
+  if (indexes_taken_ == kSpansMax) return kNone;
+  // Doubles: 8 MiB are copied (2 ms) when a shard grows past 32 GiB, less before.
+  if (indexes_taken_ == span_capacity_ &&
+      !resize_tables(std::max(2 * span_capacity_, kSpanCapacityMin)))
+    return kNone;
+  uint32_t word = (indexes_taken_ == span_limit_ ? span_limit_ : taken_below_) / 64;
+  while (marks_[word].taken == UINT64_MAX) word++;
+  const uint32_t span = word * 64 + std::countr_one(marks_[word].taken);
+  marks_[word].taken |= uint64_t{1} << span % 64;
+  indexes_taken_++;
+  taken_below_ = span + 1;
+  span_limit_ = std::max(span_limit_, span + 1);
+  return span;
+}
+
+void Pool::drop_index(uint32_t span) {
+  infos_[span] = nullptr;
+  marks_[span / 64].taken &= ~(uint64_t{1} << span % 64);
+  marks_[span / 64].retired &= ~(uint64_t{1} << span % 64);
+  indexes_taken_--;
+  taken_below_ = std::min(taken_below_, span);
+}
+
+void Pool::shrink_tables() {
+  while (span_limit_ > 0 && infos_[span_limit_ - 1] == nullptr) span_limit_--;
+  const uint32_t enough = std::max(std::bit_ceil(span_limit_ + span_limit_ / 4), kSpanCapacityMin);
+  if (enough < span_capacity_) resize_tables(enough);
+}
+
+// False: no memory, and nothing has changed.
+bool Pool::resize_tables(uint32_t capacity) {
+  const auto words = [](size_t indexes) { return (indexes + 63) / 64; };
+  const auto bytes = [&](size_t indexes) {
+    return indexes * (sizeof(uint64_t) + sizeof(Span*)) + words(indexes) * sizeof(Marks);
+  };
+  auto* const spans = static_cast<uint64_t*>(malloc(bytes(capacity)));  // holds all three tables
   if (spans == nullptr) return false;
+  auto* const infos = reinterpret_cast<Span**>(spans + capacity);
+  auto* const marks = reinterpret_cast<Marks*>(infos + capacity);
+  std::copy_n(spans_, span_limit_, spans);
+  std::copy_n(infos_, span_limit_, infos);
+  std::fill(std::copy_n(marks_, words(span_limit_), marks), marks + words(capacity), Marks{});
+  free(spans_);
   spans_ = spans;
-  auto* infos = static_cast<Span**>(realloc(infos_, capacity * sizeof(*infos_)));
-  if (infos == nullptr) return false;
   infos_ = infos;
-  const size_t words = (capacity + 63) / 64, old_words = (span_capacity_ + 63) / 64;
-  auto* retired = static_cast<uint64_t*>(realloc(retired_, words * sizeof(*retired_)));
-  if (retired == nullptr) return false;
-  memset(retired + old_words, 0, (words - old_words) * sizeof(*retired));
-  retired_ = retired;
+  marks_ = marks;
+  metadata_bytes_ += bytes(capacity) - bytes(span_capacity_);
   span_capacity_ = capacity;
   return true;
 }

@@ -15,6 +15,10 @@
 // span goes back to the PagePool. Cost: allocate and release are O(1), about 10 ns; 336 bytes of
 // metadata a span (0.5 %).
 //
+// Half-used runs still take some hundred KiB, which is too much with many shards. There a class has
+// to *earn* runs, by having enough blocks. Until then its blocks lie in sheets, among those of all
+// other sizes (sheet_heap.h). A sheet counts as a short span: it has an index, and can be retired.
+//
 // To empty a thin span, the owner of its blocks retires it, and then moves each block that
 // is_retired(). So the owner has to find its blocks itself (keyspace/defrag/defrag.h).
 //
@@ -31,15 +35,12 @@
 #include <memory>
 #include <span>
 
+#include "memory/sheet_heap.h"
 #include "memory/size_classes.h"
 
 namespace cobnut {
 
 class PagePool;
-
-// Span index (20 bits) . granule of 16 bytes in the span (12 bits): 64 GiB of small blocks a shard.
-using Handle = uint32_t;
-constexpr Handle kNoHandle = UINT32_MAX;
 
 class Pool {
  public:
@@ -72,19 +73,26 @@ class Pool {
   // What release() of the block writes to besides it: for a prefetch.
   const void* release_hint(Handle handle) const;
 
-  size_t used_bytes() const { return used_bytes_; }  // sum of allocated blocks
-  size_t committed_bytes() const;                    // spans held
-  size_t metadata_bytes() const;                     // span table and run headers
+  size_t used_bytes() const { return used_bytes_; }          // sum of allocated blocks
+  size_t committed_bytes() const;                            // spans and sheets held
+  size_t metadata_bytes() const { return metadata_bytes_; }  // span table and run headers
 
   // -- for defragmentation
   static uint32_t span_of(Handle handle) { return handle >> 12; }
   uint32_t span_limit() const { return span_limit_; }  // every span's index is below it
   size_t span_used_bytes(uint32_t span) const;         // 0: no such span
+  size_t span_bytes(uint32_t span) const;              // REQUIRES, as is_oversized(): it exists
+  // The span dates from when the pool had far more. It should be emptied, however full it is.
+  bool is_oversized(uint32_t span) const;
+  // So much of what the sheets waste is not worth moving blocks for.
+  size_t slack_bytes() const;
+  size_t surplus_bytes() const;  // of the spans that would be empty if the others were full
+  void shrink_tables();          // may lower span_limit()
   // A retired span gets no new blocks. It goes back to the PagePool with the last of its blocks.
   void retire(uint32_t span);
   void reopen(uint32_t span);  // it gets new blocks again. Does nothing if it is not retired
   bool is_retired(Handle handle) const {
-    return (retired_[span_of(handle) / 64] >> span_of(handle) % 64 & 1) != 0;
+    return (marks_[span_of(handle) / 64].retired >> span_of(handle) % 64 & 1) != 0;
   }
   // Returns the new place of the block, which keeps its size. kNoHandle: no memory, it stays.
   Handle move(Handle handle);
@@ -93,7 +101,7 @@ class Pool {
   // -- for reports and tests
   struct ClassUse {
     size_t blocks = 0;
-    size_t run_bytes = 0;  // held for them
+    size_t run_bytes = 0;  // held for them; in a sheet, just the block
   };
   // Adds up all runs: about 50 us for 1000 spans.
   void add_use(std::span<ClassUse, kSizeClasses> classes) const;
@@ -102,6 +110,9 @@ class Pool {
   struct Run;
   struct Span;
   struct Heap;
+  struct Marks {  // a bit for each of 64 indexes
+    uint64_t taken, retired;
+  };
 
   Run& run_at(uint32_t run) const;            // by run number: span index . frame
   void prefetch_next(uint32_t number) const;  // of a run; kNone: of none
@@ -114,6 +125,14 @@ class Pool {
   void list_run(uint32_t number);
   void unlist_run(uint32_t number);
 
+  bool has_runs(uint32_t span) const { return infos_[span] != &no_runs_; }
+  bool earns_runs(uint32_t size_class, size_t leniency) const;
+  size_t next_sheet_bytes() const;
+  Handle allocate_with_sheets(uint32_t size_class);
+  bool take_sheet(size_t block_bytes);
+  void drop_sheet(uint32_t sheet);
+  void release_elsewhere(Handle handle);
+
   Handle allocate_from_heap(uint32_t size_class);
   void release_to_heap(Handle handle);
 
@@ -124,22 +143,32 @@ class Pool {
   void list_span(uint32_t span);
   void unlist_span(uint32_t span);
   void change_runs(uint32_t span, int classes);
-  bool grow_tables();
+  bool resize_tables(uint32_t capacity);
 
-  uint64_t* spans_ = nullptr;    // address of each span; of an unused index, the next unused one
-  Span** infos_ = nullptr;       // its runs; nullptr: index not in use
-  uint64_t* retired_ = nullptr;  // bit: the span is retired
-  uint32_t span_capacity_ = 0;
-  uint32_t span_limit_ = 0;  // indexes at and above it were never used
-  uint32_t span_unused_;     // first of the unused indexes below span_limit_
-  uint32_t spans_held_ = 0;
+  static Span no_runs_;  // what infos_ has for a sheet, or a region of malloc. Nobody writes to it
+
+  // What most calls read comes first, and fits into a cache line with the head of sheets_.
+  uint64_t* spans_ = nullptr;  // address of each span
+  Span** infos_ = nullptr;     // its runs; nullptr: index not in use
   size_t used_bytes_ = 0;
-  PagePool& pages_;
-  std::unique_ptr<Heap> heap_;  // nullptr: Source::kPages
+  size_t metadata_bytes_ = 0;
+  uint32_t span_limit_ = 0;  // no index at or above it is in use
+  const bool has_sheets_;
+  SheetHeap sheets_{spans_};
+
   // Runs of a class with a free block, latest first; after them those of retired spans.
   uint32_t partial_[2 * kSizeClasses];
-  uint32_t frames_for_[kSizeClasses] = {};  // in the runs that a request for this class has begun
-  uint32_t roomy_[5];  // spans by the order of the longest run that they still have room for
+  // In the runs that a request for this class has begun, and in its blocks in sheets.
+  uint32_t granules_for_[kSizeClasses] = {};
+
+  PagePool& pages_;
+  std::unique_ptr<Heap> heap_;  // nullptr: Source::kPages
+  Marks* marks_ = nullptr;
+  size_t held_bytes_ = 0;
+  uint32_t span_capacity_ = 0;
+  uint32_t indexes_taken_ = 0;
+  uint32_t taken_below_ = 0;  // all indexes below it are in use
+  uint32_t roomy_[5];         // spans by the order of the longest run that they still have room for
 };
 
 }  // namespace cobnut

@@ -60,13 +60,13 @@ void release(Pool& pool, Model& model, size_t index) {
 void check_spans(const Pool& pool, const Model& model) {
   std::vector<size_t> bytes(pool.span_limit());
   for (const auto& [handle, block] : model.blocks) bytes.at(Pool::span_of(handle)) += block.bytes;
-  size_t spans = 0;
+  size_t held = 0;
   for (uint32_t span = 0; span < pool.span_limit(); span++) {
     REQUIRE(bytes[span] == pool.span_used_bytes(span));
-    spans += bytes[span] != 0;
+    if (bytes[span] != 0) held += pool.span_bytes(span);
   }
   CHECK(model.used == pool.used_bytes());
-  CHECK(spans * kSpanBytes == pool.committed_bytes());  // no empty span is held
+  CHECK(held == pool.committed_bytes());  // no empty span is held
 }
 
 size_t random_size(std::mt19937& random) {
@@ -85,12 +85,13 @@ size_t random_size(std::mt19937& random) {
 }  // namespace
 
 TEST_CASE("random sizes against a model, growing and shrinking") {
-  for (unsigned seed = 1; seed <= 3; seed++) {
+  for (const unsigned shards : {1, 128, 1024}) {
     PagePool pages;
+    pages.set_shards(shards);
     {
       Pool pool(pages);
       Model model;
-      std::mt19937 random(seed);
+      std::mt19937 random(shards);
       for (int i = 0; i < 120'000; i++) {
         const bool grows = i / 20'000 % 2 == 0;
         if (model.handles.empty() || random() % 100 < (grows ? 70u : 32u)) {
@@ -100,7 +101,8 @@ TEST_CASE("random sizes against a model, growing and shrinking") {
         }
         if (i % 20'000 == 19'999) check_spans(pool, model);
       }
-      REQUIRE(pages.mapped_bytes() - pages.free_bytes() == pool.committed_bytes());
+      REQUIRE(pages.mapped_bytes() - pages.free_bytes() - pages.resting_sheet_bytes() ==
+              pool.committed_bytes());
       while (!model.handles.empty()) release(pool, model, random() % model.handles.size());
       CHECK(pool.used_bytes() == 0);
       CHECK(pool.committed_bytes() == 0);
@@ -126,6 +128,8 @@ TEST_CASE("a size gets its fine class only while it is common") {
 
 TEST_CASE("a pool that ends gives back what it still holds") {
   PagePool pages;
+  SUBCASE("only runs") {}
+  SUBCASE("with sheets") { pages.set_shards(128); }
   {
     Pool pool(pages);
     Model model;
@@ -187,6 +191,8 @@ TEST_CASE("committed and metadata stay within 4 % of what is used") {
 
 TEST_CASE("retired spans take no blocks, and go with their last one") {
   PagePool pages;
+  SUBCASE("only runs") {}
+  SUBCASE("with sheets") { pages.set_shards(128); }
   Pool pool(pages);
   Model model;
   std::mt19937 random(3);
@@ -223,6 +229,37 @@ TEST_CASE("retired spans take no blocks, and go with their last one") {
   CHECK(blocks == model.handles.size());
   while (!model.handles.empty()) release(pool, model, model.handles.size() - 1);
   CHECK(pool.committed_bytes() == 0);
+}
+
+TEST_CASE("among many shards, a pool with few blocks of many sizes wastes little") {
+  PagePool pages;
+  pages.set_shards(1024);
+  Pool pool(pages);
+  pool.allocate(100);
+  CHECK(pool.committed_bytes() == kFrameBytes);
+  for (size_t bytes = 2000; bytes > 20; bytes -= bytes / 50 + 1) pool.allocate(bytes);
+  CHECK(pool.committed_bytes() < pool.used_bytes() + (16 << 10));
+}
+
+TEST_CASE("a size earns runs, and goes back to sheets when the pool has shrunk") {
+  PagePool pages;
+  pages.set_shards(1024);
+  Pool pool(pages);
+  std::vector<Handle> handles(20'000), kept;
+  for (Handle& handle : handles) handle = pool.allocate(256);
+  CHECK(pool.span_bytes(Pool::span_of(handles.back())) == kSpanBytes);
+  for (uint32_t span = 0; span < pool.span_limit(); span++) REQUIRE(!pool.is_oversized(span));
+  for (size_t i = 0; i < handles.size(); i++)
+    i % 200 == 0 ? kept.push_back(handles[i]) : pool.release(handles[i]);
+  for (int round = 0; round < 2; round++) {
+    for (uint32_t span = 0; span < pool.span_limit(); span++) {
+      if (pool.span_used_bytes(span) > 0 && pool.is_oversized(span)) pool.retire(span);
+    }
+    for (Handle& handle : kept) handle = pool.is_retired(handle) ? pool.move(handle) : handle;
+  }
+  pool.shrink_tables();
+  for (const Handle handle : kept) CHECK(pool.span_bytes(Pool::span_of(handle)) <= 8 << 10);
+  CHECK(pool.metadata_bytes() < 2048);
 }
 
 TEST_CASE("blocks of malloc under handles, against a model") {
@@ -292,6 +329,8 @@ TEST_CASE("no memory is kNoHandle, and nothing is lost by it") {
 #if defined(__SANITIZE_ADDRESS__)
 TEST_CASE("free blocks are poisoned") {
   PagePool pages;
+  SUBCASE("only runs") {}
+  SUBCASE("with sheets") { pages.set_shards(128); }
   Pool pool(pages);
   const Handle handle = pool.allocate(64);
   char* block = pool.at(handle);

@@ -21,6 +21,10 @@ constexpr size_t kFrameBytes = 4096;
 constexpr size_t kFramesPerSpan = 16;
 constexpr size_t kFrameGranules = kFrameBytes / kGranule;
 
+// Span index (20 bits) . granule of 16 bytes in the span (12 bits): 64 GiB of small blocks a shard.
+using Handle = uint32_t;
+constexpr Handle kNoHandle = UINT32_MAX;
+
 constexpr size_t kCoarseClasses = 16 + 4 * 8;                // to 256 bytes, and four doublings
 constexpr size_t kFineBytesMin = 512, kFineBytesMax = 2176;  // the longest inline value and a key
 

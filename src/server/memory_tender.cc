@@ -4,6 +4,7 @@
 
 #include "executor/admission/eviction.h"
 #include "executor/background/background_eviction.h"
+#include "executor/background/gap_guard.h"
 #include "memory/large.h"
 #include "memory/pages.h"
 
@@ -13,16 +14,27 @@ void MemoryTender::tick() {
   const size_t used = server_.budget.used();
   const size_t limit = limit_if_near();
   const QueryBudget::Stats queries = server_.query_budget.stats();
-  // A look at the heap takes 15 us. It has much free memory only in these two cases.
+  const bool ends_second = ++ticks_ % kTicksPerSecond == 0;
+  if (is_quiet(used, queries.bytes) && server_.budget.withheld() <= withheld_most(limit) &&
+      !ends_second)
+    return;
+  // A look at the heap takes 15 us, and more with many threads. It has much free memory only in
+  // these two cases.
   if (limit > 0) {
     relieve_heap(std::max(kHeapRests / 4, limit / 64));
   } else if (data_has_shrunk(used)) {
     relieve_heap(std::max(kHeapRests, used / 20));
   }
   withhold(limit, queries.bytes - queries.cursor_bytes);
-  if (++ticks_ % kTicksPerSecond != 0) return;
+  if (!ends_second) return;
   decay_heap();
   heap_stats();  // for heap_gaps(), by which long values are moved
+}
+
+bool MemoryTender::is_quiet(size_t used, size_t query_bytes) {
+  const std::pair<size_t, uint64_t> seen{used, server_.sums.sizes().changes};
+  if (std::exchange(seen_, seen) != seen || query_bytes > 0) quiet_from_ = ticks_ + kTicksOfFreeing;
+  return ticks_ >= quiet_from_;
 }
 
 size_t MemoryTender::limit_if_near() {
@@ -41,14 +53,12 @@ bool MemoryTender::data_has_shrunk(size_t used) {
 
 size_t MemoryTender::wasted() const {
   const HeapStats heap = heap_stats();
-  size_t bytes = heap.resident - std::min(heap.resident, heap.allocated);
-  for (const Shard* shard : server_.shards) {
-    const KeyspaceStats& stats = shard->keyspace.stats();
-    // On average half of a shard's newest span was never written, so it is not resident.
-    const size_t held = stats.pool_held.get();
-    bytes += held - std::min(held, stats.pool_used.get() + kSpanBytes / 2);
-  }
-  return bytes + server_.pages.resting_bytes();
+  const auto sizes = server_.sums.sizes();
+  // On average half of a shard's newest span was never written, so it is not resident.
+  const size_t unwritten = server_.pages.has_sheets() ? 0 : server_.shards.size() * kSpanBytes / 2;
+  return heap.resident - std::min(heap.resident, heap.allocated) +
+         (sizes.pool_held - std::min(sizes.pool_held, sizes.pool_used + unwritten)) +
+         server_.pages.resting_bytes() + server_.pages.resting_sheet_bytes();
 }
 
 // In small steps: what was evicted leaves a gap first, and the heap gives it back later. The data
@@ -61,7 +71,8 @@ void MemoryTender::withhold(size_t limit, size_t query_bytes) {
   const size_t step = limit / 256;
   // Half is left to the program itself, and to large values that were just evicted.
   // What queries have freed since the heap was relieved looks like a gap, and must cost no key.
-  const size_t allowed = overhead_most(limit) / 2 + withheld + query_bytes;
+  const size_t allowed =
+      overhead_most(limit) / 2 + overhead_of_threads(server_) + withheld + query_bytes;
   const size_t waste = wasted();
   if (waste > allowed) {
     server_.budget.withhold(std::min(withheld + 2 * step, most));

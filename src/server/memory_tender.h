@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "process/server.h"
 
@@ -26,6 +27,8 @@ class MemoryTender {
   static constexpr uint64_t kTicksOfFreeing = 20;  // what was deleted is freed in slices
   static constexpr size_t kHeapRests = 32 << 20;   // bytes that may be free in the heap
 
+  // Nothing has changed for a while, so one look in a second will do.
+  bool is_quiet(size_t used, size_t query_bytes);
   // maxmemory if the data are close to it, else 0.
   size_t limit_if_near();
   bool data_has_shrunk(size_t used);
@@ -35,7 +38,9 @@ class MemoryTender {
   Server& server_;
   uint64_t ticks_ = 0;
   uint64_t look_until_ = 0;
-  size_t used_most_ = 0;  // since the data have shrunk
+  uint64_t quiet_from_ = 0;
+  std::pair<size_t, uint64_t> seen_;  // the used bytes and the changes, at the last tick
+  size_t used_most_ = 0;              // since the data have shrunk
 };
 
 }  // namespace cobnut

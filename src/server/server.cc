@@ -114,7 +114,12 @@ Status fit_descriptors(Options& options, size_t threads) {
   return Ok{};
 }
 
-void warn_of_threads(size_t threads, size_t cpus) {
+void explain_threads(const Options& options, size_t threads, size_t cpus) {
+  if (threads < loop_count(options.threads, cpus, 0)) {
+    log::info("server",
+              "threads=%zu on %zu CPUs, because maxmemory is small: set threads to have more",
+              threads, cpus);
+  }
   if (threads <= cpus) return;
   log::warning("server",
                "threads=%zu is more than the %zu CPUs there are: a loop that is put aside while it "
@@ -203,6 +208,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .budget = server.budget,
       .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
   static_assert(kShardsMax <= ShardMap::kCountMax);
+  server.pages.set_shards(count);
   server.shards.build(count, setup);
   for (Shard* shard : server.shards)
     shard->keyspace.require_permit_while([&server] { return server.lifecycle.has_data(); });
@@ -502,10 +508,10 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   Background background(options);
   if (!prepare_process(line, options, background)) return 1;
   const size_t cpus = available_cpus();
-  const size_t threads = loop_count(options.threads, cpus);
+  const size_t threads = loop_count(options.threads, cpus, options.maxmemory);
   if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
     return fail_start(options, fitted.error());
-  warn_of_threads(threads, cpus);
+  explain_threads(options, threads, cpus);
 
   set_command_table(&commands);
   set_min_block_bytes(options.memory_min_block_size);

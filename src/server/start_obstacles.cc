@@ -51,7 +51,7 @@ Status try_logfile(const Options& options) {
 }
 
 Status try_descriptors(const Options& options) {
-  const size_t threads = loop_count(options.threads, available_cpus());
+  const size_t threads = loop_count(options.threads, available_cpus(), options.maxmemory);
   return room_for_clients(options, threads) > 0 ? Status(Ok{}) : too_few_descriptors(threads);
 }
 

@@ -38,8 +38,10 @@ double cgroup_cpus(const std::string& root) {
   return least;
 }
 
-size_t loop_count(int64_t threads, size_t cpus) {
-  constexpr size_t kThreadsMax = 256;
+size_t loop_count(int64_t threads, size_t cpus, size_t maxmemory) {
+  constexpr size_t kThreadsMax = 256, kAlwaysAfforded = 4;
+  if (maxmemory != 0)
+    cpus = std::min(cpus, std::max(maxmemory / kMemoryPerThreadMin, kAlwaysAfforded));
   return std::min(threads > 0 ? static_cast<size_t>(threads) : cpus, kThreadsMax);
 }
 

@@ -13,8 +13,12 @@ namespace cobnut {
 // least 1.
 size_t available_cpus();
 
-// How many loops the option `threads` asks for; 0 asks for one on each CPU.
-size_t loop_count(int64_t threads, size_t cpus);
+// Bytes of maxmemory for each thread of the default. A thread takes up to an eighth of that.
+constexpr size_t kMemoryPerThreadMin = 4 << 20;
+
+// How many loops the option `threads` asks for; 0 asks for one on each CPU, as far as `maxmemory`
+// is worth it.
+size_t loop_count(int64_t threads, size_t cpus, size_t maxmemory);
 
 // How many CPUs the process's cgroup and those above it allow; INFINITY: they set no limit. `root`
 // goes before /proc and /sys, for tests.

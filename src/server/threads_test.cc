@@ -8,6 +8,14 @@
 
 namespace cobnut {
 
+TEST_CASE("threads: a small maxmemory lowers only the default") {
+  CHECK(loop_count(0, 64, 0) == 64);
+  CHECK(loop_count(0, 64, 100 << 20) == 25);
+  CHECK(loop_count(0, 64, 1 << 20) == 4);
+  CHECK(loop_count(0, 2, 1 << 20) == 2);
+  CHECK(loop_count(64, 2, 1 << 20) == 64);
+}
+
 TEST_CASE("cgroup version 2: the lowest number of CPUs on the way up counts") {
   const SystemRoot root;
   CHECK(std::isinf(cgroup_cpus(root.path())));

@@ -6,7 +6,7 @@
 #include "keyspace/keyspace.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
-#include "memory/pages.h"
+#include "memory/size_classes.h"
 
 namespace cobnut {
 namespace {
@@ -17,10 +17,10 @@ constexpr int64_t kTickMost = 500;  // us: for so long the loop's own clients ma
 
 void DefragPace::begin(const Options& options, size_t shards, bool full) {
   lower_ = options.active_defrag_threshold_lower / (full ? 4 : 1);
-  // With many shards a share would be less than a span, and so little waste frees none.
+  // With many shards a share would be less than a sheet, and so little waste frees none.
   const size_t ignored = options.active_defrag_ignore_bytes;
   limits_ = {.on = options.activedefrag,
-             .ignore_bytes = std::max(ignored / shards, std::min(ignored / 16, kSpanBytes)),
+             .ignore_bytes = std::max(ignored / shards, std::min(ignored / 16, kFrameBytes)),
              .lower_percent = static_cast<uint64_t>(lower_)};
   const HeapGaps gaps = heap_gaps();
   const bool is_thin =

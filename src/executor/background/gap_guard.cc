@@ -21,8 +21,9 @@ constexpr size_t kGrowthPerMs = 8 << 20;  // bytes: no loop makes memory residen
 constexpr size_t kLookMsMax = 100;
 constexpr int64_t kGuardSliceUs = 250;        // for so long a shard is held at a time
 constexpr size_t kGrowthPerSlice = 32 << 10;  // bytes: half of a span
-constexpr size_t kHaste = 8;        // times as many slices in the last quarter of the overhead
-constexpr size_t kSlicesMax = 256;  // of one look
+constexpr size_t kHaste = 8;            // times as many slices in the last quarter of the overhead
+constexpr size_t kSlicesMax = 256;      // of one look
+constexpr size_t kShardsPerSlice = 64;  // so many with little work count as one slice
 
 // Frees what was deleted, and moves entries together. False: nothing more is due.
 bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
@@ -39,7 +40,8 @@ void GapGuard::look(int64_t now_ms) {
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
   const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps
-  const size_t mark = std::max(limit, server_.budget.used()) + of_tier + overhead / 2;
+  const size_t mark = std::max(limit, server_.budget.used()) + of_tier +
+                      overhead_of_threads(server_) + overhead / 2;
   const size_t resident = resident_bytes();
   const size_t before = std::exchange(resident_before_, resident);
   const size_t quiet_ms = (mark - std::min(mark, resident)) / (kGrowthPerMs * server_.loops.size());
@@ -56,14 +58,14 @@ void GapGuard::look(int64_t now_ms) {
 void GapGuard::empty_spans(size_t gaps_kept, size_t slices) {
   const size_t count = server_.shards.size();
   const DefragLimits limits{.on = server_.options.current().activedefrag,
-                            .ignore_bytes = std::max(gaps_kept / count, kSpanBytes)};
+                            .ignore_bytes = std::max(gaps_kept / count, kFrameBytes)};
   for (size_t passed = 0; passed < count && slices > 0;) {
     const HeldShards held(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
     if (held.entered() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {
       slices--;
     } else {
       next_shard_ = (next_shard_ + 1) % count;
-      passed++;
+      if (++passed % kShardsPerSlice == 0) slices--;
     }
   }
 }

@@ -18,6 +18,11 @@
 
 namespace cobnut {
 
+// Each further thread may add 512 KiB to the process (docs/SIZING.md). It needs about half itself.
+inline size_t overhead_of_threads(const Server& server) {
+  return server.loops.empty() ? 0 : (server.loops.size() - 1) * (256 << 10);
+}
+
 class GapGuard {
  public:
   GapGuard(Server& server, LoopPort& loop) : server_(server), loop_(loop) {}

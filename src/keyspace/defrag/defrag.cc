@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/prefetch.h"
-#include "memory/pages.h"
 
 namespace cobnut {
 namespace {
@@ -13,8 +12,6 @@ constexpr uint32_t kSpansPerStep = 32;
 constexpr uint32_t kLinesPerStep = 8;  // up to 80 entries
 // A round that gained nothing is tried again after 900 calls of due(), one or two minutes.
 constexpr size_t kForgetting = 4096;
-// What a full span has in blocks. The rest is lost to runs that are not full.
-constexpr size_t kFullBytes = kSpanBytes / 100 * 97;
 
 }  // namespace
 
@@ -24,6 +21,7 @@ bool Defrag::due(const DefragLimits& limits) {
   const size_t waste_now = waste();
   waste_stays_ = std::min(waste_stays_ - waste_stays_ / kForgetting, waste_now);
   underway_ = waste_now > (underway_ ? limits.ignore_bytes / 4 : limits.ignore_bytes) &&
+              waste_now > pool_.slack_bytes() &&
               waste_now > pool_.used_bytes() / 100 * limits.lower_percent &&
               waste_now > waste_stays_ + waste_stays_ / 4;
   return underway_;
@@ -36,7 +34,7 @@ void Defrag::step(const DefragLimits& limits) {
       held_before_ = pool_.committed_bytes();
       used_before_ = pool_.used_bytes();
       retired_ = 0;
-      memset(spans_by_fill_, 0, sizeof(spans_by_fill_));
+      memset(frames_by_fill_, 0, sizeof(frames_by_fill_));
       return begin(Phase::kSurvey);
     case Phase::kSurvey:
       return survey();
@@ -61,18 +59,18 @@ void Defrag::survey() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) {
     const size_t used = pool_.span_used_bytes(span_);
-    if (used > 0) spans_by_fill_[std::min<size_t>(used * kFills / kSpanBytes, kFills - 1)]++;
+    if (used == 0) continue;
+    const size_t bytes = pool_.span_bytes(span_);
+    frames_by_fill_[std::min<size_t>(used * kFills / bytes, kFills - 1)] += bytes / kFrameBytes;
   }
   if (span_ == pool_.span_limit()) choose();
 }
 
 void Defrag::choose() {
-  const size_t held = pool_.committed_bytes() / kSpanBytes;
-  const size_t needed = pool_.used_bytes() / kFullBytes + 1;
-  auto surplus = static_cast<uint32_t>(held - std::min(held, needed));
+  auto surplus = static_cast<uint32_t>(pool_.surplus_bytes() / kFrameBytes);
   fill_retired_ = 0;
-  while (fill_retired_ < kFills - 1 && spans_by_fill_[fill_retired_] <= surplus) {
-    surplus -= spans_by_fill_[fill_retired_++];
+  while (fill_retired_ < kFills - 1 && frames_by_fill_[fill_retired_] <= surplus) {
+    surplus -= frames_by_fill_[fill_retired_++];
   }
   last_retired_ = surplus;
   begin(Phase::kRetire);
@@ -82,14 +80,16 @@ void Defrag::retire() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) {
     const size_t used = pool_.span_used_bytes(span_);
-    const size_t fill = used * kFills / kSpanBytes;
-    if (used == 0 || fill > fill_retired_) continue;
-    if (fill == fill_retired_) {
-      if (last_retired_ == 0) continue;
-      last_retired_--;
+    if (used == 0) continue;
+    const size_t bytes = pool_.span_bytes(span_), fill = used * kFills / bytes;
+    const auto frames = static_cast<uint32_t>(bytes / kFrameBytes);
+    if (fill == fill_retired_ && last_retired_ > 0) {
+      last_retired_ -= std::min(last_retired_, frames);
+    } else if (fill >= fill_retired_ && !pool_.is_oversized(span_)) {
+      continue;
     }
     pool_.retire(span_);
-    retired_++;
+    retired_ += frames;
   }
   if (span_ == pool_.span_limit()) begin(retired_ > 0 ? Phase::kMove : Phase::kReopen);
 }
@@ -147,11 +147,12 @@ void Defrag::reopen() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
   for (; span_ < end; span_++) pool_.reopen(span_);
   if (span_ < pool_.span_limit()) return;
+  pool_.shrink_tables();
   // Without a gain the next round would try the same. Spans for new keys do not count. Deletes
   // merge segments, and the round has missed keys then: another one may gain more.
   const size_t used = pool_.used_bytes();
   const size_t grown = std::max(used, used_before_) - used_before_;
-  const bool gained = pool_.committed_bytes() + retired_ * kSpanBytes / 4 < held_before_ + grown;
+  const bool gained = pool_.committed_bytes() + retired_ * kFrameBytes / 4 < held_before_ + grown;
   const bool missed = used < used_before_ - used_before_ / 64;
   waste_stays_ = gained || missed ? 0 : waste();
   phase_ = Phase::kIdle;

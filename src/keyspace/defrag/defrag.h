@@ -71,11 +71,11 @@ class Defrag {
   size_t used_before_ = 0;
   size_t waste_stays_ = 0;  // so much a round could not mend; falls with time, for another try
 
-  uint32_t span_ = 0;               // where survey(), retire() and reopen() go on
-  uint32_t spans_by_fill_[kFills];  // in 64ths of a span
-  uint32_t fill_retired_ = 0;       // emptier spans are retired, and of this fill so many more:
+  uint32_t span_ = 0;                // where survey(), retire() and reopen() go on
+  uint32_t frames_by_fill_[kFills];  // of the spans that are so many 64ths full
+  uint32_t fill_retired_ = 0;        // emptier spans are retired, and of this fill so many frames:
   uint32_t last_retired_ = 0;
-  uint32_t retired_ = 0;
+  uint32_t retired_ = 0;  // frames
 
   uint32_t class_ = 0;    // where move() goes on: from the last segment of a class to the first
   uint32_t segment_ = 0;  // the one before this

@@ -14,6 +14,8 @@ namespace cobnut {
 namespace {
 
 constexpr uint32_t kItemsPerChunk = 20;
+constexpr size_t kHeapItemsMax = 2048;     // 8 for each slot of a level
+constexpr size_t kHeapGrowthMin = 16;      // items
 constexpr uint32_t kItemsMovedMax = 4096;  // in one piece: about 30 us
 
 uint32_t slot_at(Tick tick, uint32_t level) { return tick >> (8 * level) & 255; }
@@ -47,7 +49,7 @@ Wheel::~Wheel() {
   }
   delete_list(due_);
   delete_list(moving_);
-  ASSERT_EQ(bytes_, 0u);
+  ASSERT_EQ(bytes_, heap_.capacity() * sizeof(HeapItem));
 }
 
 Tick Wheel::tick_of(int64_t deadline_ms) const {
@@ -65,7 +67,7 @@ Tick Wheel::passed_tick(int64_t now_ms) const {
 }
 
 void Wheel::add(Tick tick, uint64_t item) {
-  place(tick, item);
+  items_ < kHeapItemsMax ? add_to_heap(tick, item) : place(tick, item);
   items_++;
 }
 
@@ -110,12 +112,14 @@ void Wheel::start_anew(int64_t now_ms) {
   origin_ms_ = now_ms;
   now_ = 0;
   renewed_ = 0;
+  renews_heap_ = true;
   keeps_origin_ = false;
 }
 
 void Wheel::renew() {
   if (renewed_ != kLevels * kSlots) return;  // it is going on already
   renewed_ = 0;
+  renews_heap_ = true;
   keeps_origin_ = true;
   generation_ ^= 1;
 }
@@ -123,6 +127,8 @@ void Wheel::renew() {
 // An item that is added meanwhile may lie in a slot that is still to be emptied. It fires early
 // then, once: its slot is behind us when it is added again.
 bool Wheel::detach_old() {
+  if (renews_heap_) detach_heap();
+  if (due_ != nullptr) return true;
   while (renewed_ < kLevels * kSlots) {
     const uint32_t level = renewed_ / kSlots, slot = renewed_ % kSlots;
     renewed_++;
@@ -138,8 +144,11 @@ size_t Wheel::take(int64_t now_ms, Due* out, size_t limit) {
   if (due_ == nullptr && misplaced(now_ms)) start_anew(now_ms);
   const Tick target = passed_tick(now_ms);
   while (due_ == nullptr && (keeps_origin_ || !detach_old())) {
-    Event event;
-    if (!next_event(&event) || event.tick > target) {
+    Event event{};
+    const bool is_due = next_event(&event) && event.tick <= target;
+    if (!heap_.empty() && (is_due ? heap_[0].tick < event.tick : heap_[0].tick <= target))
+      return take_from_heap(out, limit);
+    if (!is_due) {
       if (detach_old()) break;
       now_ = target;  // nothing lies between: every item keeps its level
       return 0;
@@ -189,12 +198,58 @@ bool Wheel::next_event(Event* event) const {
 int64_t Wheel::next_ms() const {
   if (items_ == 0) return INT64_MAX;
   if (due_ != nullptr || moving_ != nullptr || renewed_ < kLevels * kSlots) return ms_of(now_);
-  Event event;
-  ASSERT(next_event(&event));
-  return ms_of(event.tick);
+  Event event{.tick = kTickHorizon};
+  if (items_ > heap_.size()) ASSERT(next_event(&event));
+  return ms_of(heap_.empty() ? event.tick : std::clamp(Tick{heap_[0].tick}, now_, event.tick));
 }
 
 size_t Wheel::memory_bytes() const { return sizeof(*this) + bytes_; }
+
+// -- the heap
+
+void Wheel::add_to_heap(Tick tick, uint64_t item) {
+  if (heap_.size() == heap_.capacity())
+    set_heap_capacity(heap_.size() + std::max(heap_.size() / 4, kHeapGrowthMin));
+  heap_.push_back({item, tick});
+  std::push_heap(heap_.begin(), heap_.end());
+}
+
+// REQUIRES: its first item is due, and comes before those of all slots.
+size_t Wheel::take_from_heap(Due* out, size_t limit) {
+  now_ = std::max(now_, Tick{heap_[0].tick});
+  size_t taken = 0;
+  while (taken < limit && !heap_.empty() && heap_[0].tick <= now_) {
+    out[taken++] = {heap_[0].item, heap_[0].tick};
+    std::pop_heap(heap_.begin(), heap_.end());
+    heap_.pop_back();
+  }
+  items_ -= taken;
+  if (heap_.empty() || heap_.capacity() > 2 * (heap_.size() + kHeapGrowthMin))
+    set_heap_capacity(heap_.size());
+  return taken;
+}
+
+// All its items fire next.
+void Wheel::detach_heap() {
+  for (const HeapItem& each : heap_) {
+    if (due_ == nullptr || due_->count == kItemsPerChunk) due_ = new_chunk(due_);
+    due_->ticks[due_->count] = each.tick;
+    due_->items[due_->count++] = each.item;
+  }
+  heap_.clear();
+  set_heap_capacity(0);
+  renews_heap_ = false;
+}
+
+void Wheel::set_heap_capacity(size_t items) {
+  std::vector<HeapItem> fitted;
+  fitted.reserve(items);
+  fitted.assign(heap_.begin(), heap_.end());
+  bytes_ += (fitted.capacity() - heap_.capacity()) * sizeof(HeapItem);
+  heap_.swap(fitted);
+}
+
+// -- chunks
 
 Wheel::Chunk* Wheel::detach(uint32_t level, uint32_t slot) {
   Chunk* list = std::exchange((*levels_[level])[slot], nullptr);

@@ -13,6 +13,9 @@
 // table then looks at its keys and arms them again. That costs as much for each item as it costs to
 // expire a key, in the slices of the caller.
 //
+// A few items would take a chunk each, in every shard. So while the wheel has few, new items go into
+// a binary heap instead of the slots, at 12 to 15 bytes each.
+//
 // Cost: O(1) and 12.8 bytes an item, in chunks of 256 bytes, and 2 KiB for each level that has
 // items. Owner: the thread that holds the shard.
 #pragma once
@@ -22,6 +25,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <vector>
 
 namespace cobnut {
 
@@ -78,6 +82,16 @@ class Wheel {
     Tick tick;
   };
 
+  struct [[gnu::packed]] HeapItem {
+    uint64_t item;
+    Tick tick;
+    bool operator<(const HeapItem& other) const { return tick > other.tick; }  // earliest on top
+  };
+
+  void add_to_heap(Tick tick, uint64_t item);
+  size_t take_from_heap(Due* out, size_t limit);
+  void detach_heap();
+  void set_heap_capacity(size_t items);
   Tick passed_tick(int64_t now_ms) const;
   int64_t ms_of(Tick tick) const { return origin_ms_ + int64_t{tick} * kWheelTickMs; }
   void place(Tick tick, uint64_t item);
@@ -91,14 +105,16 @@ class Wheel {
   Chunk* delete_chunk(Chunk* chunk);
   void delete_list(Chunk* list);
 
+  size_t bytes_ = 0;  // of chunks, levels and the heap
   int64_t origin_ms_;
   Tick now_ = 0;  // items of it and before lie in its slot of level 0; all ticks before it are done
   size_t items_ = 0;
-  size_t bytes_ = 0;         // of chunks and levels
+  std::vector<HeapItem> heap_;
   Chunk* due_ = nullptr;     // out of their slot, of tick now_ or before
   Chunk* moving_ = nullptr;  // out of a slot of a higher level whose time began at now_
   uint32_t generation_ = 0;
   bool keeps_origin_ = false;  // renewed, not started anew: what is due goes first
+  bool renews_heap_ = false;   // the heap may hold items of before
   // Slots of all levels that were emptied since the wheel was renewed or started anew; until it is
   // all of them, the others may hold items of before.
   uint32_t renewed_ = kLevels * kSlots;

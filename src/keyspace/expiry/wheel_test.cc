@@ -33,6 +33,20 @@ int64_t random_span(std::mt19937_64& random, int64_t most) {
 
 }  // namespace
 
+TEST_CASE("few items take little memory, and fire in order with the many that follow") {
+  Wheel wheel(kOrigin);
+  for (Tick i = 0; i < 5000; i++) {
+    if (i == 100) CHECK(wheel.memory_bytes() < sizeof(Wheel) + 1600);
+    wheel.add(i * 7919 % 5000 * 100, i);
+  }
+  Tick next = 0;
+  wheel.advance(kOrigin + 500'000 * kWheelTickMs, SIZE_MAX, [&](uint64_t, Tick tick) {
+    CHECK(tick == next);
+    next += 100;
+  });
+  CHECK(next == 500'000);
+}
+
 TEST_CASE("deadlines become ticks: rounded up, clamped") {
   const Wheel wheel(kOrigin);
   CHECK(wheel.tick_of(kOrigin) == 0);

@@ -1,8 +1,10 @@
 // The memory for the segments of one shard. The segments of each class stand in spans of 64 KiB
 // without a gap: when one is freed, the last of its class moves into its place, and its owner is
 // told. All segments of a table grow at about the same time, so without this the places of the
-// smaller ones would stay unused: 11 to 15 bytes a key instead of 7.4 to 9.2. Owner: the thread
-// that holds the shard.
+// smaller ones would stay unused: 11 to 15 bytes a key instead of 7.4 to 9.2.
+//
+// With many shards the unused parts of their spans would add up. There each of the first segments
+// of a class is a sheet (memory/sheets.h). Owner: the thread that holds the shard.
 #pragma once
 
 #include <vector>
@@ -14,7 +16,7 @@ namespace cobnut {
 
 class SegmentStore {
  public:
-  explicit SegmentStore(PagePool& pages) : pages_(pages) {}
+  explicit SegmentStore(PagePool& pages);
   ~SegmentStore();
   SegmentStore(const SegmentStore&) = delete;
   SegmentStore& operator=(const SegmentStore&) = delete;
@@ -28,22 +30,21 @@ class SegmentStore {
 
   // For a walk over all segments. They stand in no order, and move when one is released.
   uint32_t count(SegmentClass segment_class) const {
-    return classes_[static_cast<uint32_t>(segment_class)].count;
+    return counts_[static_cast<uint32_t>(segment_class)];
   }
   Segment* at(SegmentClass segment_class, uint32_t index) const;  // REQUIRES: index < count()
   uint64_t lines() const;                                         // of all segments
 
   size_t used_bytes() const;       // segments in use
-  size_t committed_bytes() const;  // spans held
+  size_t committed_bytes() const;  // sheets and spans held
 
  private:
-  struct Class {
-    std::vector<char*> spans;
-    uint32_t count = 0;
-  };
+  size_t capacity(SegmentClass segment_class) const;  // segments that its pieces have room for
 
+  uint32_t counts_[kSegmentClasses] = {};
+  const uint32_t sheets_max_;                   // of a class
+  std::vector<char*> pieces_[kSegmentClasses];  // its sheets, and then its spans
   PagePool& pages_;
-  Class classes_[kSegmentClasses];
 };
 
 }  // namespace cobnut

@@ -1,0 +1,50 @@
+// Sheets of one size. A sheet is a part of a span, and neighbouring sheets belong to any shards.
+// With many shards, whole spans would leave too much unused in each. Sheets lie side by side, so
+// their pages fill up, and move onto huge pages.
+//
+// A span goes back to the PagePool with its last sheet. The free sheets of other spans stay
+// resident until give_back().
+//
+// Any thread. Its mutex may be taken while a shard is held (I17), and before that of the PagePool.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "base/mutex.h"
+
+namespace cobnut {
+
+class PagePool;
+
+class Sheets {
+ public:
+  // REQUIRES: a span holds 2 to 16 sheets.
+  Sheets(PagePool& pages, size_t sheet_bytes);
+
+  size_t sheet_bytes() const { return sheet_bytes_; }
+  char* allocate();  // at a multiple of sheet_bytes() in its span. nullptr: no memory
+  void release(char* sheet);
+
+  size_t resting_bytes() const;  // of free sheets that may be resident
+  // Gives back the memory of the free sheets, except for a few. Outside of any shard.
+  void give_back(int64_t deadline_us);
+
+ private:
+  using Spans = std::map<char*, uint32_t>;  // by address: a bit for each free sheet
+
+  bool give_back_span();
+
+  PagePool& pages_;
+  const size_t sheet_bytes_;
+  const uint32_t all_sheets_;  // of a span
+  mutable Mutex mutex_;
+  // A span without a free sheet is in neither.
+  Spans resting_ GUARDED_BY(mutex_);
+  Spans given_back_ GUARDED_BY(mutex_);
+  size_t sheets_resting_ GUARDED_BY(mutex_) = 0;
+  size_t sheets_used_ GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace cobnut
