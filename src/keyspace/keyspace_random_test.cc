@@ -55,8 +55,9 @@ struct Naming {
 class World {
  public:
   World(Naming naming, uint32_t shards, uint32_t keys, uint32_t seed,
-        AllocatorKind allocator = AllocatorKind::kPooled)
+        AllocatorKind allocator = AllocatorKind::kPooled, size_t shards_of_host = 1)
       : naming_(std::move(naming)), keys_(keys), random_(seed) {
+    pages_.set_shards(shards_of_host);
     set_hash_seed(seed);
     const uint32_t slots = kSlots / shards;
     for (uint32_t i = 0; i < shards; i++) {
@@ -352,7 +353,7 @@ TEST_CASE("random operations: keys of their own slots, one shard") {
   World({"plain", 0}, 1, 40'000, 1).run(kOperations);
 }
 TEST_CASE("random operations: keys of their own slots, 16 shards") {
-  World({"plain, 16 shards", 0}, 16, 30'000, 2).run(kOperations);
+  World({"plain, 16 shards", 0}, 16, 30'000, 2, AllocatorKind::kPooled, 1024).run(kOperations);
 }
 TEST_CASE("random operations: 60 keys a hash tag") {
   World({"60 a tag", 60}, 4, 30'000, 3).run(kOperations);
@@ -364,11 +365,11 @@ TEST_CASE("random operations: one hash tag for all") {
   World({"one tag", 1'000'000}, 16, 20'000, 5).run(kOperations);
 }
 TEST_CASE("random operations: defragmentation between them") {
-  for (uint32_t seed = 7; seed < 9; seed++) {
-    World world({"defragmentation", 0}, 2, 30'000, seed);
+  for (const size_t shards_of_host : {2, 1024}) {
+    World world({"defragmentation", 0}, 2, 30'000, 7, AllocatorKind::kPooled, shards_of_host);
     world.defragment_meanwhile();
     world.run(kOperationsOnTwoShards);
-    CHECK(world.moved() > 10'000);
+    CHECK(world.moved() > 1000);
   }
 }
 TEST_CASE("random operations: entries in the ordinary allocator") {

@@ -20,7 +20,8 @@ void Upkeep::drop_needless_items() {
   constexpr size_t kFew = 32;
   const SegmentStore& segments = parts_.segments;
   const size_t cells =
-      size_t{kCells} * (segments.count(SegmentClass::kSmall) + segments.count(SegmentClass::kBig));
+      size_t{kCells} * (segments.count(SegmentClass::kTiny) + segments.count(SegmentClass::kSmall) +
+                        segments.count(SegmentClass::kBig));
   if (parts_.wheel.items() > 2 * cells + kFew) parts_.wheel.renew();
 }
 

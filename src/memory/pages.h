@@ -70,13 +70,13 @@ class PagePool {
   void set_shards(size_t shards) { shards_ = shards; }  // REQUIRES: no shard exists yet
   size_t shards() const { return shards_; }
   bool has_sheets() const { return shards_ > 16; }
-  // REQUIRES: `bytes` is a power of two from 4 to 32 KiB, or kOddSheetBytes.
+  // REQUIRES: `bytes` is a power of two from 2 to 32 KiB, or kOddSheetBytes.
   Sheets& sheets(size_t bytes);
   size_t resting_sheet_bytes() const;
   // Parts of a hollow span are not resident, so its page must stay off huge pages.
   void set_hollow(char* span, bool hollow);
 
-  static constexpr size_t kOddSheetBytes = 93 * 64;  // the larger segment of a table
+  static constexpr size_t kOddSheetBytes = 93 * 64;  // the largest segment of a table
   static constexpr size_t kRestingMost = 32 * 1024 * 1024;
   static constexpr const char* kHugePagesSetting = "/sys/kernel/mm/transparent_hugepage/enabled";
 
@@ -118,7 +118,8 @@ class PagePool {
   const size_t spans_per_page_;
   const std::string huge_pages_;
   size_t shards_ = 1;
-  std::array<Sheets, 5> sheets_{{{*this, 4 << 10},
+  std::array<Sheets, 6> sheets_{{{*this, 2 << 10},
+                                 {*this, 4 << 10},
                                  {*this, 8 << 10},
                                  {*this, 16 << 10},
                                  {*this, 32 << 10},

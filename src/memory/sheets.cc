@@ -14,8 +14,10 @@
 namespace cobnut {
 
 Sheets::Sheets(PagePool& pages, size_t sheet_bytes)
-    : pages_(pages), sheet_bytes_(sheet_bytes), all_sheets_((1u << kSpanBytes / sheet_bytes) - 1) {
-  ASSERT(kSpanBytes / sheet_bytes >= 2 && kSpanBytes / sheet_bytes <= 16);
+    : pages_(pages),
+      sheet_bytes_(sheet_bytes),
+      all_sheets_((uint64_t{1} << kSpanBytes / sheet_bytes) - 1) {
+  ASSERT(kSpanBytes / sheet_bytes >= 2 && kSpanBytes / sheet_bytes <= 32);
 }
 
 // Sheets are taken from the first spans and given back from the last.
@@ -46,7 +48,7 @@ char* Sheets::allocate() {
 void Sheets::release(char* sheet) {
   const size_t offset = reinterpret_cast<uintptr_t>(sheet) % kSpanBytes;
   char* const span = sheet - offset;
-  const uint32_t bit = 1u << offset / sheet_bytes_;
+  const uint64_t bit = uint64_t{1} << offset / sheet_bytes_;
   poison(sheet, sheet_bytes_);
   const MutexLock lock(mutex_, MutexLock::Spinning{});
   if (auto hollow = given_back_.extract(span)) {
@@ -54,7 +56,7 @@ void Sheets::release(char* sheet) {
     resting_.insert(std::move(hollow));
     pages_.set_hollow(span, false);
   }
-  uint32_t& free = resting_[span];
+  uint64_t& free = resting_[span];
   ASSERT_EQ(free & bit, 0u);  // else released twice
   free |= bit;
   sheets_resting_++;
@@ -80,7 +82,7 @@ bool Sheets::give_back_span() {
   const MutexLock lock(mutex_);
   if (sheets_resting_ <= std::max(8 * kSpanBytes / sheet_bytes_, sheets_used_ / 128)) return false;
   char* const span = resting_.rbegin()->first;
-  uint32_t free = resting_.rbegin()->second;
+  uint64_t free = resting_.rbegin()->second;
   given_back_.insert(resting_.extract(span));
   sheets_resting_ -= std::popcount(free);
   pages_.set_hollow(span, true);

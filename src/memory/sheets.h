@@ -20,7 +20,7 @@ class PagePool;
 
 class Sheets {
  public:
-  // REQUIRES: a span holds 2 to 16 sheets.
+  // REQUIRES: a span holds 2 to 32 sheets.
   Sheets(PagePool& pages, size_t sheet_bytes);
 
   size_t sheet_bytes() const { return sheet_bytes_; }
@@ -32,13 +32,13 @@ class Sheets {
   void give_back(int64_t deadline_us);
 
  private:
-  using Spans = std::map<char*, uint32_t>;  // by address: a bit for each free sheet
+  using Spans = std::map<char*, uint64_t>;  // by address: a bit for each free sheet
 
   bool give_back_span();
 
   PagePool& pages_;
   const size_t sheet_bytes_;
-  const uint32_t all_sheets_;  // of a span
+  const uint64_t all_sheets_;  // of a span
   mutable Mutex mutex_;
   // A span without a free sheet is in neither.
   Spans resting_ GUARDED_BY(mutex_);

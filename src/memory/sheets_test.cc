@@ -11,7 +11,7 @@
 namespace cobnut {
 
 TEST_CASE("free sheets are given back without harm to their neighbours, and are used again") {
-  for (const size_t bytes : {size_t{4096}, PagePool::kOddSheetBytes, size_t{32768}}) {
+  for (const size_t bytes : {size_t{2048}, PagePool::kOddSheetBytes, size_t{32768}}) {
     PagePool pages;
     Sheets& sheets = pages.sheets(bytes);
     std::vector<char*> all(kSpanBytes / bytes * 64);

@@ -126,7 +126,7 @@ bool Rebuild::fill(Position base, uint32_t depth, SegmentClass smallest, Item* b
     leaves_.push_back({base, depth, nullptr});
     return true;
   }
-  for (SegmentClass c : {SegmentClass::kSmall, SegmentClass::kBig}) {
+  for (SegmentClass c : {SegmentClass::kTiny, SegmentClass::kSmall, SegmentClass::kBig}) {
     if (c < smallest || static_cast<size_t>(end - begin) > slots_of_class(c)) continue;
     const Fit result = fit(base, depth, c, begin, end);
     if (result != Fit::kTooFull) return result == Fit::kYes;

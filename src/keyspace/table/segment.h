@@ -1,5 +1,5 @@
 // Where the table keeps its keys: in lines of one cache line each, with room for 10 keys, and in
-// segments of 64 or 93 lines.
+// segments of 64 or 93 lines. With very many shards, the only segment of a table may have 32.
 //
 // The position of a key says which line is its home (home_of). Higher positions have later homes,
 // so the lines are in the order of the keys. A key is in one of three places:
@@ -96,12 +96,12 @@ inline void for_bits(uint32_t bits, F f) {
 
 // -- the segment
 
-enum class SegmentClass : uint8_t { kSmall, kBig };
-constexpr uint32_t kSegmentClasses = 2;
+enum class SegmentClass : uint8_t { kTiny, kSmall, kBig };
+constexpr uint32_t kSegmentClasses = 3;
 // Lines, the header included. 93, because eleven such segments fill a span of 64 KiB except for 64
 // bytes, and because two steps of growth leave the fewest lines empty if each is by the square root
 // of two: 64 to 93, and 93 to 128.
-constexpr uint32_t kSegmentLines[kSegmentClasses] = {64, 93};
+constexpr uint32_t kSegmentLines[kSegmentClasses] = {32, 64, 93};
 constexpr uint32_t homes_of(SegmentClass c) {
   return kSegmentLines[static_cast<uint32_t>(c)] - 1 - kStashLines;
 }
@@ -152,7 +152,8 @@ class SegmentRef {
   static SegmentRef empty(uint32_t depth) { return SegmentRef(depth); }
   static SegmentRef of(const Segment* segment) {
     return SegmentRef(reinterpret_cast<uint64_t>(segment) | segment->depth |
-                      (segment->segment_class == SegmentClass::kBig ? kBigBit : 0));
+                      uint64_t{segment->homes()} << kHomesAt |
+                      static_cast<uint64_t>(segment->segment_class) << kClassAt);
   }
   static SegmentRef directory_of(const SegmentRef* entries, uint32_t bits) {
     return SegmentRef(reinterpret_cast<uint64_t>(entries) | bits | kDirectoryBit);
@@ -163,16 +164,14 @@ class SegmentRef {
   Segment* segment() const { return reinterpret_cast<Segment*>(bits_ & kPointerMask); }
   Line* lines() const { return segment()->lines(); }
   uint32_t depth() const { return bits_ & 63; }  // of a directory: log2 of its entries
-  SegmentClass segment_class() const {
-    return bits_ & kBigBit ? SegmentClass::kBig : SegmentClass::kSmall;
-  }
-  uint32_t homes() const { return homes_of(segment_class()); }
+  SegmentClass segment_class() const { return static_cast<SegmentClass>(bits_ >> kClassAt & 3); }
+  uint32_t homes() const { return static_cast<uint32_t>(bits_ >> kHomesAt); }
   explicit operator bool() const { return (bits_ & kPointerMask) != 0; }
 
  private:
   static constexpr uint64_t kPointerMask = ((uint64_t{1} << 48) - 1) & ~uint64_t{63};
-  static constexpr uint64_t kDirectoryBit = uint64_t{1} << 62;
-  static constexpr uint64_t kBigBit = uint64_t{1} << 63;
+  static constexpr uint64_t kDirectoryBit = uint64_t{1} << 48;
+  static constexpr int kClassAt = 49, kHomesAt = 56;
   explicit SegmentRef(uint64_t bits) : bits_(bits) {}
 
   uint64_t bits_ = 0;
@@ -201,7 +200,7 @@ inline Position base_of(Position position, uint32_t depth) {
 }
 
 // The top kKnownBits of spread() for the keys that have this home and this tag. kSpreadUnknown: two
-// such keys may differ in them (never with 93 lines, one key in six with 64).
+// such keys may differ in them (never with 93 lines, one key in six with 64, always with 32).
 constexpr uint32_t kSpreadUnknown = UINT32_MAX;
 uint32_t known_spread(uint32_t home, uint32_t homes, uint8_t tag);
 

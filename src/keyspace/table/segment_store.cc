@@ -49,6 +49,7 @@ Segment* SegmentStore::allocate(SegmentClass segment_class) {
   Segment* segment = at(segment_class, count);
   memset(static_cast<void*>(segment), 0, segment_bytes(segment_class));
   segment->index = count++;
+  used_bytes_ += segment_bytes(segment_class);
   segment->armed = kNoHandle;
   segment->segment_class = segment_class;
   return segment;
@@ -59,6 +60,7 @@ void SegmentStore::release(Segment* segment) {
   uint32_t& count = counts_[static_cast<uint32_t>(segment_class)];
   ASSERT_OP(segment->index, <, count);
   Segment* last = at(segment_class, --count);
+  used_bytes_ -= segment_bytes(segment_class);
   if (last != segment) {
     ASSERT(last->owner != nullptr);
     const uint32_t index = segment->index;
@@ -85,14 +87,11 @@ uint64_t SegmentStore::lines() const {
   return lines;
 }
 
-size_t SegmentStore::used_bytes() const {
-  return counts_[0] * segment_bytes(SegmentClass::kSmall) +
-         counts_[1] * segment_bytes(SegmentClass::kBig);
-}
-
 size_t SegmentStore::committed_bytes() const {
-  return capacity(SegmentClass::kSmall) * kSpanBytes / per_span(SegmentClass::kSmall) +
-         capacity(SegmentClass::kBig) * kSpanBytes / per_span(SegmentClass::kBig);
+  size_t bytes = 0;
+  for (const SegmentClass c : {SegmentClass::kTiny, SegmentClass::kSmall, SegmentClass::kBig})
+    bytes += capacity(c) * kSpanBytes / per_span(c);
+  return bytes;
 }
 
 }  // namespace cobnut

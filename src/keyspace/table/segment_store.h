@@ -21,6 +21,10 @@ class SegmentStore {
   SegmentStore(const SegmentStore&) = delete;
   SegmentStore& operator=(const SegmentStore&) = delete;
 
+  // What a table begins with. A tiny segment saves 2 KiB, which counts with very many shards.
+  SegmentClass first_class() const {
+    return pages_.shards() > 256 ? SegmentClass::kTiny : SegmentClass::kSmall;
+  }
   // Empty lines, no owner; the newest of its class until it is published. nullptr: no memory.
   Segment* allocate(SegmentClass segment_class);
   // Moves the last segment of the class into its place. REQUIRES: `segment` is in no root any more,
@@ -35,12 +39,13 @@ class SegmentStore {
   Segment* at(SegmentClass segment_class, uint32_t index) const;  // REQUIRES: index < count()
   uint64_t lines() const;                                         // of all segments
 
-  size_t used_bytes() const;       // segments in use
-  size_t committed_bytes() const;  // sheets and spans held
+  size_t used_bytes() const { return used_bytes_; }  // segments in use
+  size_t committed_bytes() const;                    // sheets and spans held
 
  private:
   size_t capacity(SegmentClass segment_class) const;  // segments that its pieces have room for
 
+  size_t used_bytes_ = 0;
   uint32_t counts_[kSegmentClasses] = {};
   const uint32_t sheets_max_;                   // of a class
   std::vector<char*> pieces_[kSegmentClasses];  // its sheets, and then its spans

@@ -17,15 +17,14 @@ constexpr int kLeavesPerStep = 32;  // looked at without work in one step
 
 }  // namespace
 
-// 93 lines -> 64 when that will do.
+// To the next smaller class, when that will do.
 bool Table::shrink_segment(Position base, SegmentRef ref) {
-  if (ref.segment_class() != SegmentClass::kBig ||
-      ref.segment()->keys > comfortable_keys(SegmentClass::kSmall)) {
-    return false;
-  }
+  if (ref.segment_class() <= smallest_class(ref.depth())) return false;
+  const auto smaller = static_cast<SegmentClass>(static_cast<int>(ref.segment_class()) - 1);
+  if (ref.segment()->keys > comfortable_keys(smaller)) return false;
   Rebuild rebuild(*this);
-  rebuild.gather_for(ref, ref.depth(), SegmentClass::kSmall);
-  return rebuild.fill_one(base, ref.depth(), SegmentClass::kSmall) && rebuild.publish();
+  rebuild.gather_for(ref, ref.depth(), smaller);
+  return rebuild.fill_one(base, ref.depth(), smaller) && rebuild.publish();
 }
 
 // Two neighbours of one depth -> one, in no more lines than they have. The left one starts at

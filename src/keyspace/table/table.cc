@@ -311,18 +311,23 @@ bool Table::insert(Position position, Handle handle, Found* found) {
 bool Table::grow(SegmentRef full, Position position, Handle handle, uint8_t eviction) {
   const uint32_t depth = full.depth();
   const Position base = base_of(position, depth);
-  if (full && full.segment_class() == SegmentClass::kSmall) {
+  if (full && full.segment_class() != SegmentClass::kBig) {
+    const auto next = static_cast<SegmentClass>(static_cast<int>(full.segment_class()) + 1);
     Rebuild larger(*this);
-    larger.gather_for(full, depth, SegmentClass::kBig);
+    larger.gather_for(full, depth, next);
     larger.add(position, handle, eviction);
-    if (larger.fill_one(base, depth, SegmentClass::kBig)) return larger.publish();
+    if (larger.fill_one(base, depth, next)) return larger.publish();
   }
   Rebuild rebuild(*this);
   if (full) rebuild.gather(full);
   rebuild.add(position, handle, eviction);
   const bool fits =
-      full ? rebuild.split(base, depth) : rebuild.fill(base, depth, SegmentClass::kSmall);
+      full ? rebuild.split(base, depth) : rebuild.fill(base, depth, smallest_class(depth));
   return fits && rebuild.publish();
+}
+
+SegmentClass Table::smallest_class(uint32_t depth) const {
+  return depth == top_depth() ? parts_.segments.first_class() : SegmentClass::kSmall;
 }
 
 void Table::replace(Found* found, Handle handle) {

@@ -149,6 +149,7 @@ class alignas(64) Table final : public SegmentOwner {
   Position leaf_end(Position position, uint32_t depth) const;  // 0: after the last slot of all
   bool in_shard(Position position) const;
   uint32_t top_depth() const;  // of a segment for the whole shard
+  SegmentClass smallest_class(uint32_t depth) const;
   uint32_t root_index(Position position) const { return slot_of(position) & root_mask_; }
   void widen_root();
   void publish(Position base, uint32_t depth, SegmentRef ref);

@@ -30,7 +30,8 @@ Position position_in_key(Bytes key) {
 }
 
 struct Bench {
-  PagePool pages;
+  PagePool own_pages;
+  PagePool& pages;
   EntryStore entries{pages, large_allocator(AllocatorKind::kPooled)};
   SegmentStore segments{pages};
   Wheel wheel{kNow};
@@ -42,7 +43,9 @@ struct Bench {
   Table table{
       {entries, last, segments, wheel, eviction, maps, table_bytes, returned, 0, kSlots}, 0, 0};
 
-  Bench() { entries.set_position_function(position_in_key); }
+  explicit Bench(PagePool* shared = nullptr) : pages(shared != nullptr ? *shared : own_pages) {
+    entries.set_position_function(position_in_key);
+  }
   bool insert(Position position, int64_t expiry_ms = kNoExpiry) {
     const Bytes key(reinterpret_cast<const char*>(&position), sizeof(position));
     const Handle handle =
@@ -139,6 +142,23 @@ TEST_CASE("home and tag tell the top of a key's spread, but for some keys of 64 
       CHECK(unknown < kPositions / 5);
     }
   }
+}
+
+TEST_CASE("among very many shards a table begins with a tiny segment, and shrinks back to it") {
+  PagePool pages;
+  pages.set_shards(1024);
+  Bench b(&pages);
+  std::mt19937_64 random(6);
+  std::vector<Position> there;
+  while (there.size() < 100'000) {  // more segments than are sheets
+    REQUIRE(b.insert(there.emplace_back(random())));
+    if (there.size() == 100) CHECK(b.segments.used_bytes() == segment_bytes(SegmentClass::kTiny));
+  }
+  for (; there.size() > 100; there.pop_back()) REQUIRE(b.erase(there.back()));
+  while (b.table.shrink_step()) {
+  }
+  CHECK(b.segments.committed_bytes() == segment_bytes(SegmentClass::kTiny));
+  for (const Position position : there) CHECK(b.find(position));
 }
 
 TEST_CASE("keys of one segment: all found, stash and displacement included") {
