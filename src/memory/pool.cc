@@ -22,7 +22,6 @@ static_assert(Pool::kBlocksPerSpanMax * kGranule == kSpanBytes);
 
 namespace {
 
-constexpr uint32_t kNone = UINT32_MAX;     // of run numbers and span indexes
 constexpr uint16_t kNoBlock = UINT16_MAX;  // of granules
 constexpr uint8_t kFrameFree = UINT8_MAX;  // of size classes
 constexpr uint8_t kNoRoom = UINT8_MAX;     // of orders
@@ -35,7 +34,6 @@ constexpr size_t kRunsEarnedFrom = 16;
 constexpr size_t kShardsWithSpareSpan = 128;
 constexpr size_t kPoolBytesForRuns = 32 * kSpanBytes;
 constexpr size_t kSheetBytesMin = kFrameBytes, kSheetBytesMax = kSpanBytes / 2;
-constexpr uint32_t kSpanCapacityMin = 16;
 constexpr size_t kRegionMetadataBytes = 36;  // about, in Pool::Heap
 
 // The first bytes of a free block: the granule (in the span) of the next free block of its run.
@@ -557,61 +555,6 @@ void Pool::release_to_heap(Handle handle) {
   heap_->index_of.erase(spans_[index]);
   metadata_bytes_ -= kRegionMetadataBytes;
   drop_index(index);
-}
-
-// -- the tables
-
-// The lowest free index, so that the tables can shrink. kNone: there is none left, or no memory.
-uint32_t Pool::take_index() {
-  if (indexes_taken_ == kSpansMax) return kNone;
-  // Doubles: 8 MiB are copied (2 ms) when a shard grows past 32 GiB, less before.
-  if (indexes_taken_ == span_capacity_ &&
-      !resize_tables(std::max(2 * span_capacity_, kSpanCapacityMin)))
-    return kNone;
-  uint32_t word = (indexes_taken_ == span_limit_ ? span_limit_ : taken_below_) / 64;
-  while (marks_[word].taken == UINT64_MAX) word++;
-  const uint32_t span = word * 64 + std::countr_one(marks_[word].taken);
-  marks_[word].taken |= uint64_t{1} << span % 64;
-  indexes_taken_++;
-  taken_below_ = span + 1;
-  span_limit_ = std::max(span_limit_, span + 1);
-  return span;
-}
-
-void Pool::drop_index(uint32_t span) {
-  infos_[span] = nullptr;
-  marks_[span / 64].taken &= ~(uint64_t{1} << span % 64);
-  marks_[span / 64].retired &= ~(uint64_t{1} << span % 64);
-  indexes_taken_--;
-  taken_below_ = std::min(taken_below_, span);
-}
-
-void Pool::shrink_tables() {
-  while (span_limit_ > 0 && infos_[span_limit_ - 1] == nullptr) span_limit_--;
-  const uint32_t enough = std::max(std::bit_ceil(span_limit_ + span_limit_ / 4), kSpanCapacityMin);
-  if (enough < span_capacity_) resize_tables(enough);
-}
-
-// False: no memory, and nothing has changed.
-bool Pool::resize_tables(uint32_t capacity) {
-  const auto words = [](size_t indexes) { return (indexes + 63) / 64; };
-  const auto bytes = [&](size_t indexes) {
-    return indexes * (sizeof(uint64_t) + sizeof(Span*)) + words(indexes) * sizeof(Marks);
-  };
-  auto* const spans = static_cast<uint64_t*>(malloc(bytes(capacity)));  // holds all three tables
-  if (spans == nullptr) return false;
-  auto* const infos = reinterpret_cast<Span**>(spans + capacity);
-  auto* const marks = reinterpret_cast<Marks*>(infos + capacity);
-  std::copy_n(spans_, span_limit_, spans);
-  std::copy_n(infos_, span_limit_, infos);
-  std::fill(std::copy_n(marks_, words(span_limit_), marks), marks + words(capacity), Marks{});
-  free(spans_);
-  spans_ = spans;
-  infos_ = infos;
-  marks_ = marks;
-  metadata_bytes_ += bytes(capacity) - bytes(span_capacity_);
-  span_capacity_ = capacity;
-  return true;
 }
 
 }  // namespace cobnut

@@ -107,6 +107,9 @@ class Pool {
   void add_use(std::span<ClassUse, kSizeClasses> classes) const;
 
  private:
+  static constexpr uint32_t kNone = UINT32_MAX;  // of run numbers and span indexes
+  static constexpr uint32_t kSpanCapacityMin = 16;
+
   struct Run;
   struct Span;
   struct Heap;

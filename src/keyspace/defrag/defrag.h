@@ -7,6 +7,8 @@
 // Segments may move, split and merge between two slices, and the round may miss some keys then.
 // The spans that still hold something are reopened at the end, and the next round has its turn.
 //
+// A round also retires the spans that are too large for a pool that has shrunk.
+//
 // Between two slices nobody has a pointer to an entry, except for LastFound, which Keyspace
 // forgets. The expiry wheel and SCAN name positions, not handles. Besides entries the pool holds
 // only the armed ticks of segments (cells.h), and the header of the segment has their handle.

@@ -13,8 +13,8 @@
 // table then looks at its keys and arms them again. That costs as much for each item as it costs to
 // expire a key, in the slices of the caller.
 //
-// A few items would take a chunk each, in every shard. So while the wheel has few, new items go into
-// a binary heap instead of the slots, at 12 to 15 bytes each.
+// A few items would take a chunk each, in every shard. So while the wheel has few, new items go
+// into a binary heap instead of the slots, at 12 to 15 bytes each.
 //
 // Cost: O(1) and 12.8 bytes an item, in chunks of 256 bytes, and 2 KiB for each level that has
 // items. Owner: the thread that holds the shard.

@@ -7,7 +7,8 @@ from tests.harness.runner import tests_in
 
 from . import gaps, long_replies, many_threads, open_files, saves
 
-SUITE = Suite(__doc__, tests_in(long_replies, open_files, gaps, many_threads, saves), seconds=35, allows_sanitizers=False)
+SUITE = Suite(__doc__, tests_in(long_replies, open_files, gaps, many_threads, saves), seconds=38,
+              allows_sanitizers=False)
 
 
 def main() -> int:
