@@ -134,7 +134,7 @@ void ShardLock::append(MultiShardJob::Link* link) {
 void ShardLock::attend(LoopPort& me) {
   interleave();
   if (HeldCount::of_this_thread() == 0) {
-    if (take()) leave(me);
+    if (take()) leave_busy(me);
     return;
   }
   uint32_t word = word_.load();
@@ -179,7 +179,7 @@ void ShardLock::leave_granted(MultiShardJob::Link* link, LoopPort& me) {
   interleave();
   // May wait for the thread that is submitting the next job, for two instructions.
   ASSERT(grants_.pop() == link);
-  leave(me);
+  leave_busy(me);  // kGrants is still set
 }
 
 }  // namespace cobnut
