@@ -1,6 +1,7 @@
 // SORT and SORT_RO: the elements of a list, a set or a sorted set in order, by themselves or by
 // what other keys say of them. Which keys those are follows from the elements, so that a request
-// with such a pattern holds all shards, and reads cold values in place.
+// with such a pattern reads cold values in place. It holds all shards, unless each pattern has a
+// hash tag before its star.
 //
 // Elements compare as bytes (Redis: as the locale says, up to the first zero byte).
 #include <algorithm>
@@ -98,6 +99,8 @@ struct Pattern {
     field = behind.substr(arrow + 2);
     behind = behind.substr(0, arrow);
   }
+  // Whether all its keys are in the slot of `before`.
+  bool has_tag() const { return hash_tag(before).size() < before.size(); }
   std::string key_of(Bytes element) const {
     std::string key;
     key.reserve(before.size() + element.size() + behind.size());
@@ -381,8 +384,7 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
 Bytes cluster_error(const SortOptions& options, uint32_t slot) {
   const auto leaves_slot = [&](Bytes text) {
     const Pattern pattern(text);
-    const bool has_tag = hash_tag(pattern.before).size() < pattern.before.size();
-    return pattern.names_keys && (!has_tag || key_slot(pattern.before) != slot);
+    return pattern.names_keys && (!pattern.has_tag() || key_slot(pattern.before) != slot);
   };
   if (leaves_slot(options.by)) return err::kSortByInCluster;
   return std::ranges::any_of(options.gets, leaves_slot) ? err::kSortGetInCluster : Bytes();
@@ -422,10 +424,11 @@ void want_shards(Args args, bool may_store, ShardSet& wanted) {
   SortOptions options;
   if (!read_options(args.words(), may_store, &options).empty()) return;
   if (options.stores) wanted.add(options.store);
-  const bool any_key =
-      options.sorted_by_key() ||
-      std::ranges::any_of(options.gets, [&](Bytes pattern) { return options.has_star(pattern); });
-  if (any_key) wanted.add_all();
+  const auto want_keys_of = [&](const Pattern& pattern) {
+    if (pattern.names_keys) pattern.has_tag() ? wanted.add(pattern.before) : wanted.add_all();
+  };
+  want_keys_of(Pattern(options.by));
+  for (const Bytes get : options.gets) want_keys_of(Pattern(get));
 }
 
 void sort_shards(const Server&, Args args, ShardSet& wanted) { want_shards(args, true, wanted); }

@@ -33,6 +33,10 @@ std::optional<Library> compile_library(Context& cx, Bytes code) {
   return std::nullopt;
 }
 
+// Each change of a library holds the first shard (I20). So a reply that has that shard waits until
+// the backups have the change (I28).
+void library_shards(const Server&, Args, ShardSet& wanted) { wanted.add_shard(0); }
+
 // The libraries have changed: the log needs to know.
 void record_change(Context& cx, Args args) {
   if (cx.keys.effects() != nullptr) cx.keys.effects()->write_function(args.words());
@@ -223,7 +227,8 @@ constexpr CommandSpec kFunctionTable[] = {
      .run = cmd_function_dump,
      .arity = 2,
      .flags = kNoscript,
-     .route = Route::kAll,  // so that the reply waits for backups (I28)
+     .route = Route::kCustom,
+     .shards = library_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
@@ -265,7 +270,8 @@ constexpr CommandSpec kFunctionTable[] = {
      .run = cmd_function_list,
      .arity = -2,
      .flags = kNoscript,
-     .route = Route::kAll,  // so that the reply waits for backups (I28)
+     .route = Route::kCustom,
+     .shards = library_shards,
      .acl = "@scripting",
      .group = "scripting",
      .since = "7.0.0",
