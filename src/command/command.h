@@ -122,6 +122,10 @@ enum CommandFlag : uint64_t {
   kShares = 1ull << 50,
   // It enters shards by itself, and replies later. In EXEC or a script it needs all shards.
   kSearches = 1ull << 51,
+  // These have Route::kAll, but mostly run with fewer shards (executor/shortcut.h).
+  kCountsKeys = 1ull << 52,
+  kDrawsKey = 1ull << 53,
+  kListsKeys = 1ull << 54,
 };
 
 // How a command finds its shards.

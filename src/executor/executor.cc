@@ -12,6 +12,7 @@
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
+#include "executor/shortcut.h"
 #include "executor/stores/store_gate.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/log_needs.h"
@@ -356,7 +357,9 @@ void Executor::serve_entered() {
 Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   ASSERT_EQ(batch_size_, size_t{0});
   if (request.spec->route == Route::kKeys) fill_keys(request);
-  const Entering entering = await_shards(request, LockMode::kAlone);
+  Shortcut shortcut(server_, home_.entered);
+  const bool is_short = shortcut.try_for(request);
+  const Entering entering = is_short ? Entering::kEntered : await_shards(request, LockMode::kAlone);
   if (entering == Entering::kInterrupted) return Gathered::kAlone;
   if (const auto reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_)) {
     home_.entered.leave();
@@ -366,7 +369,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   if (entering == Entering::kImpatient) return travelling_.send(request), Gathered::kNothing;
   begin_hold();
   home_.clock.begin_solo();
-  run_one(request);
+  is_short ? shortcut.use_for([&] { run_one(request); }) : run_one(request);
   take_up_key_wait(session);
   if (home_.entered.have_waiters()) {
     // What EXEC has put there may have expired meanwhile.

@@ -76,6 +76,7 @@ class SlotMigrations {
 class HiddenSlots {
  public:
   explicit HiddenSlots(const Server& server);
+  bool any() const { return slots_.has_value(); }
   bool hides(Bytes key) const { return slots_ && (*slots_)[key_slot(key)]; }
   // -- REQUIRES: the shard of the keyspace is held
   size_t shown_keys(const Keyspace& keyspace, int db) const;

@@ -1,5 +1,7 @@
 #include "process/sums.h"
 
+#include <map>
+
 #include "keyspace/cold/cold_counts.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/defrag/defrag.h"
@@ -22,10 +24,20 @@ void sum_databases(const Shard& shard, std::vector<Sums::Database>& sums) {
   }
 }
 
+auto key_adder(int db) {
+  return [db](const Shard& shard, uint64_t& sum) {
+    sum += shard.keyspace.stats().databases[static_cast<size_t>(db)].keys.get();
+  };
+}
+
 }  // namespace
 
 struct Sums::Caches {
   explicit Caches(const ShardMap& shards) : versions(shards) {}
+  ShardSum<uint64_t>& keys_of(int db) {
+    const MutexLock lock(mutex);
+    return keys[db];
+  }
 
   ShardVersions versions;
   ShardSum<Sizes> sizes;
@@ -34,6 +46,8 @@ struct Sums::Caches {
   ShardSum<CompressionFacts> compressed;
   std::array<ShardSum<Map>, kMapNumbers> maps;
   std::array<ShardSum<CompressionFacts>, kMapNumbers> compressed_in_maps;
+  Mutex mutex;
+  std::map<int, ShardSum<uint64_t>> keys GUARDED_BY(mutex);  // by database
 };
 
 Sums::Sums(const ShardMap& shards) : caches_(std::make_unique<Caches>(shards)) {}
@@ -82,10 +96,11 @@ std::vector<Sums::Database> Sums::databases() const {
 }
 
 std::optional<uint64_t> Sums::exact_keys(int db) const {
-  const auto all = caches_->databases.exact(versions(), sum_databases);
-  if (!all) return std::nullopt;
-  const auto index = static_cast<size_t>(db);
-  return index < all->size() ? (*all)[index].keys : 0;
+  return caches_->keys_of(db).exact(versions(), key_adder(db));
+}
+
+std::vector<uint64_t> Sums::keys_by_group(int db) const {
+  return caches_->keys_of(db).parts(versions(), key_adder(db));
 }
 
 Sums::Map Sums::of_map(MapNumber map) const {

@@ -48,6 +48,7 @@ class Sums {
   std::vector<Database> databases() const;  // by number. Empty ones at the end may be missing
   // The keys of a database at one moment during the call. Nothing: a shard was held meanwhile.
   std::optional<uint64_t> exact_keys(int db) const;
+  std::vector<uint64_t> keys_by_group(int db) const;
   Map of_map(MapNumber map) const;
   // Nothing: of all keys. The dictionaries are not counted.
   CompressionFacts compressed(std::optional<MapNumber> map) const;

@@ -56,7 +56,7 @@ class ShardVersions {
   alignas(64) std::array<std::atomic<uint64_t>, ShardMap::kCountMax / kGroupShards> versions_{};
 };
 
-// Counts is a struct of uint64_t fields, or a vector of such structs. `add(Shard&, Counts&)`
+// Counts is a uint64_t, a struct of them, or a vector of such structs. `add(Shard&, Counts&)`
 // adds one shard, and must do the same in every call to one object.
 template <typename Counts>
 class ShardSum {
@@ -70,12 +70,20 @@ class ShardSum {
     return total_;
   }
 
+  // The same for each group.
+  template <typename Add>
+  std::vector<Counts> parts(ShardVersions& versions, Add add) {
+    const MutexLock lock(mutex_);
+    update(versions, add);
+    return parts_;
+  }
+
   // The sum at one moment during the call, at which no command was half done. Nothing: a shard was
   // held meanwhile, perhaps by the caller.
   template <typename Add>
   std::optional<Counts> exact(ShardVersions& versions, Add add) {
     const MutexLock lock(mutex_);
-    update(versions, add);
+    update(versions, add, Until::kFirstHeld);
     for (size_t group = 0; group < seen_.size(); group++) {
       if (versions.of(group) != seen_[group]) return std::nullopt;
     }
@@ -84,6 +92,7 @@ class ShardSum {
 
  private:
   static constexpr uint64_t kUnsettled = UINT64_MAX;  // no version gets so high
+  enum class Until : uint8_t { kEnd, kFirstHeld };
 
   template <typename Add>
   static Counts read(std::span<Shard* const> shards, Add add) {
@@ -93,7 +102,7 @@ class ShardSum {
   }
 
   template <typename Add>
-  void update(ShardVersions& versions, Add add) NEEDS(mutex_) {
+  void update(ShardVersions& versions, Add add, Until until = Until::kEnd) NEEDS(mutex_) {
     const size_t groups = versions.groups();
     seen_.resize(groups, kUnsettled);
     parts_.resize(groups);
@@ -101,6 +110,7 @@ class ShardSum {
       const uint64_t version = versions.of(group);
       if (version == seen_[group]) continue;
       const bool is_free = versions.watch(group);
+      if (!is_free && until == Until::kFirstHeld) return;
       Counts part = read(versions.shards(group), add);
       seen_[group] = is_free && versions.is_still(group, version) ? version : kUnsettled;
       add_to(total_, parts_[group], -1);

@@ -17,7 +17,8 @@ namespace cobnut::testing {
 class Party final : public Harness {
  public:
   // `away`: another thread holds all shards whenever a command comes, so that each one runs there.
-  explicit Party(bool away) : away_(away), table_(command_families()) {
+  explicit Party(bool away, size_t shards = 4)
+      : Harness(shards), away_(away), table_(command_families()) {
     set_command_table(&table_);
     server.options.announce(0);
     server.tracking.prepare();

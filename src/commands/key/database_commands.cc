@@ -3,6 +3,7 @@
 #include "command/arguments.h"
 #include "command/well_formed.h"
 #include "commands/families.h"
+#include "executor/shortcut.h"
 #include "process/cluster_errors.h"
 #include "process/server.h"
 #include "process/slot_migrations.h"
@@ -11,6 +12,8 @@ namespace cobnut {
 namespace {
 
 void cmd_dbsize(Context& cx, Args) {
+  if (const Shortcut* shortcut = Shortcut::in_use())
+    return cx.reply.integer(static_cast<int64_t>(shortcut->count()));
   const HiddenSlots hidden(cx.server);
   size_t keys = 0;
   for (Shard* shard : cx.keys.shards()) keys += hidden.shown_keys(shard->keyspace, cx.keys.db());
@@ -80,7 +83,7 @@ constexpr CommandSpec kDatabaseRows[] = {
     {.name = "dbsize",
      .run = cmd_dbsize,
      .arity = 1,
-     .flags = kReadonly | kFast | kSolo,
+     .flags = kReadonly | kFast | kSolo | kCountsKeys,
      .route = Route::kAll,
      .acl = "@keyspace",
      .group = "server",

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "command/scan_arguments.h"
 #include "keyspace/table/scan.h"
+#include "process/key_spread.h"
 #include "process/server.h"
 
 namespace cobnut {
@@ -12,11 +13,6 @@ namespace {
 
 size_t shard_of_cursor(uint64_t cursor, const ShardMap& map) {
   return map.index_of_slot(scan_cursor_slot(cursor));
-}
-
-// Any thread may ask. It need not hold the shard.
-uint64_t keys_of(const Shard& shard, int db) {
-  return shard.keyspace.stats().databases[static_cast<size_t>(db)].keys.get();
 }
 
 }  // namespace
@@ -30,12 +26,13 @@ void walk_useful_shards(const Server& server, int db, Bytes cursor, uint64_t cou
                         ShardSet& wanted) {
   const std::optional<uint64_t> at = parse_scan_cursor(cursor);
   if (!at) return;
-  const size_t first = shard_of_cursor(*at, server.shards);
-  uint64_t keys = 0;  // after the first shard, of which most may be done
-  for (size_t i = first + 1; i < server.shards.size() && keys < count; i++) {
-    const uint64_t more = keys_of(*server.shards[i], db);
-    if (more > 0) wanted.add_shard(i);
-    keys += more;
+  KeySpread spread(server, db);
+  size_t shard = shard_of_cursor(*at, server.shards);
+  // The keys of the first shard do not count, since most of them may be done.
+  for (uint64_t keys = 0; keys < count; keys += spread.keys_of(shard)) {
+    shard = spread.next_with_keys(shard + 1);
+    if (shard == server.shards.size()) return;
+    wanted.add_shard(shard);
   }
 }
 
@@ -49,11 +46,12 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::
     seen++;
     visit(key, entry);
   };
+  KeySpread spread(cx.server, cx.keys.db());
   bool is_late = false;
   do {
     const size_t shard = shard_of_cursor(cursor, shards);
-    if (keys_of(*shards[shard], cx.keys.db()) == 0) {
-      cursor = scan_cursor_at(shards.first_slot(shard + 1));  // this takes no time to speak of
+    if (const size_t next = spread.next_with_keys(shard); next != shard) {
+      cursor = scan_cursor_at(shards.first_slot(next));  // this takes no time to speak of
     } else if (!is_late && (shard == first || cx.keys.holds(shard))) {
       cursor = shards[shard]->keyspace.reader(cx.keys.db()).scan(cursor, count - seen, counted);
       is_late = monotonic_clock_us() - begin_us >= kWalkUsMax;

@@ -9,6 +9,7 @@
 #include "command/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
+#include "executor/shortcut.h"
 #include "process/server.h"
 #include "process/slot_migrations.h"
 
@@ -24,10 +25,16 @@ void cmd_keys(Context& cx, Args args) {
   const ScanPattern pattern{args[1]};
   const HiddenSlots hidden(cx.server);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
-  for (Shard* shard : cx.keys.shards()) {
-    shard->keyspace.reader(cx.keys.db()).for_each([&](Bytes key, const Entry&) {
+  const auto add_keys = [&](const Shard& shard) {
+    if (shard.keyspace.size(cx.keys.db()) == 0) return;
+    shard.keyspace.reader(cx.keys.db()).for_each([&](Bytes key, const Entry&) {
       if (pattern.takes(key) && !hidden.hides(key)) keys.push_back(key);
     });
+  };
+  if (Shortcut::in_use() != nullptr) {
+    cx.keys.held()->each(add_keys);
+  } else {
+    for (const Shard* shard : cx.keys.shards()) add_keys(*shard);
   }
   reply_keys(cx, keys);
 }
@@ -58,6 +65,10 @@ void cmd_scan(Context& cx, Args args) {
 // another draw follows. While expiry is paused they stay, and where there are no others one of them
 // is the reply, as on Redis.
 void cmd_randomkey(Context& cx, Args) {
+  if (const Shortcut* shortcut = Shortcut::in_use()) {
+    const std::optional<std::string>& drawn = shortcut->key();
+    return drawn ? cx.reply.bulk(*drawn) : cx.reply.null();
+  }
   constexpr int kDrawsMax = 1000;  // against a database full of due keys
   const int db = cx.keys.db();
   const HiddenSlots hidden(cx.server);
@@ -87,7 +98,7 @@ constexpr CommandSpec kScanRows[] = {
     {.name = "keys",
      .run = cmd_keys,
      .arity = 2,
-     .flags = kReadonly | kSolo,
+     .flags = kReadonly | kSolo | kListsKeys,
      .route = Route::kAll,
      .acl = "@keyspace @dangerous",
      .group = "generic",
@@ -99,7 +110,7 @@ constexpr CommandSpec kScanRows[] = {
     {.name = "randomkey",
      .run = cmd_randomkey,
      .arity = 1,
-     .flags = kReadonly | kSolo,
+     .flags = kReadonly | kSolo | kDrawsKey,
      .route = Route::kAll,
      .acl = "@keyspace",
      .group = "generic",
