@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/support/counting_load.h"
 #include "tests/support/folder.h"
 #include "tests/support/linearizability.h"
 #include "tests/support/logged_server.h"
@@ -134,6 +135,15 @@ TEST_CASE("linearizable: pipelines of reads and writes without scripts and trans
     ServerProcess server(with_shards(shards), kThreads);
     REQUIRE(server.ok());
     check_mixed_load(server, {.transactions = rounds(8000), .depth = 16, .only_commands = true});
+  }
+}
+
+TEST_CASE("linearizable: DBSIZE, RANDOMKEY and KEYS beside writes to several keys") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    ServerProcess server(with_shards(shards), kThreads);
+    REQUIRE(server.ok());
+    for (const int depth : {1, 4}) check_counting_load(server, rounds(200), depth);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <string_view>
 #include <unordered_set>
 #include <utility>
 
@@ -285,7 +287,97 @@ class Replay {
   std::map<std::string, State> now_;
 };
 
+// The keys follow from how far each client has got. So the search visits each such point once.
+class DatabaseSearch {
+ public:
+  explicit DatabaseSearch(std::span<const std::vector<DatabaseTransaction>> clients)
+      : clients_(clients) {}
+
+  Verdict run() const {
+    size_t total = 0;
+    for (const auto& client : clients_) total += client.size();
+    Point furthest{.done = std::vector<size_t>(clients_.size())};
+    std::set<std::vector<size_t>> seen;
+    for (std::vector<Point> open{furthest}; !open.empty();) {
+      const Point point = std::move(open.back());
+      open.pop_back();
+      if (point.length == total) return {};
+      if (point.length > furthest.length) furthest = point;
+      for (Point& next : successors(point)) {
+        if (seen.insert(next.done).second) open.push_back(std::move(next));
+      }
+    }
+    return {Answer::kNo, "", explain(furthest)};
+  }
+
+ private:
+  using How = DatabaseStep::How;
+  struct Point {
+    std::vector<size_t> done;  // transactions of each client
+    size_t length = 0;         // their sum
+    std::vector<std::string_view> keys;
+  };
+
+  const DatabaseTransaction* next_of(const Point& point, size_t client) const {
+    const size_t done = point.done[client];
+    return done < clients_[client].size() ? &clients_[client][done] : nullptr;
+  }
+
+  // False: the transaction cannot have seen these keys.
+  static bool advance(std::vector<std::string_view>& keys, const DatabaseTransaction& transaction) {
+    for (const DatabaseStep& step : transaction.steps) {
+      if (step.how == How::kCreates) keys.emplace_back(step.key);
+      if (step.how == How::kRemoves) std::erase(keys, step.key);
+      if (step.how == How::kFinds && std::ranges::count(keys, step.key) == 0) return false;
+      if (step.how == How::kCounts && keys.size() != step.count) return false;
+    }
+    return true;
+  }
+
+  std::vector<Point> successors(const Point& point) const {
+    int64_t horizon = kNever;  // what was called after the first return cannot be next
+    for (size_t i = 0; i < clients_.size(); i++) {
+      if (const auto* next = next_of(point, i)) horizon = std::min(horizon, next->returned);
+    }
+    std::vector<Point> found;
+    for (size_t i = 0; i < clients_.size(); i++) {
+      const DatabaseTransaction* const next = next_of(point, i);
+      if (next == nullptr || next->called > horizon) continue;
+      Point after = point;
+      if (!advance(after.keys, *next)) continue;
+      after.done[i]++;
+      after.length++;
+      if (after.keys == point.keys) return {after};  // a read does no harm by running now
+      found.push_back(std::move(after));
+    }
+    return found;
+  }
+
+  std::string explain(const Point& point) const {
+    constexpr const char* kVerbs[] = {" creates ", " removes ", " finds ", " counts "};
+    std::string text = "the longest order ends with the keys";
+    for (const std::string_view key : point.keys) text.append(" ").append(key);
+    text += "\nnone of the clients' next transactions can run:";
+    for (size_t i = 0; i < clients_.size(); i++) {
+      const DatabaseTransaction* const next = next_of(point, i);
+      if (next == nullptr) continue;
+      text += "\n  [" + std::to_string(next->called) + ", " + std::to_string(next->returned) + "]";
+      for (const DatabaseStep& step : next->steps) {
+        text += kVerbs[static_cast<size_t>(step.how)];
+        text += step.how == How::kCounts ? std::to_string(step.count) : step.key;
+      }
+    }
+    return text;
+  }
+
+  const std::span<const std::vector<DatabaseTransaction>> clients_;
+};
+
 }  // namespace
+
+Verdict check_database(std::span<const std::vector<DatabaseTransaction>> clients) {
+  return DatabaseSearch(clients).run();
+}
 
 Verdict check_together(std::span<const std::vector<Transaction>> clients) {
   return Replay(clients).run();

@@ -6,6 +6,7 @@
 // Bounded by Limits; any thread.
 //
 // check_together() decides the same for transactions over several keys, without a search.
+// check_database() does so for transactions that count or draw the keys of a database.
 #pragma once
 
 #include <cstddef>
@@ -92,5 +93,24 @@ struct Transaction {
 // those of each client in their order, also within a pipeline. A version that was missed never
 // comes back, and none vanishes inside a transaction. The answer is kYes or kNo, without a key.
 Verdict check_together(std::span<const std::vector<Transaction>> clients);
+
+// ---- all keys of a database
+
+// The database starts empty. One client creates a key, once, and only that client removes it.
+struct DatabaseStep {
+  enum class How : uint8_t { kCreates, kRemoves, kFinds, kCounts };
+  How how = How::kCounts;
+  std::string key;
+  size_t count = 0;  // kCounts: the number of all keys
+};
+
+struct DatabaseTransaction {
+  std::vector<DatabaseStep> steps;
+  int64_t called = 0, returned = 0;
+};
+
+// It asks the same as check_together(). A count does not tell which writes it has seen, so this is
+// a search.
+Verdict check_database(std::span<const std::vector<DatabaseTransaction>> clients);
 
 }  // namespace cobnut::linearizability

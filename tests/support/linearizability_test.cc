@@ -285,5 +285,41 @@ TEST_CASE("together: what has vanished stays away, and nothing vanishes inside a
   CHECK(!fit({{set}, {does({reads("a", 1), misses("a", 1)})}}));
 }
 
+// ---- all keys of a database
+
+DatabaseStep creates(const char* key) { return {DatabaseStep::How::kCreates, key}; }
+DatabaseStep removes(const char* key) { return {DatabaseStep::How::kRemoves, key}; }
+DatabaseStep finds(const char* key) { return {DatabaseStep::How::kFinds, key}; }
+DatabaseStep counts(size_t count) { return {.count = count}; }
+
+DatabaseTransaction takes(const std::vector<DatabaseStep>& steps, int64_t called = 0,
+                          int64_t returned = 9) {
+  return {steps, called, returned};
+}
+
+bool add_up(const std::vector<std::vector<DatabaseTransaction>>& clients) {
+  return check_database(clients).answer == Answer::kYes;
+}
+
+TEST_CASE("database: a count or a draw shows no half of a transaction") {
+  const auto both = takes({creates("a"), counts(1), creates("b")});
+  CHECK(add_up({{both}, {takes({counts(0)}), takes({counts(2), finds("b")})}, {}}));
+  CHECK(!add_up({{both}, {takes({counts(1)})}}));
+  CHECK(!add_up({{takes({creates("a"), removes("a")})}, {takes({finds("a")})}}));
+}
+
+TEST_CASE("database: counts agree on one order of the writes") {
+  const auto one = takes({creates("a")}), two = takes({creates("b"), creates("c")});
+  CHECK(add_up({{one}, {two}, {takes({counts(1)})}}));
+  CHECK(add_up({{one}, {two}, {takes({counts(2)})}}));
+  CHECK(!add_up({{one}, {two}, {takes({counts(1)})}, {takes({counts(2)})}}));
+}
+
+TEST_CASE("database: time and the order of a pipeline count") {
+  CHECK(add_up({{takes({creates("a")}, 0, 2)}, {takes({counts(0)}, 2, 3)}}));
+  CHECK(!add_up({{takes({creates("a")}, 0, 1)}, {takes({counts(0)}, 2, 3)}}));
+  CHECK(!add_up({{takes({creates("a")}), takes({removes("a")}), takes({finds("a")})}}));
+}
+
 }  // namespace
 }  // namespace cobnut::linearizability
