@@ -155,7 +155,7 @@ const Option kTable[] = {
      .max = kShardsMax,
      .ours = true,
      .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
-            "per thread, but at most one per 512 KiB of maxmemory, and from 16 to 2048. A "
+            "per thread, but at most 2048, and fewer under a small maxmemory. A "
             "single thread gets 8."},
     {.table = "threads",
      .name = "busy-poll-us",

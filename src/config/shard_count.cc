@@ -8,9 +8,12 @@ namespace {
 
 size_t default_shards(size_t maxmemory, size_t threads) {
   if (threads == 1) return kShardsOfOneThread;
-  const size_t afforded =
-      maxmemory == 0 ? kShardsMax : std::bit_floor(maxmemory / kMemoryPerShardMin);
-  return std::clamp(std::min(afforded, threads * kShardsPerThread), kDefaultShardsMin,
+  const auto afforded = [&](size_t bytes_each) {
+    return maxmemory == 0 ? kShardsMax : std::bit_floor(maxmemory / bytes_each);
+  };
+  const size_t wanted = std::clamp(afforded(kMemoryPerShard), threads * kShardsOfOneThread,
+                                   threads * kShardsPerThread);
+  return std::clamp(std::min(wanted, afforded(kMemoryPerShardMin)), kDefaultShardsMin,
                     kDefaultShardsMax);
 }
 

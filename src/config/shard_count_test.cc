@@ -18,7 +18,7 @@ TEST_CASE("shard count: the default follows the threads, as far as maxmemory all
   CHECK(shards_with(3, 0) == 4 * kShardsPerThread);
   CHECK(shards_with(256, 0) == kDefaultShardsMax);
   CHECK(shards_with(2, size_t{64} << 30) == 2 * kShardsPerThread);
-  CHECK(shards_with(2, 63 * kMemoryPerShardMin) == 32);
+  CHECK(shards_with(2, 63 * kMemoryPerShard) == 32);
   CHECK(shards_with(2, 1 << 20) == 16);
   CHECK(shards_with(64, 1 << 20) == 16);
   CHECK(shards_with(64, 100 << 20) == 128);
