@@ -25,6 +25,18 @@ bool shows_all_its_keys(const Server& server) {
          !HiddenSlots(server).any();
 }
 
+// Leaves all shards, and waits briefly for this one. EnteredShards::await() would restart the time
+// that the request has waited for all shards, so beside a resting script it would never queue.
+bool share_only(const Shard& shard, EnteredShards& entered) {
+  entered.leave();
+  Patience patience(Patience::kUsualUs / 2);
+  while (!shard.lock.admits(LockMode::kShared) ||
+         !entered.enter(shard.lock.id(), LockMode::kShared)) {
+    if (!patience.pause()) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 bool Shortcut::prepare(const Request& request) {
@@ -38,8 +50,7 @@ bool Shortcut::prepare(const Request& request) {
 }
 
 bool Shortcut::share_first_shard() {
-  entered_.leave();
-  return entered_.enter(0, LockMode::kShared) && shows_all_its_keys(server_);
+  return share_only(*server_.shards[0], entered_) && shows_all_its_keys(server_);
 }
 
 // A further try reads only the shards that were held again. It tries for a small part of the time
@@ -67,10 +78,8 @@ bool Shortcut::draw_key(const CommandSpec& spec, int db) {
   for (int draws = 0; draws < kDrawsMax; draws++) {
     const std::optional<size_t> index = spread.draw();
     if (!index) continue;
-    Shard* const shard = server_.shards[*index];
-    if (entered_.await({&shard, 1}, LockMode::kShared) != Entering::kEntered ||
-        !shows_all_its_keys(server_))
-      return false;
+    const Shard* const shard = server_.shards[*index];
+    if (!share_only(*shard, entered_) || !shows_all_its_keys(server_)) return false;
     entered_.stamp();
     if (shard->keyspace.reader(db).random_key(fast_random(), &key) &&
         entered_.reading().prepare(shard->keyspace, db, Key(key)) == Reading::Met::kThere)

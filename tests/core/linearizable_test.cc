@@ -143,7 +143,7 @@ TEST_CASE("linearizable: DBSIZE, RANDOMKEY and KEYS beside writes to several key
     CAPTURE(std::string(shards));
     ServerProcess server(with_shards(shards), kThreads);
     REQUIRE(server.ok());
-    for (const int depth : {1, 4}) check_counting_load(server, rounds(200), depth);
+    for (const int depth : {1, 4}) check_counting_load(server, rounds(400), depth);
   }
 }
 

@@ -61,6 +61,17 @@ TEST_CASE_FIXTURE(ManyShards, "shortcut: it shows no key that has expired") {
   for (int i = 0; i < 20; i++) CHECK(ask("randomkey") == "1: b");
 }
 
+TEST_CASE_FIXTURE(ManyShards, "shortcut: after empty draws RANDOMKEY queues behind a script") {
+  CHECK(ask("set a 1 ex 1000") == "1: +OK");
+  party.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
+  Intruder intruder(party.shard_of("d"));
+  CHECK(party.send_beside_script(1, "eval \"return redis.call('incr','d')\" 0").empty());
+  CHECK(party.send_beside_script(2, "randomkey").empty());
+  CHECK(party.client(2).state() == Session::State::kAwaitsLetter);
+  intruder.leave();
+  CHECK(party.settle() == "1: :1, 2: d");
+}
+
 // The bounds are more than seven standard deviations away.
 TEST_CASE_FIXTURE(ManyShards, "shortcut: RANDOMKEY is fair though one shard has half of the keys") {
   constexpr int kKeys = 20, kDrawsEach = 200;
