@@ -86,7 +86,7 @@ const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
 
 [[gnu::noinline]] void Reading::count_miss(const Keyspace& keyspace, int db, const Key& key) {
   counters_.misses.add();
-  if (keyspace.first_slot() % (kSlots / 2) < kDuelSlots)
+  if (keyspace.first_slot() % (kSlots / 2) == 0)
     counters_.duel_misses[keyspace.first_slot() / (kSlots / 2)].add();
   if (keyspace.has_maps_) counters_.of_maps[keyspace.map_table().match(db, key.bytes)].misses.add();
 }

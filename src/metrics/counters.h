@@ -40,7 +40,7 @@ struct ReaderCounters {
   };
 
   Counter hits, misses;
-  // The misses in the first shards of each half of the slots (process/set_dueling.h).
+  // The misses in the first shard of each half of the slots (process/set_dueling.h).
   std::array<Counter, 2> duel_misses;
   std::array<OfMap, kMaps> of_maps;  // by the number of the map
 };

@@ -7,24 +7,14 @@ namespace cobnut {
 
 Favour SetDueling::favour_of(size_t index, size_t count) const {
   if (!takes_part(index, count)) return winner_.load(std::memory_order_relaxed);
-  return index < count / 2 ? Favour::kRecency : Favour::kFrequency;
+  return index == 0 ? Favour::kRecency : Favour::kFrequency;
 }
 
-// A comparison reads all shards of both sides, so wide sides are compared less often.
-bool SetDueling::add_victims(size_t index, size_t count, uint64_t victims) {
-  constexpr uint64_t kVictimsPerShard = 4;
-  const uint64_t before = new_victims_[index < count / 2 ? 0 : 1].fetch_add(victims);
-  return before + victims > kVictimsPerShard * (shards_per_side(count) - 1);
-}
-
-void SetDueling::compare(const Side (&sides)[2]) {
+void SetDueling::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
   MutexLock guard(mutex_);
   Favour winner = winner_.load(std::memory_order_relaxed);
-  for (const int i : {0, 1}) {
-    const uint64_t victims = new_victims_[i].exchange(0);
-    victims_[i] += victims;
-    since_ += victims;
-  }
+  victims_[index == 0 ? 0 : 1] += victims;
+  since_ += victims;
   const uint64_t keys = sides[0].keys + sides[1].keys;
   if (sides[0].keys == 0 || sides[1].keys == 0) winner = Favour::kRecency;  // no comparison
   if (since_ >= std::max(keys / 8, kVictimsLeast)) {

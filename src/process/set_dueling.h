@@ -1,18 +1,15 @@
 // Whether recency or frequency serves the load better (keyspace/eviction/ages.h), for the *-lru
-// policies. A 32nd of the shards, and at least one, always favour recency, and as many frequency.
-// All others favour frequency while that side has to evict less, and misses less, because less of
-// what it has evicted comes back.
+// policies. One shard always favours recency and one frequency. All others favour frequency while
+// that shard has to evict less, and misses less, because less of what it has evicted comes back.
 // Keys that are written once and read while they are young, such as sessions, never come back: then
 // recency is right. Each of the two counts can mislead: a few large victims make room for many
 // small keys, and clients may go on asking for a key that never was. Any thread.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 
-#include "base/hash.h"
 #include "base/mutex.h"
 #include "keyspace/eviction/ages.h"
 
@@ -22,28 +19,22 @@ class SetDueling {
  public:
   // What shard `index` of `count` is to favour.
   Favour favour_of(size_t index, size_t count) const;
-  // The sides begin at shard 0 and in the middle.
-  static size_t shards_per_side(size_t count) {
-    return std::max<size_t>(count * kDuelSlots / kSlots, 1);
-  }
   static bool takes_part(size_t index, size_t count) {
-    return count >= kShardsLeast && (index & (count / 2 - 1)) < shards_per_side(count);
+    return count >= kShardsLeast && (index == 0 || index == count / 2);
   }
   struct Side {
     uint64_t keys;    // that it holds now
     uint64_t misses;  // since the start
   };
-  // Shard `index` of `count` has evicted so many keys. True: it is time to compare().
-  bool add_victims(size_t index, size_t count, uint64_t victims);
-  void compare(const Side (&sides)[2]);  // by Favour
+  // Shard `index` has evicted so many keys. `sides`: the shard that favours recency comes first.
+  void count(size_t index, uint64_t victims, const Side (&sides)[2]);
 
  private:
   static constexpr size_t kShardsLeast = 8;  // of fewer, two are too large a part
   static constexpr uint64_t kVictimsLeast = 1024;
 
-  std::atomic<Favour> winner_{Favour::kRecency};           // every eviction reads it
-  alignas(64) std::atomic<uint64_t> new_victims_[2] = {};  // by Favour, since compare()
-  Mutex mutex_;
+  std::atomic<Favour> winner_{Favour::kRecency};  // every eviction reads it
+  alignas(64) Mutex mutex_;
   uint64_t victims_[2] GUARDED_BY(mutex_) = {};  // by Favour, as the next two
   uint64_t misses_[2] GUARDED_BY(mutex_) = {};
   uint64_t misses_before_[2] GUARDED_BY(mutex_) = {};

@@ -15,8 +15,8 @@ class DuelInTest {
   Favour after(const uint64_t (&victims)[2], const uint64_t (&misses)[2]) {
     for (int i = 0; i < 1000; i++) {
       for (const int side : {0, 1}) sides_[side].misses += misses[side];
-      count(0, victims[0]);
-      count(kShards / 2, victims[1]);
+      duel_.count(0, victims[0], sides_);
+      duel_.count(kShards / 2, victims[1], sides_);
     }
     return favour();
   }
@@ -25,14 +25,10 @@ class DuelInTest {
   }
   void reset_statistics() {
     for (SetDueling::Side& side : sides_) side.misses = 0;
-    for (int i = 0; i < 3; i++) count(0, 5000);
+    for (int i = 0; i < 3; i++) duel_.count(0, 5000, sides_);
   }
 
  private:
-  void count(size_t index, uint64_t victims) {
-    if (duel_.add_victims(index, kShards, victims)) duel_.compare(sides_);
-  }
-
   SetDueling duel_;
   SetDueling::Side sides_[2] = {{10'000, 0}, {10'000, 0}};
 };
@@ -55,17 +51,6 @@ TEST_CASE("duel: fewer victims alone, or fewer misses alone, decide nothing") {
   CHECK(duel.after(100, 50) == Favour::kFrequency);
   duel.reset_statistics();
   CHECK(duel.after(100, 50) == Favour::kFrequency);
-}
-
-TEST_CASE("duel: each side has a 32nd of many shards") {
-  const SetDueling duel;
-  size_t in_duel = 0, by_frequency = 0;
-  for (size_t index = 0; index < 1024; index++) {
-    in_duel += SetDueling::takes_part(index, 1024);
-    by_frequency += duel.favour_of(index, 1024) == Favour::kFrequency;
-  }
-  CHECK(in_duel == 64);
-  CHECK(by_frequency == 32);
 }
 
 }  // namespace

@@ -29,18 +29,14 @@ bool EvictionRound::look_at_clock() {
 }
 
 void EvictionRound::count_for_dueling(size_t index, uint64_t victims) {
-  const size_t count = server_.shards.size(), width = SetDueling::shards_per_side(count);
-  if (!server_.dueling.add_victims(index, count, victims)) return;
-  SetDueling::Side sides[2] = {};
-  for (size_t side = 0; side < 2; side++) {
-    for (const Shard* shard : server_.shards.all().subspan(side * count / 2, width)) {
-      sides[side].keys += candidates_of(*shard);
-      sides[side].misses += shard->keyspace.stats().misses.get();
-    }
+  const auto side = [&](size_t at) -> SetDueling::Side {
+    const Shard& shard = *server_.shards[at];
+    uint64_t misses = shard.keyspace.stats().misses.get();
     for (const LoopCounters& loop : server_.counters)
-      sides[side].misses += loop.readers.duel_misses[side].get();
-  }
-  server_.dueling.compare(sides);
+      misses += loop.readers.duel_misses[at == 0 ? 0 : 1].get();
+    return {candidates_of(shard), misses};
+  };
+  server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
 }
 
 void EvictionRound::evict_from(Shard& shard) {

@@ -22,8 +22,6 @@
 namespace cobnut {
 
 enum class Favour : uint8_t { kRecency, kFrequency };
-// So many slots at the start of each half keep one favour (process/set_dueling.h).
-constexpr uint32_t kDuelSlots = 512;
 
 class Ages {
  public:
