@@ -1,5 +1,8 @@
 #include "base/arena.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <cstdint>
 #include <cstdlib>
 
@@ -71,6 +74,18 @@ void Arena::reset() {
   used_before_ = 0;
   block_ = cursor_ = blocks_[0].data;
   end_ = block_ + blocks_[0].bytes;
+}
+
+void Arena::shrink() {
+  if (used() > 0 || current_ > 0) return;
+  for (; blocks_.size() > 1; blocks_.pop_back()) {
+    unpoison(blocks_.back().data, blocks_.back().bytes);
+    free(blocks_.back().data);
+  }
+  // The first page or two stay, which is enough for a client that only pings.
+  const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  char* const begin = block_ + 2 * page - reinterpret_cast<uintptr_t>(block_) % page;
+  madvise(begin, static_cast<size_t>(end_ - begin) / page * page, MADV_DONTNEED);
 }
 
 }  // namespace cobnut

@@ -36,6 +36,7 @@ class Arena {
 
   size_t used() const { return used_before_ + static_cast<size_t>(cursor_ - block_); }
   void reset();
+  void shrink();  // gives the memory of earlier turns back, unless a turn has begun
 
  private:
   void next_block(size_t least);
@@ -48,7 +49,7 @@ class Arena {
     char* data;
     size_t bytes;
   };
-  std::vector<Block> blocks_;  // the first is kept for ever, a few more over turns
+  std::vector<Block> blocks_;  // a few are kept over turns
   size_t current_ = 0;
 };
 

@@ -90,6 +90,8 @@ class Tracking final : public ChangeListener {
   size_t keys() const { return on() ? keys_.load(std::memory_order_relaxed) : 0; }
   size_t readers() const { return on() ? readers_.load(std::memory_order_relaxed) : 0; }
   size_t prefixes();
+  uint64_t period() const { return period_.load(); }
+  bool is_over_limit() const;  // it reads the options (I21)
 
  private:
   // Which clients have read which keys of one shard. Only a thread that holds or shares the shard
@@ -112,7 +114,6 @@ class Tracking final : public ChangeListener {
   size_t note_reads(const Effects& effects, size_t next, size_t change);
   std::vector<uint64_t> forget(const Key& key);
   std::vector<uint64_t> take_out(Table& table, const std::string& name) NEEDS(table.mutex);
-  bool is_over_limit() const;
   // Drops keys of the table while it is over the limit, but none of `stay`.
   void make_room(Table& table, const std::set<Bytes>& stay, size_t drops_most);
   void clear(Table& table) NEEDS(table.mutex);

@@ -13,7 +13,7 @@
 
 namespace cobnut::http {
 
-// Notices a loop that turns no more. The timer of an idle loop turns it ten times a second.
+// Notices a loop that turns no more. The timer of an idle loop turns it at least every 10 s.
 class LoopWatch {
  public:
   static constexpr int64_t kStallMs = 60'000;

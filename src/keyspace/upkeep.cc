@@ -1,5 +1,8 @@
 #include "keyspace/upkeep.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/clock.h"
 #include "keyspace/expiry/cells.h"
 #include "keyspace/keyspace_parts.h"
@@ -12,7 +15,7 @@ bool Upkeep::run(int64_t budget_us) {
   bool more = expire_slice(deadline_us);
   more |= free_slice(deadline_us);
   more |= shrink_slice(deadline_us);
-  return more;
+  return more || free_slice(deadline_us);  // shrinking retires empty tables
 }
 
 // cells.h says where needless items come from.
@@ -65,6 +68,20 @@ int64_t Upkeep::next_expiry_ms() const {
   return active_expire_ ? parts_.wheel.next_ms() : INT64_MAX;
 }
 
+// Only a holder of the shard can end a hold of expiry.
+int64_t Upkeep::watch_deadlines(NewsFlag* flag) {
+  const bool expires = flag != nullptr && active_expire_ && keyspace_.expiry_holds_ == 0;
+  const int64_t expiry_ms = expires ? parts_.wheel.next_ms() : INT64_MAX;
+  parts_.wheel.report_item_before(expires ? parts_.wheel.tick_of(expiry_ms) : 0, flag);
+  const bool rests = parts_.defrag.rest().is_on() || parts_.value_defrag.rest().is_on();
+  return rests ? std::min(expiry_ms, defrag_retry_ms_) : expiry_ms;
+}
+
+uint64_t Upkeep::changes() const {
+  const KeyspaceStats& stats = keyspace_.stats();
+  return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
+}
+
 bool Upkeep::free_slice(int64_t deadline_us) {
   while (free_piece()) {
     if (monotonic_clock_us() >= deadline_us) return true;
@@ -88,7 +105,21 @@ bool Upkeep::shrink_slice(int64_t deadline_us) {
   return false;
 }
 
+// A round may have failed because keys changed during it. So one more follows the last change.
+void Upkeep::shorten_defrag_rest() {
+  constexpr int64_t kDefragRetryMs = 60'000;
+  const auto rests = {&parts_.defrag.rest(), &parts_.value_defrag.rest()};
+  if (const uint64_t now = changes(); std::exchange(defrag_changes_, now) != now) {
+    defrag_retry_ms_ = keyspace_.now_ms() + kDefragRetryMs;
+    for (DefragRest* rest : rests) rest->shorten();
+  } else if (keyspace_.now_ms() >= defrag_retry_ms_) {
+    defrag_retry_ms_ = INT64_MAX;
+    for (DefragRest* rest : rests) rest->set(0);
+  }
+}
+
 bool Upkeep::defragment(const DefragLimits& limits, int64_t budget_us) {
+  shorten_defrag_rest();
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const auto run = [&](auto& defrag) {
     bool more = defrag.due(limits);

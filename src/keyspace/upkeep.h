@@ -8,6 +8,7 @@
 
 namespace cobnut {
 
+class NewsFlag;
 struct DefragCounts;
 struct DefragLimits;
 
@@ -23,6 +24,10 @@ class Upkeep {
   // paused.
   void expire_key(const Key& key);
   int64_t next_expiry_ms() const;  // when run() has to look for those, or INT64_MAX
+  // Returns when work becomes due although nobody holds the shard: Unix ms, or INT64_MAX. The flag
+  // is raised once if a key gets an earlier deadline. nullptr: nobody watches any more.
+  int64_t watch_deadlines(NewsFlag* flag);
+  uint64_t changes() const;  // of keys, with expiry and eviction. Any thread
   // DEBUG SET-ACTIVE-EXPIRE. Lookups still remove keys that have expired.
   void set_active_expire(bool active) { active_expire_ = active; }
   bool active_expire() const { return active_expire_; }
@@ -32,7 +37,8 @@ class Upkeep {
   bool free_piece();
 
   // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
-  // True: more is due. Costs nothing to speak of when nothing is.
+  // True: more is due. Costs nothing to speak of when nothing is. After a round that has gained
+  // nothing it rests until the keys change.
   bool defragment(const DefragLimits& limits, int64_t budget_us);
   DefragCounts& defrag_counts() const;
 
@@ -41,9 +47,12 @@ class Upkeep {
   bool expire_slice(int64_t deadline_us);
   bool free_slice(int64_t deadline_us);
   bool shrink_slice(int64_t deadline_us);
+  void shorten_defrag_rest();
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
+  uint64_t defrag_changes_ = 0;          // changes() at the last defragment()
+  int64_t defrag_retry_ms_ = INT64_MAX;  // Unix
   bool active_expire_ = true;
 };
 

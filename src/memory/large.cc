@@ -342,6 +342,12 @@ void relieve_heap([[maybe_unused]] size_t rest) {
 #endif
 }
 
+void flush_thread_cache() {
+#if !defined(COBNUT_NO_JEMALLOC)
+  mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);
+#endif
+}
+
 void purge_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("purge");

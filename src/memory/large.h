@@ -92,6 +92,7 @@ std::string heap_report();  // the allocator's own, some 20 KB of text; empty wi
 void decay_heap();
 // Gives back all pages without an allocation if they are more than `rest` bytes.
 void relieve_heap(size_t rest);
-void purge_heap();  // gives pages without an allocation back to the system; milliseconds
+void flush_thread_cache();  // gives the heap the free blocks that it keeps for this thread
+void purge_heap();          // gives pages without an allocation back to the system; milliseconds
 
 }  // namespace cobnut

@@ -1,17 +1,21 @@
 #include "net/loop_thread.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "memory/discarded.h"
+#include "memory/large.h"
 #include "tier/tier.h"
 
 namespace cobnut {
 namespace {
 
 constexpr int64_t kIdleCheckMs = 1000;  // how often `timeout` is looked at
+constexpr int64_t kLoopTickMs = period_ms_of(NextSlice::kLater);
+constexpr int64_t kLoopRestMsMax = 10'000;  // /health/live wants to see each loop turn
 
 }  // namespace
 
@@ -21,7 +25,7 @@ LoopThread::LoopThread(Server& server, size_t index)
       loop_(*this),
       executor_(server, index, *this, *this),
       background_(server, index, *this) {
-  set_timer(NextSlice::kIdle);
+  loop_.set_timer(kLoopTickMs);
 }
 
 LoopThread::~LoopThread() {
@@ -84,11 +88,12 @@ bool LoopThread::before_poll() {
 
 void LoopThread::after_poll() {
   awake();
+  if (rests_.load(std::memory_order_relaxed)) end_rest();
   if (server_.pages.has_surplus()) server_.pages.relieve();
   if (!discarded_blocks().empty()) discarded_blocks().step();  // it goes as fast as more comes in
   if (executor_.run_turn(now_ms()) && server_.options.current().busy_poll_us > 0)
     last_work_us_ = monotonic_clock_us();
-  if (background_.relieve_memory()) set_timer(NextSlice::kOverdue);
+  if (background_.relieve_memory()) loop_.set_timer(period_ms_of(NextSlice::kOverdue));
   background_.gaps.after_turn(now_ms());
 }
 
@@ -114,12 +119,64 @@ void LoopThread::run_early_turn() {
       monotonic_clock_ms());  // the loop's time stands still during the poll
 }
 
+// ---- the timer
+
 void LoopThread::on_timer() {
   server_.options.announce(index_);
-  set_timer(background_.on_timer(now_ms()));
+  if (index_ == 0) wake_loops_with_news();
+  const int64_t work_ms = background_.on_timer(now_ms());
   if (index_ == 0) metadata_.look(server_, now_ms());
-  if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) close_idle();
+  if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) check_idleness();
   for (const std::function<void()>& call : on_tick_) call();
+  const int64_t wait_ms = std::min(work_ms, rest_ms_max());
+  ticked_ms_ = now_ms();
+  tick_due_ms_ = ticked_ms_ + wait_ms;
+  rests_.store(wait_ms > kLoopTickMs);
+  loop_.set_timer(wait_ms);
+}
+
+// No loop ends before the first one has stopped.
+void LoopThread::wake_loops_with_news() {
+  if (stopping_ || now_ms() - watched_ms_ < period_ms_of(NextSlice::kSoon)) return;
+  watched_ms_ = now_ms();
+  const WorkWatch::Need need = work_watch_.look(server_);
+  for (LoopPort* port : server_.loops) {
+    auto& other = static_cast<LoopThread&>(*port);
+    ShardAgenda& agenda = other.background_.agenda;
+    if (need == WorkWatch::Need::kTick) agenda.ask_for_tick();
+    if (need == WorkWatch::Need::kAllShards) agenda.ask_for_all_shards();
+    if (agenda.has_news() && other.rests_.load()) other.post_call([] {});
+  }
+}
+
+int64_t LoopThread::rest_ms_max() {
+  if (index_ == 0 || stopping_ || !executor_.travelling().empty()) return kLoopTickMs;
+  const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
+  const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;
+  return checks ? idle_checked_ms_ + kIdleCheckMs - now_ms() : kLoopRestMsMax;
+}
+
+// A timer that is due fires in this turn by itself.
+[[gnu::noinline]] void LoopThread::end_rest() {
+  rests_.store(false);
+  if (now_ms() < tick_due_ms_)
+    loop_.set_timer(std::max<int64_t>(ticked_ms_ + kLoopTickMs - now_ms(), 1));
+}
+
+uint64_t LoopThread::traffic() const {
+  const LoopCounters& counters = server_.counters[index_];
+  return counters.net_input_bytes.get() + counters.net_output_bytes.get();
+}
+
+// A loop whose clients have been silent for a second gives its buffers back.
+void LoopThread::check_idleness() {
+  idle_checked_ms_ = now_ms();
+  close_idle();
+  const uint64_t bytes = traffic();
+  if (std::exchange(checked_traffic_, bytes) != bytes || bytes == released_traffic_) return;
+  released_traffic_ = bytes;
+  home().arena.shrink();
+  flush_thread_cache();
 }
 
 // ---- connections
@@ -148,11 +205,13 @@ void LoopThread::destroy(Connection& connection) {
 }
 
 void LoopThread::close_idle() {
-  idle_checked_ms_ = now_ms();
+  has_slow_readers_ = false;
   const Options& options = server_.options.current();
   if (options.output_limit_normal.soft > 0 || options.output_limit_pubsub.soft > 0) {
     for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
-      if (!connection->output.empty()) connection->check_output_limits();
+      if (connection->output.empty()) continue;
+      has_slow_readers_ = true;
+      connection->check_output_limits();
     }
   }
   const int64_t timeout_s = options.timeout;

@@ -10,6 +10,11 @@
 //   after_poll    Executor::run_turn(): messages of other threads, then commands in batches, then
 //                 one write for each connection. Evicts keys if a command took far too much memory,
 //                 and gives gaps back if the process grows too much
+//
+// The first loop ticks at least ten times a second. Each other one *rests* when it has nothing to
+// do: its timer is set to its next deadline. Any turn ends the rest, so a tick follows each turn
+// within 100 ms. In each tick the first loop wakes those that rest although they have news. The
+// news stay until their loop takes them, so no wake-up is lost, and no command pays for one.
 #pragma once
 
 #include <atomic>
@@ -20,6 +25,7 @@
 
 #include "base/thread.h"
 #include "executor/background/background_work.h"
+#include "executor/background/work_watch.h"
 #include "executor/cold/loop_reads.h"
 #include "executor/executor.h"
 #include "loop/loop.h"
@@ -55,12 +61,13 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   Loop& loop() { return loop_; }
   HomeLoop& home() { return executor_.home(); }
   BackgroundWork& background() { return background_; }
+  WorkWatch& work_watch() { return work_watch_; }    // only that of the first loop is used
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
   void run_early_turn();  // in the midst of the poll, which has read much already
   // Called when the loop has been told to stop, before its connections close.
   void set_on_stop(std::function<void()> on_stop) { on_stop_ = std::move(on_stop); }
-  // Called on every tick of the loop's timer, about ten times a second at least.
+  // Called on every tick of the loop's timer.
   void add_on_tick(std::function<void()> on_tick) { on_tick_.push_back(std::move(on_tick)); }
 
  private:
@@ -79,7 +86,11 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void reap_reads();
   void stop_now();
   void finish_stop();
-  void set_timer(NextSlice next) { loop_.set_timer(static_cast<int64_t>(next)); }
+  void wake_loops_with_news();
+  int64_t rest_ms_max();
+  void end_rest();
+  uint64_t traffic() const;
+  void check_idleness();
   void close_idle();
   void close_killed();
 
@@ -89,19 +100,27 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   Executor executor_;
   Thread thread_;
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> rests_{false};
   std::atomic<bool> kicked_{false};     // a Kick is on its way
   std::atomic<size_t> connections_{0};  // assigned to this loop, on their way here too
 
   // this loop
   BackgroundWork background_;
   MetadataWatch metadata_;
+  WorkWatch work_watch_;
   SocketWatch backups_{[this] { read_acks(); }};  // open only in a cluster
   std::optional<LoopReads> cold_;                 // only with a tier
   ReadableWatch cold_answers_{[this] { reap_reads(); }};
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
   int64_t last_work_us_ = 0;  // monotonic: for busy-poll-us
+  int64_t ticked_ms_ = 0;     // monotonic, as are the next three
+  int64_t tick_due_ms_ = 0;
+  int64_t watched_ms_ = 0;
   int64_t idle_checked_ms_ = 0;
+  uint64_t checked_traffic_ = 0;   // traffic() then
+  uint64_t released_traffic_ = 0;  // and when the buffers were last given back
+  bool has_slow_readers_ = false;
   bool stopping_ = false;
   bool ends_ = false;
   std::vector<std::function<void()>> on_tick_;

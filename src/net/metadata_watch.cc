@@ -1,21 +1,19 @@
 #include "net/metadata_watch.h"
 
+#include <algorithm>
+
 #include "base/log.h"
 
 namespace cobnut {
 namespace {
 
-constexpr int64_t kMetadataCheckMs = 100;
+constexpr int64_t kMetadataCheckMs = 1000;
 constexpr int64_t kLastsMs = 5000;    // tables shrink for some seconds after maxmemory was lowered
 constexpr int64_t kWarnMs = 600'000;  // one warning in ten minutes
 
 size_t metadata_bytes(const Server& server) {
-  size_t bytes = server.budget.used();
-  for (const Shard* shard : server.shards) {
-    const size_t entries = shard->entry_bytes.get();
-    bytes -= entries < bytes ? entries : bytes;  // published at different moments
-  }
-  return bytes;
+  const size_t used = server.budget.used(), entries = server.sums.sizes().entry_bytes;
+  return used - std::min(used, entries);  // they are published at different moments
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace cobnut {
 
 class MetadataWatch {
  public:
-  // `now_ms`: monotonic. Does nothing within 100 ms. True: it has warned.
+  // `now_ms`: monotonic. Does nothing within a second. True: it has warned.
   bool look(const Server& server, int64_t now_ms);
 
  private:

@@ -60,8 +60,10 @@
 #include "process/hot_keys/tracker.h"
 #include "process/server.h"
 #include "replication/replicator.h"
+#include "script/function_store.h"
 #include "script/library_data.h"
 #include "script/script_running.h"
+#include "script/script_store.h"
 #include "server/background.h"
 #include "server/crash_report.h"
 #include "server/descriptors.h"
@@ -447,8 +449,10 @@ void begin_serving(Server& server, DumpSaver& saver) {
 
 NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {
   constexpr int64_t kSliceUs = 500;
-  return overdue_if(slice.server.cluster.enabled() &&
-                    drop_lost_keys(slice.server, slice.shard.lock.id(), slice.effects, kSliceUs));
+  if (!slice.server.cluster.enabled()) return NextSlice::kIdle;
+  const size_t shard = slice.shard.lock.id();
+  if (drop_lost_keys(slice.server, shard, slice.effects, kSliceUs)) return NextSlice::kOverdue;
+  return later_if(!slice.server.cluster.lost[shard].empty());  // writes are paused
 }
 
 std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
@@ -460,6 +464,8 @@ std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count
     loop->background().add(drop_keys_of_lost_slots);
     server.loops.push_back(loop.get());
   }
+  loops[0]->work_watch().add(  // for tidy_interpreters()
+      [] { return script_store().generation() + function_store().generation(); });
   server.kick = [](ClientInfo& client) {  // the replication thread looks by itself
     if (client.loop != nullptr) static_cast<LoopThread*>(client.loop)->kick();
   };

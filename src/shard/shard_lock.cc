@@ -1,7 +1,10 @@
 #include "shard/shard_lock.h"
 
+#include <utility>
+
 #include "base/assert.h"
 #include "base/interleave.h"
+#include "base/news_flag.h"
 
 namespace cobnut {
 namespace {
@@ -33,9 +36,19 @@ bool ShardLock::try_claim() {
   return true;
 }
 
+[[gnu::noinline]] void ShardLock::tell_watchers() {
+  version_.exchange(nullptr)->fetch_add(1);
+  raise_news();
+}
+
+void ShardLock::raise_news() {
+  if (news_ != nullptr) std::exchange(news_, nullptr)->raise(NewsFlag::kRoutine);
+}
+
 // -- leaving
 
 void ShardLock::leave_busy(LoopPort& me) {
+  raise_news();
   int budget = kDrainMax;
   for (;;) {
     const uint32_t word = word_.load();

@@ -49,6 +49,7 @@
 
 namespace cobnut {
 
+class NewsFlag;
 class ShardLock;
 
 // How a thread has a shard. Each value allows all that the one before it does.
@@ -171,6 +172,9 @@ class ShardLock {
     if (version_.load() == nullptr) version_.store(&version);
     return (word_.load() & kHeld) == 0;
   }
+  // The next holder raises this flag too. So does the caller, if it leaves the shard to queued work.
+  // REQUIRES: the caller holds the shard, and has called watch().
+  void report_next_holder(NewsFlag* flag) { news_ = flag; }
 
   // Between these two calls no new reader enters.
   void mark_writer() { word_.fetch_add(kWriter); }
@@ -266,8 +270,10 @@ class ShardLock {
   void became_holder() {
     holder_.set();
     if (version_.load() != nullptr) [[unlikely]]
-      version_.exchange(nullptr)->fetch_add(1);
+      tell_watchers();
   }
+  void tell_watchers();
+  void raise_news();
   bool take();
   void leave_busy(LoopPort& me);
   int drain(int budget, LoopPort& me);
@@ -284,6 +290,7 @@ class ShardLock {
   MpscQueue queue_;   // of Job; any loop pushes, the holder pops (I15)
   MpscQueue grants_;  // of MultiShardJob::Link; pushed under the sequencer, popped by the holder
   Drain drain_;
+  NewsFlag* news_ = nullptr;  // of the holder
   [[no_unique_address]] Holder holder_;
 };
 

@@ -44,6 +44,11 @@ class ShardVersions {
     return std::ranges::all_of(shards(group),
                                [&](Shard* shard) { return shard->lock.watch(versions_[group]); });
   }
+  // Makes the next holder of this shard raise the flag. REQUIRES: the caller holds it.
+  void report_next_holder(Shard& shard, NewsFlag& flag) {
+    shard.lock.watch(versions_[shard.lock.id() / kGroupShards]);
+    shard.lock.report_next_holder(&flag);
+  }
   // A plain load could take effect before the caller's earlier loads of counters.
   bool is_still(size_t group, uint64_t version) { return versions_[group].fetch_add(0) == version; }
   // For a thread that has changed counters without holding their shards.

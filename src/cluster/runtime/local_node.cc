@@ -17,6 +17,15 @@ bool database_has_keys(const Server& server, size_t db) {
   });
 }
 
+// For each tick. `hint` is a shard that had a key the last time, and mostly still has.
+bool has_any_key(const Server& server, size_t& hint) {
+  const auto has_key = [&] { return server.shards[hint]->keyspace.stats().keys.get() > 0; };
+  if (has_key()) return true;
+  if (server.sums.sizes().keys == 0) return false;
+  for (hint = server.shards.size() - 1; hint > 0 && !has_key();) hint--;
+  return true;
+}
+
 bool slot_has_keys(const Server& server, uint32_t slot) {
   return server.shards[server.shards.index_of_slot(slot)]->keyspace.reader(0).keys_in_slot(slot) >
          0;
@@ -133,7 +142,7 @@ input::Tick LocalNode::facts(int64_t now_ms) {
   const bool replaces_keys = server_.lifecycle.is_replacing();
   if (std::exchange(role_epoch_, epoch) != epoch || replaces_keys) link_was_up_ms_.reset();
   if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;
-  const bool has_keys = database_has_keys(server_, 0);
+  const bool has_keys = has_any_key(server_, shard_with_key_);
   const auto offset = static_cast<uint64_t>(now.offset);
   if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
   return {.offset = link_was_up_ms_ ? offset : 0,

@@ -38,6 +38,7 @@ class LocalNode {
   // -- the bus thread
   uint64_t role_epoch_ = 0;
   std::optional<int64_t> link_was_up_ms_;  // to the present master
+  size_t shard_with_key_ = 0;
 };
 
 }  // namespace cobnut::cluster

@@ -12,7 +12,6 @@
 #include "executor/held_shards.h"
 #include "executor/key_serving.h"
 #include "executor/shard_entry.h"
-#include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 
@@ -23,37 +22,27 @@ constexpr int64_t kSliceUs = 500;
 // The shards of a loop share this time in a tick. Those that it does not reach come first in the
 // next one.
 constexpr int64_t kTickUs = 8 * kSliceUs, kSliceUsMin = 100;
-constexpr size_t kTurnMs = 1000;  // in which each shard is visited, though nothing asks for it
-constexpr size_t kInTurnMin = 8;  // shards that a tick visits so
 constexpr int64_t kSliceForWritersUs = 1500;  // of eviction, while clients wait for it
-
-NextSlice keep_up(const ShardSlice& slice) {
-  return overdue_if(slice.shard.keyspace.upkeep().run(slice.deadline_us - monotonic_clock_us()));
-}
 
 NextSlice sort_into_maps(const ShardSlice& slice) {
   return overdue_if(slice.shard.sorter.run(slice.deadline_us));
 }
 
 NextSlice repack(const ShardSlice& slice) {
-  return overdue_if(slice.server.compression.repack_slice(slice.shard));
+  if (slice.server.compression.repack_slice(slice.shard)) return NextSlice::kOverdue;
+  return later_if(slice.shard.repacker.waits_for_room());
 }
 
 NextSlice tidy_tables(const ShardSlice& slice) {
   slice.server.tracking.tend(slice.shard.lock.id());
   slice.shard.fetches.sweep(slice.shard.keyspace.clock_ms());
   slice.shard.origins.sweep(slice.shard.keyspace, slice.shard.outbox);
-  return NextSlice::kIdle;
+  return later_if(!slice.shard.fetches.empty() || slice.shard.origins.bytes() > 0);
 }
 
 NextSlice poll_clients(const ShardSlice& slice) {
   poll_waiting(slice.server, slice.shard);
-  return NextSlice::kIdle;
-}
-
-uint64_t changes_of(const Shard& shard) {
-  const KeyspaceStats& stats = shard.keyspace.stats();
-  return stats.dirty.get() + stats.expired.get() + stats.evicted.get();
+  return slice.shard.waits.any_polled() ? NextSlice::kSoon : NextSlice::kIdle;
 }
 
 // A slice of expiry and eviction, by the shard's holder. It keeps the order of held_shards.h.
@@ -98,19 +87,20 @@ bool free_discarded() {
 
 BackgroundWork::BackgroundWork(Server& server, size_t index, LoopPort& loop)
     : gaps(server, loop),
+      agenda(server.sums.versions()),
       server_(server),
       index_(index),
       loop_(loop),
-      defrag_(server.counters[index]) {
-  const auto defragment = [this](const ShardSlice& slice) {
-    return overdue_if(defrag_.run(slice.shard.keyspace));
-  };
-  tasks_ = {keep_up, sort_into_maps, repack, defragment, tidy_tables, poll_clients};
-}
+      defrag_(server.counters[index]),
+      tasks_{sort_into_maps, repack, tidy_tables, poll_clients} {}
 
-NextSlice BackgroundWork::on_timer(int64_t now_ms) {
+int64_t BackgroundWork::on_timer(int64_t now_ms) {
   const uint64_t begin = ticks();
-  const NextSlice next = run_tasks(now_ms);
+  choose_shards(now_ms);
+  defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
+  const NextSlice next = visit_chosen();
+  defragment();
+  defrag_.end(!defragmenting_.empty());
   bool is_overdue = free_discarded();
   const bool writers_wait = server_.holds.has(Hold::kEvictionBehind);
   is_overdue |= evict_in_background(server_, loop_, writers_wait ? kSliceForWritersUs : kSliceUs);
@@ -120,81 +110,89 @@ NextSlice BackgroundWork::on_timer(int64_t now_ms) {
   if (threshold_ms > 0 && took_ms >= threshold_ms)
     server_.latency.add("expire-cycle", moment_at(now_ms), took_ms);
   if (index_ == 0) sample_rates(now_ms);
-  return is_overdue ? NextSlice::kOverdue : next;
+  const int64_t wait_ms = next_tick_ms(is_overdue ? NextSlice::kOverdue : next, now_ms);
+  is_timer_fast_ = wait_ms < period_ms_of(NextSlice::kSoon);
+  return wait_ms;
 }
 
-void BackgroundWork::take_in_turn(int64_t passed_ms) {
-  const size_t share = shards_.size() * static_cast<size_t>(std::max<int64_t>(passed_ms, 0));
-  const size_t count = std::min(std::max(share / kTurnMs + 1, kInTurnMin), shards_.size());
-  for (size_t i = 0; i < count; i++) shards_[next_in_turn_++ % shards_.size()].is_wanted = true;
+int64_t BackgroundWork::next_tick_ms(NextSlice next, int64_t now_ms) const {
+  int64_t wait_ms = period_ms_of(std::min(next, later_if(agenda.has_news())));
+  if (agenda.due_ms() != INT64_MAX) {
+    const int64_t left_ms = agenda.due_ms() - moment_at(now_ms).unix_ms;
+    wait_ms = std::min(wait_ms, std::max(left_ms, period_ms_of(NextSlice::kSoon)));
+  }
+  if (!defragmenting_.empty()) wait_ms = std::min(wait_ms, defrag_.pause_ms());
+  return std::max(wait_ms, period_ms_of(NextSlice::kOverdue));
 }
 
-// Returns how many shards are overdue. While the timer is fast, it looks for changes, and takes
-// shards in turn, only as often as it would otherwise.
-size_t BackgroundWork::choose_shards(int64_t now_ms) {
-  if (shards_.empty()) {  // the loops did not exist yet when this object was made
+// While the timer is fast, it chooses only as often as it would otherwise.
+void BackgroundWork::choose_shards(int64_t now_ms) {
+  if (agenda.empty()) {  // the loops did not exist yet when this object was made
     for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size())
-      shards_.push_back({server_.shards[i]});
+      agenda.add(server_.shards[i]);
   }
-  const bool looks = !was_overdue_ || now_ms - looked_ms_ >= static_cast<int>(NextSlice::kSoon);
-  if (looks) take_in_turn(now_ms - std::exchange(looked_ms_, now_ms));
-  const bool polls_all = server_.tracking.on() || server_.write_guards.has(WriteGuard::kStores);
-  const int64_t unix_ms = moment_at(now_ms).unix_ms;
-  size_t overdue = 0;
-  for (Tended& tended : shards_) {
-    overdue += tended.next == NextSlice::kOverdue;
-    tended.is_wanted |= tended.next != NextSlice::kIdle || tended.expiry_ms <= unix_ms;
-    if (!looks || tended.is_wanted) continue;
-    tended.is_wanted = polls_all || tended.is_polled || tended.shard->waits.any_polled() ||
-                       changes_of(*tended.shard) != tended.changes ||
-                       tended.shard->keyspace.maps().is_sorting();
-  }
-  return overdue;
+  if (is_timer_fast_ && now_ms - chosen_ms_ < period_ms_of(NextSlice::kSoon)) return;
+  chosen_ms_ = now_ms;
+  agenda.choose(now_ms);
 }
 
-NextSlice BackgroundWork::run_tasks(int64_t now_ms) {
-  const auto overdue = static_cast<int64_t>(std::max<size_t>(choose_shards(now_ms), 1));
+NextSlice BackgroundWork::visit_chosen() {
+  if (agenda.chosen() == 0) return NextSlice::kIdle;
+  const int64_t overdue = std::max<int64_t>(std::exchange(overdue_shards_, 0), 1);
   const int64_t slice_us = std::clamp(kTickUs / overdue, kSliceUsMin, kSliceUs);
   const int64_t end_us = monotonic_clock_us() + kTickUs;
-  NextSlice next = NextSlice::kIdle;
-  defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
-  for (size_t passed = 0; passed < shards_.size(); passed++, next_visit_++) {
-    Tended& tended = shards_[next_visit_ % shards_.size()];
-    if (tended.is_wanted && passed > 0 && monotonic_clock_us() >= end_us) {
-      next = NextSlice::kOverdue;
-      break;
+  for (size_t left = agenda.chosen(); left > 0; left--) {
+    TendedShard& tended = agenda.take_chosen();
+    const uint64_t changes = tended.shard->keyspace.upkeep().changes();
+    const NextSlice next = visit(tended, slice_us);
+    overdue_shards_ += next == NextSlice::kOverdue;
+    if (next <= NextSlice::kSoon) {
+      agenda.push_chosen(tended);
+    } else if (next == NextSlice::kLater || tended.shard->keyspace.upkeep().changes() != changes) {
+      tended.news.raise(NewsFlag::kRoutine);  // what a task changes is news for those before it
     }
-    if (tended.is_wanted) visit(tended, slice_us);
-    next = std::min(next, tended.next);
-    if (tended.is_wanted || tended.expiry_ms != INT64_MAX) next = std::min(next, NextSlice::kSoon);
+    if (left > 1 && monotonic_clock_us() >= end_us) return NextSlice::kOverdue;
   }
-  defrag_.end();
-  was_overdue_ = next == NextSlice::kOverdue;
+  if (overdue_shards_ > 0) return NextSlice::kOverdue;
+  // Shards that are in use and have keys with a TTL may well get a short one.
+  return agenda.chosen() > 0 || agenda.due_ms() != INT64_MAX ? NextSlice::kSoon : NextSlice::kIdle;
+}
+
+NextSlice BackgroundWork::visit(TendedShard& tended, int64_t slice_us) {
+  Shard& shard = *tended.shard;
+  HeldShards held(server_, {&tended.shard, 1}, &loop_);
+  if (!held.entered()) {
+    tend_in_queue(tended);
+    return NextSlice::kSoon;
+  }
+  tended.busy_since_ms = 0;
+  const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
+  NextSlice next = overdue_if(shard.keyspace.upkeep().run(slice_us));
+  if (!tended.only_expires) {
+    for (const ShardTask& task : tasks_) next = std::min(next, task(slice));
+    if (defrag_.run(shard.keyspace) && !std::exchange(tended.is_defragmenting, true))
+      defragmenting_.push_back(&tended);
+  }
+  agenda.end_visit(tended);
   return next;
 }
 
-// A busy shard stays wanted.
-void BackgroundWork::visit(Tended& tended, int64_t slice_us) {
-  Shard& shard = *tended.shard;
-  HeldShards held(server_, {&tended.shard, 1}, &loop_);
-  tended.next = NextSlice::kIdle;
-  if (!held.entered()) return tend_in_queue(tended);
-  tended.busy_since_ms = 0;
-  const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
-  // What the tasks change is news for the tasks before them.
-  tended.changes = changes_of(shard);
-  for (const ShardTask& task : tasks_) tended.next = std::min(tended.next, task(slice));
-  tended.expiry_ms = shard.keyspace.upkeep().next_expiry_ms();
-  tended.is_polled = shard.keyspace.compresses() || !shard.keyspace.upkeep().active_expire();
-  tended.is_wanted = false;
+void BackgroundWork::defragment() {
+  for (auto at = defragmenting_.begin(); at != defragmenting_.end() && defrag_.has_time();) {
+    TendedShard& tended = **at;
+    const HeldShards held(server_, {&tended.shard, 1}, &loop_);
+    if (held.entered()) tended.is_defragmenting = defrag_.run(tended.shard->keyspace);
+    at = tended.is_defragmenting ? std::next(at) : defragmenting_.erase(at);
+  }
 }
 
 // A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
-void BackgroundWork::tend_in_queue(Tended& tended) {
+void BackgroundWork::tend_in_queue(TendedShard& tended) {
   constexpr int64_t kBusyMs = 100;
   const int64_t now_ms = monotonic_clock_ms();
   if (tended.busy_since_ms == 0) tended.busy_since_ms = now_ms;
   if (now_ms - tended.busy_since_ms < kBusyMs || tended.queued.use_count() > 1) return;
+  tended.queued = std::make_shared<int>();
   tended.shard->lock.push(new QueuedUpkeep(server_, *tended.shard, tended.queued), loop_);
 }
 

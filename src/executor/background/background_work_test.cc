@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "executor/background/work_watch.h"
 #include "executor/held_shards.h"
 #include "executor/testing.h"
 #include "keyspace/sliced_walk.h"
@@ -43,7 +44,7 @@ TEST_CASE("background work: one task builds an index of all shards, while keys c
     }));
   });
   int ticks = 0;
-  while (work.on_timer(monotonic_clock_ms()) != NextSlice::kIdle) {
+  while (work.on_timer(monotonic_clock_ms()) != INT64_MAX) {
     if (ticks < 3) put_keys(h.server, "new" + std::to_string(ticks) + ":", kKeys);
     ticks++;
   }
@@ -62,12 +63,15 @@ TEST_CASE("background work: a busy shard is passed over, and gets its turn soon"
     return NextSlice::kIdle;
   });
   Intruder intruder(*h.server.shards[1]);
-  CHECK(work.on_timer(monotonic_clock_ms()) <= NextSlice::kSoon);
+  for (int i = 0; i < 4; i++)  // a slow machine reaches one shard in a tick
+    CHECK(work.on_timer(monotonic_clock_ms()) <= period_ms_of(NextSlice::kSoon));
   CHECK(served == std::set<uint32_t>{0, 2, 3});
   intruder.leave();
   work.on_timer(monotonic_clock_ms());
   CHECK(served.contains(1));
 }
+
+constexpr int64_t kHourMs = 3'600'000;
 
 // Many shards, of which each has had its first slice.
 struct Rested : Harness {
@@ -76,58 +80,137 @@ struct Rested : Harness {
     server.tracking.prepare();
     work.add([this](const ShardSlice& slice) {
       served.insert(slice.shard.lock.id());
-      return NextSlice::kIdle;
+      return task(slice);
     });
-    tick(0);
+    tick(1000);
     REQUIRE(served.size() == kShards);
   }
-  // A slow machine needs several calls for one tick.
-  void tick(int64_t after_ms) {
+  // Returns the ms until the next one. A slow machine needs several calls for one tick.
+  int64_t tick(int64_t after_ms) {
     served.clear();
     now_ms += after_ms;
-    while (work.on_timer(now_ms) == NextSlice::kOverdue) continue;
+    for (;;) {
+      const int64_t wait_ms = work.on_timer(now_ms);
+      if (wait_ms >= period_ms_of(NextSlice::kSoon)) return wait_ms;
+    }
+  }
+  void hold_all() { const HeldShards held(server, server.shards.all(), nullptr); }
+  void put(int64_t ttl_ms) {
+    const HeldShards held(server, {&home, 1}, nullptr);
+    const Key key(Bytes("key"));
+    Keyspace& keys = home->keyspace;
+    REQUIRE(keys.put(0, key, keys.edit(0, key), string_value("v"), keys.now_ms() + ttl_ms,
+                     Event::kSet) == Written::kOk);
   }
 
   BackgroundWork work{server, 0, port};
+  ShardTask task = [](const ShardSlice&) { return NextSlice::kIdle; };
+  Shard* const home = &shard_of("key");
+  const std::set<uint32_t> only_home{home->lock.id()};
   int64_t now_ms = monotonic_clock_ms();
   std::set<uint32_t> served;
 };
 
-TEST_CASE("background work: idle shards get a slice in turn, and a changed one at once") {
+TEST_CASE("background work: a shard gets a slice after each holder, and none after a reader") {
   Rested h;
-  std::set<uint32_t> in_turn;
-  for (int i = 0; i < 10; i++) {
+  for (int i = 0; i < 3; i++) {
+    CHECK(h.tick(kHourMs) == INT64_MAX);
+    CHECK(h.served.empty());
+    Intruder(*h.home, LockMode::kShared).leave();
+    CHECK(!h.work.agenda.has_news());
+    Intruder(*h.home).leave();
+    CHECK(h.work.agenda.has_news());
     h.tick(100);
-    CHECK(h.served.size() <= Rested::kShards / 8);
-    in_turn.merge(h.served);
-  }
-  CHECK(in_turn.size() == Rested::kShards);
-  for (int i = 0; i < 10; i++) {
-    const std::string prefix = std::to_string(i) + ":";
-    put_keys(h.server, prefix, 1);
-    h.tick(1);
-    CHECK(h.served.contains(h.shard_of(prefix + "0").lock.id()));
+    CHECK(h.served == h.only_home);
   }
 }
 
-TEST_CASE("background work: a shard gets a slice in each tick from the time of its first expiry") {
-  constexpr int64_t kHourMs = 3'600'000;
+TEST_CASE("background work: a job that queues during a slice is followed by another slice") {
+  struct Nothing final : Job {
+    void run_held(ShardLock&, LoopPort&) override {}
+  } job;
   Rested h;
-  const Key key(Bytes("key"));
-  Shard* const shards[] = {&h.shard_of(key.bytes)};
-  {
-    const HeldShards held(h.server, shards, nullptr);
-    Keyspace& home = shards[0]->keyspace;
-    REQUIRE(home.put(0, key, {}, string_value("v"), home.now_ms() + kHourMs, Event::kSet) ==
-            Written::kOk);
-  }
+  bool has_pushed = false;
+  h.task = [&](const ShardSlice& slice) {
+    if (!std::exchange(has_pushed, true)) slice.shard.lock.push(&job, h.port);
+    return NextSlice::kIdle;
+  };
+  Intruder(*h.home).leave();
+  CHECK(h.tick(100) == period_ms_of(NextSlice::kLater));
+  CHECK(h.tick(100) == INT64_MAX);
+  CHECK(h.served == h.only_home);
+}
+
+TEST_CASE("background work: a task that waits gets slices until it is done") {
+  Rested h;
+  int left = 3;
+  h.task = [&](const ShardSlice&) { return later_if(--left > 0); };
+  Intruder(*h.home).leave();
+  while (h.tick(100) != INT64_MAX) continue;
+  CHECK(left == 0);
+}
+
+TEST_CASE("background work: it sleeps until the first expiry") {
+  Rested h;
+  h.put(24 * kHourMs);
+  h.tick(100);
+  const int64_t wait_ms = h.tick(100);
+  CHECK(wait_ms > 23 * kHourMs);
+  CHECK(wait_ms < 25 * kHourMs);
+  h.tick(wait_ms - 1);
+  CHECK(h.served.empty());
   h.tick(1);
-  CHECK(h.work.on_timer(h.now_ms) <= NextSlice::kSoon);
-  h.tick(2 * kHourMs);
-  for (int i = 0; i < 10; i++) {  // the shard itself goes by the real clock, so the key stays
-    h.tick(1);
-    CHECK(h.served.contains(shards[0]->lock.id()));
+  CHECK(h.served == h.only_home);
+}
+
+TEST_CASE("background work: expiry that is held needs no tick until it goes on") {
+  Rested h;
+  const auto hold = [&](bool holds) {
+    with_shard(h.server, h.home->lock.id(), [&] { h.home->keyspace.hold_expiry(holds); });
+  };
+  hold(true);
+  h.put(1);
+  CHECK(h.tick(100) == INT64_MAX);
+  hold(false);
+  while (h.tick(100) != INT64_MAX) continue;
+  CHECK(h.home->keyspace.stats().expired.get() == 1);
+}
+
+TEST_CASE("background work: busy shards get slices in turn, and expiry does not wait for that") {
+  constexpr size_t kEach = ShardAgenda::kRoutinePerSecond / 40;
+  Rested h;
+  h.put(24 * kHourMs);
+  h.hold_all();
+  h.tick(0);  // uses the credit up
+  std::set<uint32_t> in_turn;
+  for (size_t i = 0; i < Rested::kShards / kEach; i++) {
+    h.hold_all();
+    h.tick(25);
+    CHECK(h.served.size() == kEach);
+    in_turn.merge(h.served);
   }
+  CHECK(in_turn.size() == Rested::kShards);
+  h.put(kHourMs);
+  h.tick(0);
+  CHECK(h.served.empty());
+  CHECK(h.work.agenda.due_ms() < wall_clock_ms() + 2 * kHourMs);
+}
+
+TEST_CASE("background work: the watch reports each change of the options or of a version once") {
+  using Need = WorkWatch::Need;
+  Rested h;
+  WorkWatch watch;
+  uint64_t version = 0;
+  watch.add([&] { return version; });
+  while (watch.look(h.server) != Need::kNothing) continue;
+  version++;
+  CHECK(watch.look(h.server) == Need::kTick);
+  REQUIRE(h.server.options.update([](Options&) -> Status { return Ok{}; }).ok());
+  CHECK(watch.look(h.server) == Need::kAllShards);
+  CHECK(watch.look(h.server) == Need::kNothing);
+  h.work.agenda.ask_for_all_shards();
+  h.tick(100);
+  CHECK(h.served.size() == Rested::kShards);
 }
 
 }  // namespace

@@ -7,11 +7,15 @@
 
 #include "config/options.h"
 #include "keyspace/defrag/defrag.h"
+#include "memory/large.h"
 #include "metrics/counters.h"
 
 namespace cobnut {
 
 class Keyspace;
+
+// The gaps of the heap, if the options call them too many. Else none.
+HeapGaps gaps_to_defragment(const Options& options, bool full);
 
 class DefragPace {
  public:
@@ -22,7 +26,9 @@ class DefragPace {
   void begin(const Options& options, size_t shards, bool full);
   // Gives a shard, which is held, its slice. True: more is due.
   bool run(Keyspace& keyspace);
-  void end();
+  bool has_time() const { return credit_us_ > 0; }
+  void end(bool is_more_due);
+  int64_t pause_ms() const;  // until half of a tick is earned, so a late timer loses no time
 
  private:
   LoopCounters& counters_;

@@ -1,6 +1,7 @@
 // A job that the loops do for each shard between commands, such as expiry or a walk over all keys.
 // It works for a slice of time, and says when it wants the next one. BackgroundWork has the list.
-// A task that has nothing to do gets its next slice when a key changes, or within about a second.
+// A task that has nothing to do gets its next slice after another thread has held the shard. If it
+// depends on something outside of the shard, it answers kLater, or work_watch.h watches that.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +24,15 @@ struct ShardSlice {
 enum class NextSlice : uint8_t {
   kOverdue = 2,
   kSoon = 25,  // some key expires: it goes at most this and a tick of the wheel too late
-  kIdle = 100,
+  kLater = 100,
+  kIdle = UINT8_MAX,  // no timer
 };
 constexpr NextSlice overdue_if(bool is_more_due) {
   return is_more_due ? NextSlice::kOverdue : NextSlice::kIdle;
+}
+constexpr NextSlice later_if(bool waits) { return waits ? NextSlice::kLater : NextSlice::kIdle; }
+constexpr int64_t period_ms_of(NextSlice next) {
+  return next == NextSlice::kIdle ? INT64_MAX : static_cast<int64_t>(next);
 }
 
 using ShardTask = std::function<NextSlice(const ShardSlice& slice)>;

@@ -23,6 +23,7 @@ class Repacker {
   using RoomOf = std::function<Room(MapNumber map)>;
   bool run(int64_t budget_us, const RoomOf& room_of);   // true: more is due
   bool is_running() const { return runs_.get() != 0; }  // any thread
+  bool waits_for_room() const { return postponed_ != 0; }
 
   // A loader calls this between two keys. It trains as soon as a sample is full, and finishes the
   // walk, so that plain values do not pile up. Only this function waits, despite I2.

@@ -10,8 +10,6 @@ namespace {
 
 constexpr uint32_t kSpansPerStep = 32;
 constexpr uint32_t kLinesPerStep = 8;  // up to 80 entries
-// A round that gained nothing is tried again after 900 calls of due(), one or two minutes.
-constexpr size_t kForgetting = 4096;
 
 }  // namespace
 
@@ -19,11 +17,10 @@ bool Defrag::due(const DefragLimits& limits) {
   if (phase_ != Phase::kIdle) return true;
   if (!limits.on || !pool_.can_defrag()) return false;
   const size_t waste_now = waste();
-  waste_stays_ = std::min(waste_stays_ - waste_stays_ / kForgetting, waste_now);
+  const bool has_rested = rest_.is_ended_by(waste_now);
   underway_ = waste_now > (underway_ ? limits.ignore_bytes / 4 : limits.ignore_bytes) &&
               waste_now > pool_.slack_bytes() &&
-              waste_now > pool_.used_bytes() / 100 * limits.lower_percent &&
-              waste_now > waste_stays_ + waste_stays_ / 4;
+              waste_now > pool_.used_bytes() / 100 * limits.lower_percent && has_rested;
   return underway_;
 }
 
@@ -154,7 +151,7 @@ void Defrag::reopen() {
   const size_t grown = std::max(used, used_before_) - used_before_;
   const bool gained = pool_.committed_bytes() + retired_ * kFrameBytes / 4 < held_before_ + grown;
   const bool missed = used < used_before_ - used_before_ / 64;
-  waste_stays_ = gained || missed ? 0 : waste();
+  rest_.set(gained || missed ? 0 : waste());
   phase_ = Phase::kIdle;
 }
 

@@ -16,6 +16,7 @@
 // Owner: the thread that holds the shard. Cost: a key takes 2 ns to pass and about 150 ns to move.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "keyspace/table/segment_store.h"
@@ -38,6 +39,22 @@ struct DefragCounts {
   Counter stayed;  // keys that a round has passed
 };
 
+// The waste that a round could not mend. The next round waits until there is a quarter more.
+class DefragRest {
+ public:
+  void set(size_t waste) { waste_ = waste; }  // 0: no rest
+  bool is_on() const { return waste_ > 0; }
+  bool is_ended_by(size_t waste) {
+    waste_ = std::min(waste_, waste);
+    return waste > waste_ + waste_ / 4;
+  }
+  // Keys have changed. After 900 calls, a minute or two of writes, the same waste ends the rest.
+  void shorten() { waste_ -= waste_ / 4096; }
+
+ private:
+  size_t waste_ = 0;  // bytes
+};
+
 class Defrag {
  public:
   Defrag(Pool& pool, SegmentStore& segments) : pool_(pool), segments_(segments) {}
@@ -50,6 +67,7 @@ class Defrag {
   void step(const DefragLimits& limits);
 
   DefragCounts& counts() { return counts_; }
+  DefragRest& rest() { return rest_; }
 
  private:
   enum class Phase : uint8_t { kIdle, kSurvey, kRetire, kMove, kReopen };
@@ -71,7 +89,7 @@ class Defrag {
   bool underway_ = false;   // rounds follow each other
   size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks
   size_t used_before_ = 0;
-  size_t waste_stays_ = 0;  // so much a round could not mend; falls with time, for another try
+  DefragRest rest_;
 
   uint32_t span_ = 0;                // where survey(), retire() and reopen() go on
   uint32_t frames_by_fill_[kFills];  // of the spans that are so many 64ths full

@@ -1,20 +1,16 @@
 #include "keyspace/defrag/value_defrag.h"
 
-#include <algorithm>
-
 #include "base/prefetch.h"
 
 namespace cobnut {
 
 bool ValueDefrag::due(const DefragLimits& limits) {
-  constexpr size_t kForgetting = 4096;  // as in defrag.cc: another try after a minute or two
   if (!limits.on || limits.heap_gaps == 0 || entries_.long_value_bytes() <= limits.ignore_bytes) {
     underway_ = false;
     return false;
   }
   if (underway_) return true;
-  gaps_stay_ = std::min(gaps_stay_ - gaps_stay_ / kForgetting, limits.heap_gaps);
-  if (limits.heap_gaps <= gaps_stay_ + gaps_stay_ / 4) return false;
+  if (!rest_.is_ended_by(limits.heap_gaps)) return false;
   underway_ = true;
   looked_at_ = moved_ = 0;
   class_ = segment_ = line_ = 0;
@@ -34,7 +30,7 @@ void ValueDefrag::step(const DefragLimits& limits) {
   segment_ = line_ = 0;
   if (++class_ < kSegmentClasses) return;
   underway_ = false;
-  gaps_stay_ = moved_ > looked_at_ / 16 ? 0 : limits.heap_gaps;
+  rest_.set(moved_ > looked_at_ / 16 ? 0 : limits.heap_gaps);
 }
 
 void ValueDefrag::look_at(const Line& line) {

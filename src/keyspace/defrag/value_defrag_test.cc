@@ -63,4 +63,22 @@ TEST_CASE("long strings stay while the heap has few gaps, and where nothing may 
   s.check();
 }
 
+TEST_CASE("after a round without a gain, defragmentation rests until the keys change") {
+  constexpr DefragLimits kThin{.heap_gaps = 1 << 30};
+  LongStrings s;
+  Upkeep& upkeep = s.keyspace.upkeep();
+  const auto tries_after_an_hour = [&] {
+    CHECK(!upkeep.defragment(kThin, kForever));
+    s.keyspace.set_now_ms(s.keyspace.now_ms() + 3'600'000);
+    return upkeep.defragment(kThin, 0);
+  };
+  CHECK(tries_after_an_hour());
+  CHECK(!tries_after_an_hour());
+  for (int i = 0; i < 2000; i++) REQUIRE(!upkeep.defragment(kThin, 0));
+  CHECK(upkeep.watch_deadlines(nullptr) == INT64_MAX);
+  REQUIRE(s.keyspace.put(0, Key(Bytes("new")), {}, string_value("v"), kNoExpiry, Event::kSet) ==
+          Written::kOk);
+  CHECK(tries_after_an_hour());
+}
+
 }  // namespace cobnut

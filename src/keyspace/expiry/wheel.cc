@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/news_flag.h"
 #include "base/prefetch.h"
 
 namespace cobnut {
@@ -67,6 +68,10 @@ Tick Wheel::passed_tick(int64_t now_ms) const {
 }
 
 void Wheel::add(Tick tick, uint64_t item) {
+  if (tick < reports_before_) [[unlikely]] {
+    reports_before_ = 0;
+    news_->raise(NewsFlag::kUrgent);
+  }
   items_ < kHeapItemsMax ? add_to_heap(tick, item) : place(tick, item);
   items_++;
 }

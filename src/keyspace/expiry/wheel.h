@@ -29,6 +29,8 @@
 
 namespace cobnut {
 
+class NewsFlag;
+
 constexpr int64_t kWheelTickMs = 16;
 using Tick = uint32_t;  // Unix ms / 16 relative to the wheel's origin
 constexpr Tick kTickHorizon = UINT32_MAX;
@@ -50,6 +52,11 @@ class Wheel {
   Tick tick_of(int64_t deadline_ms) const;
   // If the tick has passed already, the item fires in the current advance(), or else in the next.
   void add(Tick tick, uint64_t item);
+  // The first add() of an earlier tick raises the flag.
+  void report_item_before(Tick tick, NewsFlag* flag) {
+    reports_before_ = tick;
+    news_ = flag;
+  }
 
   // Fires items due at now_ms, oldest tick first, at most `limit`; fire() may add() items. Returns
   // how many fired. An item beyond the horizon is re-added by the caller when it fires too early.
@@ -112,6 +119,8 @@ class Wheel {
   std::vector<HeapItem> heap_;
   Chunk* due_ = nullptr;     // out of their slot, of tick now_ or before
   Chunk* moving_ = nullptr;  // out of a slot of a higher level whose time began at now_
+  NewsFlag* news_ = nullptr;
+  Tick reports_before_ = 0;
   uint32_t generation_ = 0;
   bool keeps_origin_ = false;  // renewed, not started anew: what is due goes first
   bool renews_heap_ = false;   // the heap may hold items of before

@@ -44,11 +44,7 @@ void DumpSaver::end() {
   if (thread_.joinable()) thread_.join();
 }
 
-uint64_t DumpSaver::changes() const {
-  uint64_t changes = 0;
-  for (const Shard* shard : server_.shards) changes += shard->keyspace.stats().dirty.get();
-  return changes;
-}
+uint64_t DumpSaver::changes() const { return server_.sums.sizes().changes; }
 
 // ---- SAVE, the start and the end
 
@@ -318,12 +314,13 @@ Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
 
 bool DumpSaver::save_point_reached() const {
   const std::vector<std::string> words = split_words(server_.options.current().save);
-  const uint64_t changed = changes() - server_.saving.changes_saved.load();
   const int64_t elapsed_s = now_s() - server_.saving.last_save_s.load();
   for (size_t i = 0; i + 1 < words.size(); i += 2) {
     const int64_t seconds = parse_int(words[i]).value_or(INT64_MAX);
     const auto least = static_cast<uint64_t>(parse_int(words[i + 1]).value_or(INT64_MAX));
-    if (changed >= std::max<uint64_t>(least, 1) && elapsed_s >= seconds) return true;
+    if (elapsed_s < seconds) continue;
+    if (changes() - server_.saving.changes_saved.load() >= std::max<uint64_t>(least, 1))
+      return true;
   }
   return false;
 }
