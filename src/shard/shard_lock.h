@@ -172,7 +172,7 @@ class ShardLock {
     if (version_.load() == nullptr) version_.store(&version);
     return (word_.load() & kHeld) == 0;
   }
-  // The next holder raises this flag too. So does the caller, if it leaves the shard to queued work.
+  // The next holder raises this flag too. So does the caller, if it leaves to queued work.
   // REQUIRES: the caller holds the shard, and has called watch().
   void report_next_holder(NewsFlag* flag) { news_ = flag; }
 
