@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+
+#include "base/assert.h"
 
 namespace cobnut {
 
@@ -31,6 +34,7 @@ class InlineArray {
 
  private:
   void allocate(size_t size) {
+    ASSERT(size <= PTRDIFF_MAX / sizeof(T));
     data_ = size <= kInline ? inline_ : new T[size]();
     size_ = size;
   }

@@ -173,9 +173,7 @@ class Executor final : private LoopWaker {
   Server& server_;
   Flusher& flusher_;
   // A shard's fields are seldom in this core's cache: other loops use them, or there are too many.
-  static constexpr size_t kWarmShardsMax = 64;
-  const bool are_shards_cold_ = server_.counters.size() > 1 ||
-                                server_.shards.size() > kWarmShardsMax;
+  const bool are_shards_cold_ = server_.counters.size() > 1 || server_.shards.outgrow_cache();
 
   // this loop
   HomeLoop home_;

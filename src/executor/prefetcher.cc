@@ -55,7 +55,11 @@ bool names_member(const Request& request) {
   for (const WantedKey& key : keys) *entry++ = key.keyspace->likely_entry(key.db, key.position);
   entry = likely_;
   for (const WantedKey& key : keys) {
-    if (*entry != kNoHandle) key.keyspace->prefetch_entry(*entry, key.writes);
+    if (*entry != kNoHandle) {
+      key.keyspace->prefetch_entry(*entry, key.writes);
+    } else if (key.writes && shards_.outgrow_cache()) {
+      key.keyspace->prefetch_for_insert(key.db);
+    }
     entry++;
   }
 }
@@ -82,11 +86,12 @@ bool names_member(const Request& request) {
 
 void Prefetcher::add_inner(int db, Position position, bool writes) {
   const Keyspace& keyspace = shards_.of(position).keyspace;
-  keyspace.prefetch_root(db, position);
+  keyspace.prefetch_table(db);
   inner_.push_back({&keyspace, position, db, writes});
 }
 
 [[gnu::noinline]] void Prefetcher::warm_inner() {
+  for (const WantedKey& key : inner_) key.keyspace->prefetch_root(key.db, key.position);
   for (const WantedKey& key : inner_) key.keyspace->prefetch_line(key.db, key.position);
   for (size_t done = 0; done < inner_.size(); done += kEntriesAtOnce)
     fetch_entries(std::span(inner_).subspan(done, std::min(kEntriesAtOnce, inner_.size() - done)));

@@ -1,4 +1,4 @@
-// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc. What maps,
+// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc, and prefetches in keyspace_prefetch.cc. What maps,
 // compression, listeners and the log add is in keyspace_maps.cc, keyspace_compression.cc,
 // keyspace_listeners.cc and keyspace_places.cc.
 #include "keyspace/keyspace.h"
@@ -271,53 +271,6 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
 }
 
 Found Keyspace::peek(int db, const Key& key) { return live(db, key); }
-
-void Keyspace::prefetch_fields() const {
-  prefetch(&tables_);
-  prefetch(&parts_->entries);
-}
-
-void Keyspace::prefetch_counters() const {
-  prefetch_for_writing(&last_found_);
-  parts_->entries.prefetch_account();
-}
-
-void Keyspace::prefetch_table(int db) const {
-  const Table* t = table(db);
-  if (t == nullptr) return;
-  prefetch(t);
-  prefetch(parts_->entries.pool().at_hint());
-  if (!parts_->entries.only_times()) prefetch(&parts_->eviction);
-}
-
-void Keyspace::prefetch_root(int db, Position position) const {
-  if (const Table* t = table(db)) t->prefetch_root(position);
-}
-
-void Keyspace::prefetch_line(int db, Position position) const {
-  if (const Table* t = table(db)) t->prefetch_line(position);
-}
-
-Handle Keyspace::likely_entry(int db, Position position) const {
-  const Table* t = table(db);
-  return t != nullptr ? t->likely_entry(position) : kNoHandle;
-}
-
-void Keyspace::prefetch_entry(Handle handle, bool write) const {
-  const Pool& pool = parts_->entries.pool();
-  const char* block = pool.at(handle);
-  const size_t bytes = parts_->entries.prefetch_bytes();
-  for (size_t at = 0; at < bytes; at += sizeof(Line))
-    write ? prefetch_for_writing(block + at) : prefetch(block + at);
-  if (write) prefetch(pool.release_hint(handle));
-}
-
-void Keyspace::prefetch_members(int db, const Key& key, std::span<const Bytes> members) const {
-  const Table* t = table(db);
-  const Found found = t != nullptr ? t->peek(key) : Found();
-  if (!found) return;
-  if (const Collection* collection = found->collection()) collection->prefetch(members);
-}
 
 // -- writes
 

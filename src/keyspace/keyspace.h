@@ -194,6 +194,7 @@ class Keyspace {
   Handle likely_entry(int db, Position position) const;
   // `write`: the command may move the entry to another block.
   void prefetch_entry(Handle handle, bool write) const;
+  void prefetch_for_insert(int db) const;  // in place of prefetch_entry(), in a cold shard
   // Fetches the places of these members, if the key has a large collection.
   void prefetch_members(int db, const Key& key, std::span<const Bytes> members) const;
 
@@ -441,7 +442,7 @@ class Keyspace {
 
   LogPlaces places_;
   std::function<bool()> requires_permit_ = [] { return false; };
-  InPlace<KeyspaceParts, 4608> parts_;
+  InPlace<KeyspaceParts, 4352> parts_;
 };
 
 }  // namespace cobnut

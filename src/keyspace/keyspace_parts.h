@@ -24,12 +24,12 @@ struct KeyspaceParts {
   alignas(64) Eviction eviction{segments, entries};
   Defrag defrag{entries.pool(), segments};
   ValueDefrag value_defrag{entries, segments, defrag.counts()};
-  size_t table_bytes = 0;  // the tables' own, without segments
   ShardMaps maps;
   std::array<MapHand, kMapNumbers> hands;
   MapWeight weight_before;  // of the entry that a Reweigh watches
   Compressor compressor{entries};
-  std::vector<Table*> table_by_id;  // of wheel items; nullptr: free or retired
+  std::vector<Table*> table_by_id;     // of wheel items; nullptr: free or retired
+  alignas(64) size_t table_bytes = 0;  // the tables' own, without segments
   RetiredTables retired{entries};
   Upkeep upkeep;
   Evictor evictor;

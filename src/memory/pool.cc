@@ -218,6 +218,13 @@ uint32_t Pool::class_of(Handle handle) const {
   return size_class;
 }
 
+void Pool::prefetch_room(size_t bytes) const {
+  const uint32_t size_class = size_class_of(bytes);
+  prefetch(&granules_for_[size_class]);
+  partial_[size_class] != kNone ? prefetch_next(partial_[size_class])
+                                : sheets_.prefetch_hole(bytes);
+}
+
 const void* Pool::release_hint(Handle handle) const {
   return &infos_[span_of(handle)]->runs[(handle & 4095) / kFrameGranules];
 }

@@ -72,6 +72,7 @@ class Pool {
   const void* at_hint() const { return spans_; }  // what at() reads in a small pool: for a prefetch
   // What release() of the block writes to besides it: for a prefetch.
   const void* release_hint(Handle handle) const;
+  void prefetch_room(size_t bytes) const;  // what allocate() will probably use
 
   size_t used_bytes() const { return used_bytes_; }          // sum of allocated blocks
   size_t committed_bytes() const;                            // spans and sheets held

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/poison.h"
+#include "base/prefetch.h"
 
 namespace cobnut {
 
@@ -76,6 +77,15 @@ Handle SheetHeap::allocate(size_t bytes) {
   blocks_++;
   unpoison(&hole_at(block), bytes);
   return block;
+}
+
+void SheetHeap::prefetch_hole(size_t bytes) const {
+  const uint64_t lists = has_holes_ & UINT64_MAX
+                                          << list_of(static_cast<uint32_t>(bytes / kGranule));
+  if (lists == 0) return;
+  const Handle hole = holes_[std::countr_zero(lists)];
+  prefetch_for_writing(&hole_at(hole));
+  prefetch_for_writing(&header_of(hole >> 12));
 }
 
 size_t SheetHeap::release(Handle block) {

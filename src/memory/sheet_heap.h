@@ -25,7 +25,8 @@ class SheetHeap {
 
   // kNoHandle: no hole fits. REQUIRES: `bytes` is the size of a class.
   Handle allocate(size_t bytes);
-  size_t release(Handle block);  // returns its bytes
+  void prefetch_hole(size_t bytes) const;  // that allocate() will probably take
+  size_t release(Handle block);            // returns its bytes
   size_t block_bytes_of(Handle block) const;
   size_t used_bytes() const { return used_bytes_; }
   size_t blocks() const { return blocks_; }

@@ -37,6 +37,7 @@ class ShardMap {
 
   std::span<Shard* const> all() const { return shards_; }
   size_t size() const { return shards_.size(); }
+  bool outgrow_cache() const { return size() > 64; }  // their fields do not stay in a core's cache
   Shard* operator[](size_t index) const { return shards_[index]; }
   auto begin() const { return shards_.begin(); }
   auto end() const { return shards_.end(); }

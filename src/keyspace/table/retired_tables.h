@@ -37,9 +37,9 @@ class RetiredTables {
   EntryStore& entries_;
   FreedInSlices& values_;
   size_t metadata_bytes_ = 0;
+  std::vector<Retired> to_free_;
   std::vector<const Table*> pinned_;  // by the database that they were in then
   std::vector<Retired> kept_;         // those that are pinned
-  std::vector<Retired> to_free_;
 };
 
 }  // namespace cobnut

@@ -79,6 +79,7 @@ class alignas(64) Table final : public SegmentOwner {
   [[gnu::always_inline]] void prefetch_root(Position position) const;
   [[gnu::always_inline]] void prefetch_line(Position position) const;
   [[gnu::always_inline]] Handle likely_entry(Position position) const;
+  void prefetch_counts() const { prefetch_for_writing(&keys_); }
 
   // -- changes. An entry with an expiry is armed on the way in.
   // REQUIRES: the key is not there. False: there is no memory, or the segment is full of keys that
