@@ -34,6 +34,11 @@ void tell_failure(const std::string& failure) {
                failure.c_str());
 }
 
+// A client that waits in BLMOVE on a writable replica may have its target in any shard.
+bool has_moving_waiter(const Shard* shard) {
+  return shard->has_waiters() && shard->waits.any_moves();
+}
+
 }  // namespace
 
 Applier::Applier(Server& server, LoopPort& home, Done done)
@@ -164,6 +169,8 @@ void Applier::apply_slice() {
   const std::span<Shard* const> shards = plan_.shards();
   if (is_over()) return;
   if (awaits_tier()) return tier_->demote(shards);
+  if (plan_.reach() != ShardReach::kAll && std::ranges::any_of(shards, has_moving_waiter))
+    return plan_.widen(next_);
   replay_.set_speaks_valkey(speaks_valkey());
   advance_clocks(shards);
   Effects effects;

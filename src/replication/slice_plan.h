@@ -40,6 +40,8 @@ class SlicePlan {
   // The next slice has `count` requests from `first` on, and the rest of their last transaction.
   void choose(size_t first, size_t count);
   void choose_all();  // shards, and all requests that are left
+  // From now on, a slice with this request gets all shards.
+  void widen(size_t request) { needs_[request].reach = ShardReach::kAll; }
 
   // -- the chosen slice
   std::span<Shard* const> shards() const;  // in ascending order

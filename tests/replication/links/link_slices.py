@@ -44,3 +44,19 @@ def test_slices_keep_order(fixture: LinkFixture) -> None:
     assert writer.call("WAIT", 1, 0) == 1
     assert replica.ask("DEBUG", "DIGEST") == master.ask("DEBUG", "DIGEST")
     assert master.number("sync_full") == 1
+
+
+def test_slice_serves_move(fixture: LinkFixture) -> None:
+    """The master's push wakes a chain of moves on a writable replica, into shards that the push does not name."""
+    master = fixture.start("master")
+    replica = fixture.start("replica", "--shards", "512", "--replica-read-only", "no")
+    replica.follow(master)
+    writer, first, second = fixture.connect(master), fixture.connect(replica), fixture.connect(replica)
+    writer.call("SET", "synced", 1)
+    assert writer.call("WAIT", 1, 0) == 1
+    first.send_requests([("BLMOVE", "a", "b", "LEFT", "LEFT", 0)])
+    second.send_requests([("BLMOVE", "b", "c", "LEFT", "LEFT", 0)])
+    until("both wait", lambda: replica.number("blocked_clients") == 2)
+    writer.call("LPUSH", "a", "element")
+    assert first.read() == second.read() == b"element"
+    assert replica.ask("LRANGE", "c", 0, -1) == [b"element"]
