@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <type_traits>
 
 #include "base/assert.h"
 #include "base/poison.h"
@@ -46,7 +47,8 @@ struct SheetHeap::Hole {
     [[gnu::no_sanitize_address]] void set(uint32_t value) { value_ = value; }
 
    private:
-    uint32_t value_;
+    // Without volatile, an optimiser may move the load into the caller, where it is checked.
+    std::conditional_t<kHasAddressSanitizer, volatile uint32_t, uint32_t> value_;
   };
   Field granules, previous, next;
 };
