@@ -1,6 +1,6 @@
-// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc, and prefetches in keyspace_prefetch.cc. What maps,
-// compression, listeners and the log add is in keyspace_maps.cc, keyspace_compression.cc,
-// keyspace_listeners.cc and keyspace_places.cc.
+// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc, and prefetches in
+// keyspace_prefetch.cc. What maps, compression, listeners and the log add is in keyspace_maps.cc,
+// keyspace_compression.cc, keyspace_listeners.cc and keyspace_places.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
@@ -13,8 +13,8 @@
 namespace cobnut {
 namespace {
 
-constexpr uint64_t kKeysPerLookAtSizes =
-    16;  // a shard may be filled at once, and then only be read
+// A shard may be filled at once, and then only be read.
+constexpr uint64_t kKeysPerLookAtSizes = 16;
 
 [[gnu::always_inline]] inline EntryContent content_to_put(const Key& key, Found found,
                                                           const Value& value, int64_t expiry_ms) {
