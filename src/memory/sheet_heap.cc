@@ -22,7 +22,8 @@ struct alignas(kGranule) SheetHeap::Header {
 
   static uint64_t bit(uint32_t granule) { return uint64_t{1} << granule % 64; }
   Bits& bits(uint32_t granule) { return reinterpret_cast<Bits*>(this + 1)[granule / 64]; }
-  uint32_t first_chunk() const { return 1 + granules / 64; }
+  // It begins a cache line. So blocks of one size reach no more lines than they would in a run.
+  uint32_t first_chunk() const { return (granules / 64 | 3) + 1; }
   bool is_hole_edge(uint32_t granule) { return (bits(granule).hole_edges & bit(granule)) != 0; }
   void flip_start(uint32_t granule) { bits(granule).starts ^= bit(granule); }
   void flip_hole_edges(uint32_t first, uint32_t last) {
