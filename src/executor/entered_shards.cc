@@ -106,6 +106,7 @@ void EnteredShards::leave() {
   for (const uint32_t index : indexes_) {
     modes_[index] = LockMode::kNone;
     set_.remove_shard(index);
+    prefetch_for_writing(&server_.shards[index]->lock);  // leave() reads this line, then writes it
     server_.shards[index]->leave(port_);
   }
   indexes_.clear();
