@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/random.h"
 #include "base/ticks.h"
 #include "executor/admission/client_memory.h"
 #include "executor/background/background_eviction.h"
@@ -99,6 +100,7 @@ int64_t BackgroundWork::on_timer(int64_t now_ms) {
   choose_shards(now_ms);
   defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
   const NextSlice next = visit_chosen();
+  tend_in_queues();
   defragment();
   defrag_.end(!defragmenting_.empty());
   bool is_overdue = free_discarded();
@@ -162,7 +164,7 @@ NextSlice BackgroundWork::visit(TendedShard& tended, int64_t slice_us) {
   Shard& shard = *tended.shard;
   HeldShards held(server_, {&tended.shard, 1}, &loop_);
   if (!held.entered()) {
-    tend_in_queue(tended);
+    note_busy(tended);
     return NextSlice::kSoon;
   }
   tended.busy_since_ms = 0;
@@ -186,14 +188,30 @@ void BackgroundWork::defragment() {
   }
 }
 
-// A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
-void BackgroundWork::tend_in_queue(TendedShard& tended) {
+void BackgroundWork::note_busy(TendedShard& tended) {
   constexpr int64_t kBusyMs = 100;
   const int64_t now_ms = monotonic_clock_ms();
   if (tended.busy_since_ms == 0) tended.busy_since_ms = now_ms;
-  if (now_ms - tended.busy_since_ms < kBusyMs || tended.queued.use_count() > 1) return;
-  tended.queued = std::make_shared<int>();
-  tended.shard->lock.push(new QueuedUpkeep(server_, *tended.shard, tended.queued), loop_);
+  if (now_ms - tended.busy_since_ms >= kBusyMs && tended.queued.expired())
+    starved_.push_back(&tended);
+}
+
+// A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
+//
+// A job may read all shards to find the fullest, so only a few wait at a time. With a job in each
+// shard, a command over all shards would take so long to leave them that each gets the next job.
+void BackgroundWork::tend_in_queues() {
+  constexpr size_t kJobsOfAllLoops = 64;
+  std::erase_if(queued_, [](const TendedShard* tended) { return tended->queued.expired(); });
+  while (!starved_.empty() && queued_.size() * server_.loops.size() < kJobsOfAllLoops) {
+    std::swap(starved_[fast_random() % starved_.size()], starved_.back());
+    TendedShard& tended = *queued_.emplace_back(starved_.back());
+    starved_.pop_back();
+    const auto witness = std::make_shared<int>();
+    tended.queued = witness;
+    tended.shard->lock.push(new QueuedUpkeep(server_, *tended.shard, witness), loop_);
+  }
+  starved_.clear();
 }
 
 // One command may take far more than is left of maxmemory. What has to go for it goes before the

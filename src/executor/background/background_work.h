@@ -36,7 +36,8 @@ class BackgroundWork {
   void choose_shards(int64_t now_ms);
   NextSlice visit_chosen();
   NextSlice visit(TendedShard& tended, int64_t slice_us);
-  void tend_in_queue(TendedShard& tended);
+  void note_busy(TendedShard& tended);
+  void tend_in_queues();
   void defragment();
   int64_t next_tick_ms(NextSlice next, int64_t now_ms) const;
   void sample_rates(int64_t now_ms);
@@ -47,6 +48,8 @@ class BackgroundWork {
   DefragPace defrag_;
   std::vector<ShardTask> tasks_;
   std::list<TendedShard*> defragmenting_;  // the first ones get the time that there is
+  std::vector<TendedShard*> starved_;      // of this tick: busy for long, and without a job
+  std::vector<TendedShard*> queued_;       // a job of this loop may wait in their queue
   int64_t chosen_ms_ = 0;                  // monotonic: when it last chose shards
   int64_t overdue_shards_ = 0;             // in the last tick
   bool is_timer_fast_ = false;

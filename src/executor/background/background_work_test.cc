@@ -213,5 +213,18 @@ TEST_CASE("background work: the watch reports each change of the options or of a
   CHECK(h.served.size() == Rested::kShards);
 }
 
+TEST_CASE("background work: while all shards are held for long, only some get a job") {
+  Rested h;
+  const auto with_job = [&] {
+    return std::ranges::count_if(h.server.shards,
+                                 [](const Shard* shard) { return shard->lock.has_queued_work(); });
+  };
+  const HeldShards held(h.server, h.server.shards.all(), &h.port);
+  REQUIRE(held.entered());
+  while (with_job() < 64) h.work.on_timer(h.now_ms += 1000);
+  for (int i = 0; i < 10; i++) h.work.on_timer(h.now_ms += 1000);
+  CHECK(with_job() == 64);
+}
+
 }  // namespace
 }  // namespace cobnut::testing

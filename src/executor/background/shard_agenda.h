@@ -37,8 +37,8 @@ struct TendedShard {
   bool only_expires = false;  // in the visit that it is chosen for
   bool is_defragmenting = false;
   int64_t busy_since_ms = 0;  // monotonic; 0: the last visit has entered it
-  // A job shares this while it waits in the queue of the busy shard, so that there is only one.
-  std::shared_ptr<int> queued;
+  // A job owns this while it waits in the queue of the busy shard, so that there is only one.
+  std::weak_ptr<int> queued;
 };
 
 class ShardAgenda {
