@@ -133,14 +133,25 @@ class Server:
                 self.process.wait(SIGNAL_AGAIN_SECONDS)
             return not self.is_running()
 
-        until(f"{self.name} has stopped", has_exited)
+        try:
+            until(f"{self.name} has stopped", has_exited)
+        except AssertionError:
+            self.save_stacks()
+            raise
         self.await_clean_exit()
+
+    def save_stacks(self) -> None:
+        """Writes the stack of each thread beside the log, if gdb is installed. A rare hang may not come again."""
+        with contextlib.suppress(OSError, subprocess.TimeoutExpired), open(f"{self.log_path}.stacks", "wb") as file:
+            subprocess.run(["gdb", "-p", str(self.pid), "-batch", "-ex", "thread apply all backtrace"],
+                           stdout=file, stderr=file, timeout=WAIT_SECONDS, check=False)
 
     def await_exit(self) -> int:
         """Returns the exit status."""
         try:
             return self.process.wait(WAIT_SECONDS)
         except subprocess.TimeoutExpired:
+            self.save_stacks()
             raise self.failure("does not exit") from None
 
     def await_clean_exit(self) -> None:
