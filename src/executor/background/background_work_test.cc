@@ -77,6 +77,12 @@ constexpr int64_t kHourMs = 3'600'000;
 struct Rested : Harness {
   static constexpr size_t kShards = 256;
   Rested() : Harness(kShards) {
+    // Defragmentation has a deadline of its own, after a round without a gain.
+    const Status changed = server.options.update([](Options& options) -> Status {
+      options.activedefrag = false;
+      return Ok{};
+    });
+    REQUIRE(changed.ok());
     server.tracking.prepare();
     work.add([this](const ShardSlice& slice) {
       served.insert(slice.shard.lock.id());
